@@ -59,7 +59,7 @@ impl<'a> IndexRecord<'a> {
     }
 
     /// Hashes of the keys in order, each once (IDX-2: a message with the same key twice is found once).
-    pub(super) fn key_hashes(&self) -> KeyHashes {
+    pub(crate) fn key_hashes(&self) -> KeyHashes {
         hash_all(self.topic, self.keys())
     }
 }

@@ -9,8 +9,10 @@ use super::LogWriter;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
 use crate::proto::PhysicalOffset;
+use crate::store::batch::TagsCode;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry, QueueExtent};
 use crate::store::error::StoreError;
+use crate::store::index::{Fed, IndexRecord};
 use crate::store::{derive, paths};
 
 /// Why a master's bytes are not appended.
@@ -157,7 +159,7 @@ impl LogWriter {
         wrong.map_or(Ok(len), |wrong| if len > 0 { Ok(len) } else { Err(wrong) })
     }
 
-    /// Writes records and gives them to their queues.
+    /// Writes records and gives them to their queues and to the index.
     async fn append_run(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
         if bytes.is_empty() {
             return Ok(());
@@ -167,12 +169,23 @@ impl LogWriter {
         // Each record's entry by itself: a master that lost something may take any of them back.
         self.joinable = usize::MAX;
         let (mut at, mut records) = (0, 0);
+        let (mut keys, mut queue) = (Vec::new(), None);
         while let Ok(Parsed::Record(record)) = parse(&bytes[at..], BodyCrc::Trust) {
             let physical = base + at as u64;
-            (self.last_record, self.last_store_time) = (physical, record.store_timestamp().max(self.last_store_time));
-            self.enqueue_replicated(&record, PhysicalOffset(physical)).await?;
             at += record.bytes().len();
             records += 1;
+            let stored = record.store_timestamp();
+            (self.last_record, self.last_store_time) = (physical, stored.max(self.last_store_time));
+            let (topic, properties) = (record.topic(), record.properties());
+            if self.store.index.is_some() {
+                let hashes = IndexRecord::of(&record, &topic, &properties).key_hashes();
+                keys.push(Fed { at: physical, end: base + at as u64, stored, hashes });
+            }
+            let code = derive::tags_code(&topic, &properties, &self.store.options.delay_levels);
+            self.enqueue_replicated(&record, &topic, code, PhysicalOffset(physical), &mut queue).await?;
+        }
+        if let Some(index) = &self.store.index {
+            index.feed.put(keys.into_iter());
         }
         let counters = &self.store.counters;
         counters.messages_appended.fetch_add(records, Ordering::Relaxed);
@@ -180,19 +193,30 @@ impl LogWriter {
         Ok(())
     }
 
-    async fn enqueue_replicated(&mut self, record: &RecordView<'_>, at: PhysicalOffset) -> Result<(), StoreError> {
-        let Some(entry) = derive::entry_of(record, at, &self.store.options.delay_levels) else { return Ok(()) };
-        let (topic, Ok(id)) = (record.topic(), u32::try_from(record.queue_id())) else { return Ok(()) };
+    /// Adds the entry of a record, if it has one. `recent` is the queue of the last one: mostly it is the same.
+    async fn enqueue_replicated(
+        &mut self,
+        record: &RecordView<'_>,
+        topic: &str,
+        code: TagsCode,
+        at: PhysicalOffset,
+        recent: &mut Option<Arc<ConsumeQueue>>,
+    ) -> Result<(), StoreError> {
+        let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
+            return Ok(());
+        };
         let number = record.queue_offset().0;
-        // As in recovery: no queue can be that long, and no directory have that name.
-        if number > i64::MAX as u64 / 20 || !paths::is_directory_name(&topic) {
+        // As in recovery: no queue can be that long.
+        if number > i64::MAX as u64 / 20 {
             return Ok(());
         }
-        // The topic was deleted since, and the master has told so.
-        if at < self.store.deleted_at(&topic).await {
-            return Ok(());
-        }
-        let mut queue = self.store.queues.get_or_create(&topic, id)?;
+        let same = |queue: &Arc<ConsumeQueue>| queue.id() == id && **queue.topic() == *topic && !queue.is_deleted();
+        let mut queue = match recent.take().filter(same) {
+            Some(queue) => queue,
+            // No directory can have that name, or the topic was deleted since, and the master has told so.
+            None if !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await => return Ok(()),
+            None => self.store.queues.get_or_create(topic, id)?,
+        };
         if number < queue.next() {
             if number > 0 {
                 tracing::warn!(%topic, id, number, next = queue.next(), "a message's number was there before");
@@ -201,15 +225,16 @@ impl LogWriter {
             // The topic was deleted on the master and made again. Where that was nobody has told yet; what comes before this
             // queue's last message is old, and another queue's messages behind it may be new.
             let old = PhysicalOffset(queue.extent().last_end);
-            self.store.delete_topic_below(&topic, old).await?;
+            self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
-            queue = self.store.queues.get_or_create(&topic, id)?;
+            queue = self.store.queues.get_or_create(topic, id)?;
         }
         if !self.bring_to(&queue, number, at) {
             return Ok(());
         }
         queue.set_next(number + 1);
-        self.add_entry(&queue, number, &entry);
+        self.add_entry(&queue, number, &derive::entry(at, record.total_size(), code, record.store_timestamp()));
+        *recent = Some(queue);
         Ok(())
     }
 
