@@ -1,20 +1,23 @@
-//! What deciding on one message costs: `cargo bench --bench filter`.
+//! What deciding on one message costs: `cargo bench --bench filter --features filter-modules`.
 #![allow(missing_docs, reason = "criterion's macro makes a public function without a text")]
 
 use std::hint::black_box;
 
 use criterion::{criterion_group, criterion_main, Criterion};
+use metaq::broker::modules::Modules;
+use metaq::broker::pull::Chosen;
 use metaq::env::Millis;
 use metaq::proto::filter::{ExpressionType, Filter, Sql};
 use metaq::proto::message::hash::tags_code;
 use metaq::proto::message::{encode_record, NewRecord};
+use metaq::store::MessageFilter;
 
 /// As a Java client and a broker leave them, with four of the application's own.
 const PROPERTIES: &str = "region\u{1}eu-west\u{2}price\u{1}149\u{2}vip\u{1}true\u{2}MSG_REGION\u{1}DefaultRegion\u{2}\
     UNIQ_KEY\u{1}C0A801141A2B18B4AAC247B760000000\u{2}CLUSTER\u{1}DefaultCluster\u{2}WAIT\u{1}true\u{2}\
     kind\u{1}book\u{2}TAGS\u{1}TagA\u{2}TRACE_ON\u{1}true\u{2}";
 
-const EXPRESSIONS: [(&str, &str); 5] = [
+const EXPRESSIONS: [(&str, &str); 7] = [
     ("one number", "price > 100"),
     ("one text", "kind = 'book'"),
     ("absent", "none IS NULL"),
@@ -23,6 +26,8 @@ const EXPRESSIONS: [(&str, &str); 5] = [
         "price BETWEEN 100 AND 200 AND region IN ('eu-west', 'eu-north') AND vip = TRUE AND none IS NULL",
     ),
     ("a long list", "kind IN ('a','b','c','d','e','f','g','h','i','j','k','l','m','n','o','p') OR kind = 'book'"),
+    ("a module that says yes at once", "wasm:contains"),
+    ("a module that searches 140 bytes", "wasm:contains book"),
 ];
 
 fn filters(criterion: &mut Criterion) {
@@ -48,11 +53,15 @@ fn filters(criterion: &mut Criterion) {
     criterion.bench_function("tags, by the queue entry", |bencher| {
         bencher.iter(|| black_box(&tags).matches_code(black_box(code)));
     });
+    let mut modules = Modules::default();
+    let wasm = wat::parse_str(include_str!("../examples/contains.wat")).expect("WebAssembly");
+    modules.add("contains", &wasm).expect("a filter module");
     for (name, expression) in EXPRESSIONS {
-        let sql = Filter::compile(&ExpressionType::Sql92, expression).expect("an expression");
-        assert!(sql.matches_record(&record), "{expression}");
-        criterion.bench_function(&format!("SQL92 on a record, {name}"), |bencher| {
-            bencher.iter(|| black_box(&sql).matches_record(black_box(&record)));
+        let filter = Filter::compile(&ExpressionType::Sql92, expression).expect("an expression");
+        let mut chosen = Chosen::new(&filter, &modules).expect("its module");
+        assert!(chosen.matches_record(&record), "{expression}");
+        criterion.bench_function(&format!("on a record, {name}"), |bencher| {
+            bencher.iter(|| chosen.matches_record(black_box(&record)));
         });
     }
     let (_, longest) = EXPRESSIONS[3];

@@ -18,12 +18,13 @@ use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
 use crate::world::{NodeId, World};
 
-/// SQL92 and tags.
+/// SQL92, tags and a module.
 pub const FILTERS: Scenario = Scenario {
     name: "filters",
-    story: "groups with SQL92 expressions and with tags, through deaths of brokers and members; each gets exactly what matches",
+    story: "groups with SQL92 expressions, tags and a module, through deaths of brokers and members; each gets exactly what matches",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=2).flush(&[SyncFlush, AsyncFlush]).set("enablePropertyFilter", true);
+        d.set("filterModulesDir", "/data");
         d.faults(0..=3, &["kill", "kill", "crash_loop"]);
         let mut random = d.random("when");
         d.each_fault(|timed| timed.at_us = random.below(40_000_000));
@@ -46,7 +47,7 @@ struct Filtered {
 
 /// Message `m` has the property `n` = m mod 100, `half` = n + 0.5, `kind` = `odd` if it is odd, `big` = m mod 5000, and as its
 /// tag the last digit of m. Few match the first one, so that reads end and go on between two matches.
-const GROUPS: [Filtered; 4] = [
+const GROUPS: [Filtered; 5] = [
     Filtered { wants: ("rare", |m| m % 5_000 == 4_100), subscribe: |to| to.subscribe_sql(TOPIC, "big = 4100") },
     Filtered {
         wants: ("range", |m| (10..40).contains(&(m % 100))),
@@ -56,11 +57,22 @@ const GROUPS: [Filtered; 4] = [
         wants: ("either", |m| m % 100 > 90 || m % 2 == 1),
         subscribe: |to| to.subscribe_sql(TOPIC, "n > 90 OR kind = 'odd' OR kind > 5"),
     },
+    Filtered { wants: ("module", |m| m % 8 < 2), subscribe: |to| to.subscribe_sql(TOPIC, "wasm:eighth") },
     Filtered { wants: ("tagged", |m| [3, 4].contains(&(m % 10))), subscribe: |to| to.subscribe(TOPIC, "t3 || t4") },
 ];
 
+/// Wants the messages whose number, the first eight bytes of the body, is 0 mod 8. It fails on 1 mod 8, which delivers those
+/// too and ends the read.
+const EIGHTH: &str = r#"(module (memory (export "memory") 1)
+    (func (export "room") (param i32) (result i32) (i32.const 0))
+    (func (export "matches") (param i32) (param $properties i32) (param i32 i32) (result i32) (local $rest i32)
+        (local.set $rest (i32.and (i32.load8_u offset=7 (local.get $properties)) (i32.const 7)))
+        (if (i32.eq (local.get $rest) (i32.const 1)) (then (unreachable)))
+        (i32.eqz (local.get $rest))))"#;
+
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let cluster = Cluster::start(&world, &plan).await;
+    let module = wat::parse_str(EIGHTH).expect("WebAssembly");
+    let cluster = Cluster::start_with(&world, &plan, &[("/data/eighth.wasm", &module)]).await;
     let mut random = world.random("play");
     let pace = *random.pick(&[20, 100, 300]);
     if random.chance(300) {

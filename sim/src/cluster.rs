@@ -13,7 +13,7 @@ use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::{BrokerConfig, BrokerRole};
 use metaq::config::nameserver::NameServerSettings;
-use metaq::env::Env;
+use metaq::env::{Env, OpenMode};
 use metaq::proto::body::BrokerData;
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, response, Command};
@@ -80,10 +80,20 @@ pub struct Cluster {
 impl Cluster {
     /// The plan's machines with NameServers and brokers, all started, and the topic made on every broker.
     pub async fn start(world: &World, plan: &Plan) -> Cluster {
+        Cluster::start_with(world, plan, &[]).await
+    }
+
+    /// The same on machines that have these files in `/data`: path and content.
+    pub async fn start_with(world: &World, plan: &Plan, files: &[(&str, &[u8])]) -> Cluster {
         let roster = plan.roster();
         let machine = |name: &String| {
             let node = world.add_node(name);
-            world.env(node).disk.create_dir_all(Path::new("/data")).expect("the disk is empty");
+            let disk = world.env(node).disk;
+            disk.create_dir_all(Path::new("/data")).expect("the disk is empty");
+            for (path, content) in files {
+                let file = disk.open(Path::new(path), OpenMode::CreateNew);
+                file.and_then(|file| file.write_at(0, content)).expect("the disk is empty");
+            }
             world.disk(node).settle();
             node
         };

@@ -16,6 +16,7 @@ pub mod flow;
 pub mod groups;
 pub mod locks;
 pub mod metadata_sync;
+pub mod modules;
 pub mod offsets;
 pub mod pull;
 pub mod role;

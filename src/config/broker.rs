@@ -165,6 +165,8 @@ settings! {
     reject_pull_consumer_enable: bool = false;
     /// Evaluate SQL92 filters.
     enable_property_filter: bool = false;
+    /// Folder of the filters in WebAssembly that SQL92 subscriptions may call; empty: there are none. Our own key.
+    filter_modules_dir: String = String::new();
     /// Serve pulls on a slave while its master is there; without one a slave always serves them.
     slave_read_enable: bool = false;
     /// Correct offsets that a slave does not have, like a master; else the group keeps them until it has.

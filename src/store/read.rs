@@ -74,6 +74,11 @@ pub trait MessageFilter {
         let _ = record;
         true
     }
+
+    /// Whether it has done as much work as one read may ask: the read ends behind the last message it decided on.
+    fn is_exhausted(&self) -> bool {
+        false
+    }
 }
 
 impl<F: FnMut(&EntryForFilter) -> bool> MessageFilter for F {
@@ -310,6 +315,10 @@ impl<'a> Scan<'a> {
             for (index, entry) in block.iter().enumerate() {
                 let behind = block.iter_from(index + 1);
                 match self.add(queue, &segments, &entry, behind, filter) {
+                    Ok(true) if filter.is_exhausted() => {
+                        self.next += 1;
+                        return Ok(());
+                    }
                     Ok(true) => self.next += 1,
                     Ok(false) => return Ok(()),
                     Err(error) => return self.failed(error),

@@ -24,6 +24,7 @@ mod identity;
 pub mod keeper;
 mod mender;
 pub mod metadata_sync;
+mod modules;
 mod parked;
 mod pull;
 pub mod promotion;
@@ -121,6 +122,7 @@ impl BrokerHandle {
         // are told. What connects meanwhile waits to be accepted.
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
+        let modules = modules::load(&*env.disk, &config.filter_modules_dir)?;
         let root_directory = PathBuf::from(&config.store_path_root_dir);
         env.disk
             .create_dir_all(&root_directory)
@@ -197,6 +199,7 @@ impl BrokerHandle {
                 .with_canaries(env.canaries())
                 .with_role(role.clone()),
             locks,
+            modules,
             settings: Settings::new(config, advertised, &role),
             role,
         };

@@ -167,7 +167,7 @@ impl Puller {
         };
         crate::sometimes!(woken, "a waiting pull was woken");
         let forgets = woken && self.shared.env.canary(Canary::WokenUnfiltered);
-        let mut matches = Chosen(if forgets { &Filter::ALL } else { &self.filter });
+        let mut matches = Chosen::new(if forgets { &Filter::ALL } else { &self.filter }, &self.shared.modules)?;
         let outcome = self
             .shared
             .store

@@ -33,6 +33,7 @@ use crate::broker::flow::{ByteBudget, SessionFlow};
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::locks::{Holder, QueueLocks};
 use crate::broker::metadata_sync::Marks;
+use crate::broker::modules::Modules;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
@@ -143,6 +144,8 @@ pub struct Shared {
     pub half_messages: HalfMessages,
     /// How far the timer is.
     pub timer: TimerStatus,
+    /// Filters in WebAssembly.
+    pub modules: Modules,
     /// Topics, for lookups.
     pub topic_directory: Arc<Directory<TopicView>>,
     /// Groups, for lookups.
@@ -186,6 +189,8 @@ pub struct Parts {
     pub replica: ReplicaHandle,
     /// All settings.
     pub settings: Settings,
+    /// Filter modules as loaded.
+    pub modules: Modules,
     /// Topics as loaded.
     pub topics: TopicTable,
     /// Groups as loaded.
@@ -202,7 +207,7 @@ impl Shared {
     /// A broker's shared state. [`Shared::set_actors`] comes next, before any request.
     pub fn new(parts: Parts) -> Self {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, .. } = parts;
-        let Parts { settings, topics, groups, locks, offsets, delays, .. } = parts;
+        let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
         let config = &settings.config;
         let instance = env.rng.next_u64();
         Shared {
@@ -211,6 +216,7 @@ impl Shared {
             named_master: AtomicI64::new(i64::MIN),
             metadata_changed: Notify::new(),
             knows_deletions: AtomicBool::new(false),
+            modules,
             ha_address,
             role,
             ha,

@@ -1,18 +1,52 @@
 //! A filter at work in a queue.
 
+use crate::broker::modules::{Module, Modules, FUEL};
+use crate::broker::BrokerError;
 use crate::proto::filter::Filter;
+use crate::proto::message::record::{self, BodyCrc, Parsed};
 use crate::store::{EntryForFilter, MessageFilter};
 
-/// The messages a filter chooses: by their entries where that is enough, else by their records.
-#[derive(Debug)]
-pub struct Chosen<'a>(pub &'a Filter);
+/// The messages a filter chooses in one read: by their entries where that is enough, else by their records.
+pub struct Chosen<'a> {
+    filter: &'a Filter,
+    module: Option<&'a Module>,
+    /// What the module has used so far.
+    fuel: u64,
+}
+
+impl<'a> Chosen<'a> {
+    /// Begins a read.
+    ///
+    /// # Errors
+    /// If the filter calls a module that is not among `modules`.
+    pub fn new(filter: &'a Filter, modules: &'a Modules) -> Result<Chosen<'a>, BrokerError> {
+        Ok(Chosen { filter, module: modules.of(filter)?, fuel: 0 })
+    }
+}
 
 impl MessageFilter for Chosen<'_> {
     fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
-        self.0.matches_code(entry.tags_code)
+        self.filter.matches_code(entry.tags_code)
     }
 
     fn matches_record(&mut self, record: &[u8]) -> bool {
-        self.0.matches_record(record)
+        if let Filter::Tags(_) = self.filter {
+            return true;
+        }
+        // What is no record goes to whoever asked: nobody can tell here.
+        let Ok(Parsed::Record(record)) = record::parse(record, BodyCrc::Trust) else { return true };
+        match (self.filter, self.module) {
+            (Filter::Sql(sql), _) => sql.matches(&record.properties()),
+            (Filter::Module(call), Some(module)) => {
+                let decision = module.decide(&call.argument, &record);
+                self.fuel += decision.fuel;
+                decision.wanted
+            }
+            _ => true,
+        }
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.fuel >= FUEL
     }
 }

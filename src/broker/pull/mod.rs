@@ -149,10 +149,10 @@ fn check_language(rules: &PullRules, kind: &ExpressionType) -> Result<(), Broker
     }
 }
 
-/// CHECK_CLIENT_CONFIG: whether a consumer may start with an expression.
-pub fn check_expression(rules: &PullRules, kind: &ExpressionType, expression: &str) -> Result<(), BrokerError> {
+/// CHECK_CLIENT_CONFIG: the filter of an expression, if a consumer may start with it.
+pub fn check_expression(rules: &PullRules, kind: &ExpressionType, expression: &str) -> Result<Filter, BrokerError> {
     check_language(rules, kind)?;
-    Filter::compile(kind, expression).map(drop).map_err(BrokerError::Expression)
+    Filter::compile(kind, expression).map_err(BrokerError::Expression)
 }
 
 /// The filter of the last heartbeat.

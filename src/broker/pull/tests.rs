@@ -188,7 +188,7 @@ fn sql_is_evaluated_where_the_broker_is_told_to() {
 
 #[test]
 fn a_consumer_is_told_at_its_start_whether_its_expression_works() {
-    let sql = |rules: &PullRules, expression| check_expression(rules, &ExpressionType::Sql92, expression);
+    let sql = |rules: &PullRules, expression| check_expression(rules, &ExpressionType::Sql92, expression).map(drop);
     assert_eq!(sql(&rules(), "a > 1").unwrap_err().code(), 1);
     let on = PullRules { property_filter: true, ..rules() };
     assert!(sql(&on, "a > 1").is_ok());
@@ -269,6 +269,8 @@ fn a_pull_at_the_end_waits_and_one_woken_by_other_tags_goes_on_waiting() {
     assert_eq!(verdict(&empty, true, false), Verdict::Wait { from: 0 });
     let other_tags = read(ReadStatus::NoMatchedMessage, 97);
     assert_eq!(verdict(&other_tags, true, true), Verdict::Wait { from: 100 });
+    let more_to_read = read(ReadStatus::NoMatchedMessage, 50);
+    assert!(matches!(verdict(&more_to_read, true, true), Verdict::Answer(Answer { code: 20, next: 53, .. })));
     assert!(matches!(verdict(&other_tags, true, false), Verdict::Answer(Answer { code: 20, next: 100, .. })));
     assert!(matches!(verdict(&other_tags, false, true), Verdict::Answer(Answer { code: 20, next: 100, .. })));
 }

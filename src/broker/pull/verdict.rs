@@ -93,12 +93,14 @@ pub struct Answer {
 
 /// The answer to a read, or whether it waits. `may_wait` is true if the request allows it, there is time left and there
 /// is room. A woken request whose messages all were of other tags goes on waiting behind them; RocketMQ's answers, and
-/// its client asks again at once.
+/// its client asks again at once. So does one of ours that has not reached the end: others get their turn between two reads.
 pub fn verdict(read: &Read, may_wait: bool, woken: bool) -> Verdict {
     let end = read.max.max(read.min);
     let (code, next) = match read.status {
         ReadStatus::Found => (code::SUCCESS, read.examined_to),
-        ReadStatus::NoMatchedMessage if woken && may_wait => return Verdict::Wait { from: read.examined_to },
+        ReadStatus::NoMatchedMessage if woken && may_wait && read.examined_to >= end => {
+            return Verdict::Wait { from: read.examined_to }
+        }
         ReadStatus::NoMatchedMessage | ReadStatus::MessageWasRemoving => {
             (code::PULL_RETRY_IMMEDIATELY, read.examined_to)
         }

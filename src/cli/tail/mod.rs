@@ -22,7 +22,7 @@ use super::fail::Failure;
 use super::show::{count, escaped, message_columns, message_row, Cell, Listing, Screen, Template};
 use super::signals;
 use crate::client::{ConsumeFrom, PullConsumerBuilder, Received};
-use crate::proto::filter::{Sql, SqlError};
+use crate::proto::filter::{ExpressionType, Filter, FilterError};
 
 /// Messages shown of a topic if it is not said where to begin.
 const LAST: u64 = 10;
@@ -66,7 +66,8 @@ pub struct TailArgs {
     /// Only messages with one of these tags: `a || b`
     #[arg(short = 't', long, value_name = "TAGS", default_value = "*")]
     tag: String,
-    /// Only messages whose properties fit an SQL92 expression: `price > 10 AND region IN ('eu', 'us')`
+    /// Only messages whose properties fit an SQL92 expression: `price > 10 AND region IN ('eu', 'us')`; or that a
+    /// filter module wants: `wasm:NAME ARGUMENT`
     #[arg(long, value_name = "EXPRESSION", conflicts_with = "tag", value_parser = expression)]
     sql: Option<String>,
     /// Only this queue: `BROKER/NUMBER` or, of all brokers, `NUMBER`
@@ -84,8 +85,8 @@ pub struct TailArgs {
 }
 
 /// Checks an expression before a broker has to; what brokers are told is its text.
-fn expression(text: &str) -> Result<String, SqlError> {
-    Sql::compile(text).map(|_| text.to_owned())
+fn expression(text: &str) -> Result<String, FilterError> {
+    Filter::compile(&ExpressionType::Sql92, text).map(|_| text.to_owned())
 }
 
 impl TailArgs {

@@ -108,6 +108,7 @@ impl PullConsumerBuilder {
     }
 
     /// Subscribes to a topic's messages whose properties fit an SQL92 expression, where brokers allow that.
+    /// The expression `wasm:NAME ARGUMENT` calls one of metaq's filter modules instead.
     pub fn subscribe_sql(mut self, topic: impl Into<String>, expression: impl Into<String>) -> Self {
         self.setup.subscriptions.push((topic.into(), ExpressionType::Sql92, expression.into()));
         self

@@ -1,9 +1,9 @@
 //! A subscription's expression, made ready to decide on messages.
 
 use super::expression::{TagExpressionError, TagFilter};
+use super::module_call::ModuleCall;
 use super::sql::{Sql, SqlError};
 use super::subscription::{ExpressionType, SubscriptionData};
-use crate::proto::message::record::{self, BodyCrc, Parsed};
 
 /// Decides which messages are wanted.
 #[derive(Clone, Debug, PartialEq)]
@@ -12,6 +12,8 @@ pub enum Filter {
     Tags(TagFilter),
     /// By the properties, which are in the record.
     Sql(Sql),
+    /// By a module of the broker's, which sees the record.
+    Module(ModuleCall),
 }
 
 /// An expression that is none.
@@ -23,6 +25,12 @@ pub enum FilterError {
     /// An SQL92 expression.
     #[error(transparent)]
     Sql(#[from] SqlError),
+    /// It names a module that the broker lacks.
+    #[error("there is no filter module `{name}`; a broker loads those of its filterModulesDir when it starts")]
+    NoModule {
+        /// The module.
+        name: String,
+    },
     /// In a language this broker does not know.
     #[error("there are no expressions of type `{kind}`")]
     Type {
@@ -42,7 +50,10 @@ impl Filter {
     pub fn compile(kind: &ExpressionType, expression: &str) -> Result<Filter, FilterError> {
         match kind {
             ExpressionType::Tag => Ok(Filter::Tags(TagFilter::parse(expression)?)),
-            ExpressionType::Sql92 => Ok(Filter::Sql(Sql::compile(expression)?)),
+            ExpressionType::Sql92 => match ModuleCall::parse(expression) {
+                Some(call) => Ok(Filter::Module(call)),
+                None => Ok(Filter::Sql(Sql::compile(expression)?)),
+            },
             ExpressionType::Other(name) => Err(FilterError::Type { kind: name.chars().take(64).collect() }),
         }
     }
@@ -62,16 +73,7 @@ impl Filter {
     pub fn matches_code(&self, tags_code: i64) -> bool {
         match self {
             Filter::Tags(tags) => tags.matches(tags_code),
-            Filter::Sql(_) => true,
-        }
-    }
-
-    /// Whether a message whose code matches is wanted. What is no record goes to whoever asked: nobody can tell here.
-    pub fn matches_record(&self, record: &[u8]) -> bool {
-        let Filter::Sql(sql) = self else { return true };
-        match record::parse(record, BodyCrc::Trust) {
-            Ok(Parsed::Record(view)) => sql.matches(&view.properties()),
-            _ => true,
+            Filter::Sql(_) | Filter::Module(_) => true,
         }
     }
 }

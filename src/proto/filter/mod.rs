@@ -1,15 +1,17 @@
 //! Which messages a subscription wants.
 //!
 //! By tag: [`TagFilter`], decided from the consume-queue entry alone. By SQL92 over properties: [`Sql`], decided on the
-//! record. [`Filter`] is either, as [`ExpressionType`] says.
+//! record. By a module of the broker's: [`ModuleCall`]. [`Filter`] is any of them.
 
 mod compiled;
 mod expression;
 pub mod fuzzing;
+mod module_call;
 pub mod sql;
 mod subscription;
 
 pub use compiled::{Filter, FilterError};
 pub use expression::{parse_tags, TagExpressionError, TagFilter};
+pub use module_call::ModuleCall;
 pub use sql::{Sql, SqlError};
 pub use subscription::{ExpressionType, SubscriptionData};

@@ -96,3 +96,30 @@ async fn what_cannot_be_evaluated_is_refused_at_the_start() {
     assert!(matches!(&broken, Error::Refused { code: 23, .. }), "{broken:?}");
     assert!(broken.to_string().contains("character 17: it ends where"), "{broken}");
 }
+
+#[cfg(feature = "filter-modules")]
+#[tokio::test]
+async fn a_module_chooses_by_the_body_and_withholds_nothing_that_it_fails_on() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("contains.wasm");
+    let file = metaq::env::real::env().disk.open(&path, metaq::env::OpenMode::CreateNew).unwrap();
+    file.write_at(0, &wat::parse_str(include_str!("../../../examples/contains.wat")).unwrap()).unwrap();
+    let cluster = Cluster::start(1, &format!("{ON}filterModulesDir={}\n", folder.path().display())).await;
+    cluster.make_topic("Orders", 1).await;
+    let client = cluster.client();
+    // Two long ones use up the fuel of a pull, the endless one that of a message.
+    let (long, endless) = ("x".repeat(25_000), "x".repeat(100_000));
+    let bodies = [&long, &long, "a book", "a lamp", &endless, "books"];
+    let producer = client.producer("pg").start().unwrap();
+    // Bodies of a batch are not compressed.
+    producer.send_batch(bodies.map(|body| Message::new("Orders", body.to_owned())).into()).await.unwrap();
+
+    let start = |expression| {
+        client.pull_consumer("cg").subscribe_sql("Orders", expression).consume_from(ConsumeFrom::First).start()
+    };
+    let missing = start("wasm:other").await.map(drop).unwrap_err();
+    assert_eq!(missing.code(), Some(23));
+    assert!(missing.to_string().contains("no filter module `other`"), "{missing}");
+    let mut consumer = start("wasm:contains book").await.unwrap();
+    assert!(poll(&mut consumer, 3).await == ["a book", &endless, "books"]);
+}

@@ -114,6 +114,8 @@ fn queue_keys(body: &LockBatchRequestBody) -> Vec<QueueKey> {
 pub fn check_config(call: &Call) -> Result<Response, Refused> {
     let body: CheckClientRequestBody = from_slice(&call.command.body)?;
     let subscription = &body.subscription_data;
-    check_expression(&call.shared.settings().pull, &subscription.expression_type, &subscription.sub_string)?;
+    let filter =
+        check_expression(&call.shared.settings().pull, &subscription.expression_type, &subscription.sub_string)?;
+    call.shared.modules.of(&filter)?;
     Ok(Response::success())
 }
