@@ -7,7 +7,7 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
 use super::slave_topics::shown;
-use super::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_longest, COPIED};
+use super::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, COPIED};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once, Violation};
 use crate::cluster::{GROUP, QUEUES, TOPIC};
 use crate::history::Event;
@@ -83,7 +83,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if lost || random.chance(300) {
         let master = cluster.brokers[0];
         world.kill(master);
-        promote_longest(&mut cluster).await?;
+        promote_newest(&mut cluster).await?;
         world.boot(master);
     }
     workload.finished().await;
@@ -131,7 +131,7 @@ async fn last(world: World, plan: Arc<Plan>) -> Verdict {
         }
     }
     world.kill(master);
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     world.boot(master);
     routes_are_true(&cluster, bounds.registered).await?;
     all_take_messages(&cluster, &[0], bounds.registered, "a broker takes messages in the end").await?;

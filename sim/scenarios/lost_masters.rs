@@ -7,8 +7,7 @@ use futures::FutureExt;
 use metaq::config::broker::{BrokerRole, FlushDiskType};
 use metaq::proto::remoting::{request, Command};
 
-use super::slaves::{ask, begin_in_sync, end_in_sync, nothing_lost, promote_longest};
-use crate::checkers::all_delivered;
+use super::slaves::{ask, begin_in_sync, end_without_loss, promote_newest};
 use crate::cluster::{Cluster, GROUP};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -68,20 +67,12 @@ async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
     sometimes!(lost, "a master lost in a power cut what a slave has");
     if lost {
         world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
-        promote_longest(&mut cluster).await?;
+        promote_newest(&mut cluster).await?;
         world.kill(master);
         world.boot(master);
     }
     workload.finished().await;
-    ended(&cluster, &plan).await
-}
-
-/// All follow one master, which has everything.
-async fn ended(cluster: &Cluster, plan: &Plan) -> Verdict {
-    end_in_sync(cluster, plan).await?;
-    let events = cluster.world.history().events();
-    nothing_lost(&events)?;
-    all_delivered(&events, &[GROUP])
+    end_without_loss(&cluster, &plan).await
 }
 
 /// Nobody promotes a slave while the master starts.
@@ -119,11 +110,11 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     started(&cluster, master).await;
     world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
     if lost {
-        promote_longest(&mut cluster).await?;
+        promote_newest(&mut cluster).await?;
         world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
         world.kill(master);
         world.boot(master);
     }
     workload.finished().await;
-    ended(&cluster, &plan).await
+    end_without_loss(&cluster, &plan).await
 }

@@ -8,7 +8,7 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
 use super::client_support::{key_of, produce_in_order, settle, Listening, Member as Participant, Owners};
-use super::slaves::{bring_back, lose_master, promote_longest};
+use super::slaves::{bring_back, lose_master, promote_newest};
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES};
@@ -175,7 +175,7 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     // Clients still reach one that its group and the NameServers do not.
     let trouble = lose_master(&cluster, &mut random);
     world.sleep(Duration::from_millis(random.below(3_000))).await;
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     lock_for_ever(&cluster, "goes-to-the-new", cluster.brokers[0]);
     if random.chance(500) {
         members.push(join(&cluster, "member-3"));

@@ -9,7 +9,7 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::slaves::{ask, begin_in_sync, bring_back, lose_master, promote_longest, COPIED};
+use super::slaves::{ask, begin_in_sync, bring_back, lose_master, promote_newest, COPIED};
 use super::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::checkers::{
     acknowledged_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
@@ -91,7 +91,7 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     let master = cluster.brokers[0];
     let trouble = lose_master(&cluster, &mut random);
     world.sleep(Duration::from_millis(random.below(6_000))).await;
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     sellers.iter().for_each(|seller| seller.find_brokers(&cluster));
     world.sleep(Duration::from_millis(random.between(100, 40_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
@@ -156,7 +156,7 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
         keep(&cluster, node, KEEP_ALL).await?;
     }
     let trouble = lose_master(&cluster, &mut random);
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     world.sleep(Duration::from_millis(random.between(100, 10_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     crate::faults::heal(&world);

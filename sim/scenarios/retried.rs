@@ -10,7 +10,7 @@ use metaq::proto::message::properties;
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command, Text};
 
-use super::slaves::promote_longest;
+use super::slaves::promote_newest;
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
 use crate::client::{Producer, Routes};
 use crate::cluster::{Cluster, QUEUES, TOPIC};
@@ -78,7 +78,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             true => world.kill(master),
             false => world.power_cut(master),
         }
-        promote_longest(&mut cluster).await?;
+        promote_newest(&mut cluster).await?;
         world.boot(master);
     }
     let end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));

@@ -13,6 +13,7 @@ use metaq::proto::body::{
 };
 use metaq::proto::remoting::requests::{PromoteBroker, UpdateAndCreateTopic, UpdateConsumerOffset};
 use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::store::epoch::Lineage;
 
 use crate::checkers::{
     acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_in_order, stored_once,
@@ -121,7 +122,7 @@ async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
     let master = cluster.brokers[0];
     let trouble = lose_master(&cluster, &mut random);
     world.sleep(Duration::from_millis(random.below(6_000))).await;
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     world.sleep(Duration::from_millis(random.between(100, 40_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     workload.finished().await;
@@ -167,6 +168,14 @@ pub(super) fn nothing_lost(events: &[Event]) -> Verdict {
     stored_once(events)
 }
 
+/// All follow one master, which has everything.
+pub(super) async fn end_without_loss(cluster: &Cluster, plan: &Plan) -> Verdict {
+    end_in_sync(cluster, plan).await?;
+    let events = cluster.world.history().events();
+    nothing_lost(&events)?;
+    all_delivered(&events, &[GROUP])
+}
+
 /// What happened to the master.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lost {
@@ -197,23 +206,18 @@ pub(super) fn lose_master(cluster: &Cluster, random: &mut Stream) -> Lost {
     Lost::Dead
 }
 
-/// Promotes the slave whose log is longest, as `metaq broker promote` does.
-pub(super) async fn promote_longest(cluster: &mut Cluster) -> Verdict {
+/// Promotes the slave whose log is newest, as `metaq broker promote` does.
+pub(super) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
     let world = cluster.world.clone();
     let deadline = world.now() + COPIED;
     loop {
-        let mut longest = None;
+        let mut logs = Vec::new();
         for slave in cluster.slaves.clone() {
-            let state = ask(cluster, slave.node, Command::request(request::GET_BROKER_HA_STATUS)).await;
-            let state = state.and_then(|answer| from_slice::<HaRuntimeInfo>(&answer.body).ok());
-            let end = state.map_or(-1, |state| state.ha_client_runtime_info.max_offset);
-            longest = longest.max(Some((end, slave.node)));
+            let state = replication_at(cluster, slave.node).await;
+            logs.push((slave, state.is_some(), Lineage::of(&state.unwrap_or_default())));
         }
-        let Some(slave) =
-            cluster.slaves.iter().copied().find(|slave| longest.is_some_and(|(_, node)| node == slave.node))
-        else {
-            return Err(Violation::new("a slave can be promoted", "there is none"));
-        };
+        let newest = logs.into_iter().max_by(|one, other| one.1.cmp(&other.1).then(one.2.compare(&other.2)));
+        let Some((slave, ..)) = newest else { return Err(Violation::new("a slave can be promoted", "there is none")) };
         let promote = Command::request(own_request::PROMOTE_BROKER)
             .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
         let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
@@ -230,6 +234,11 @@ pub(super) async fn promote_longest(cluster: &mut Cluster) -> Verdict {
             _ => world.sleep(Duration::from_millis(500)).await,
         }
     }
+}
+
+/// How a broker says that its replication stands.
+pub(super) async fn replication_at(cluster: &Cluster, node: NodeId) -> Option<HaRuntimeInfo> {
+    from_slice(&ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await?.body).ok()
 }
 
 /// The old master comes back: at once as a slave, or first as what it was.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
-use super::slaves::{begin_in_sync, end_well, promote_longest};
+use super::slaves::{begin_in_sync, end_well, promote_newest};
 use crate::checkers::{acknowledged_kept, messages_intact};
 use crate::history::Event;
 use crate::net::LinkState;
@@ -42,10 +42,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         world.later(Duration::from_millis(random.below(1_500)), move |world| world.boot(master));
     }
     world.sleep(Duration::from_millis(random.below(1_500))).await;
-    promote_longest(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     let promoted = world.now();
     workload.finished().await;
-    // As a slave it would refuse to part with what only it has.
     world.kill(master);
     end_well(&cluster, &plan).await?;
     let history = world.history().timed();

@@ -9,12 +9,15 @@ use std::time::Duration;
 use metaq::env::{Disk, OpenMode};
 use metaq::proto::ha::switch::{self, SlaveHandshake};
 use metaq::proto::message::parse;
-use metaq::proto::message::record::{BodyCrc, Parsed};
+use metaq::proto::message::record::{iterate, BodyCrc, Parsed};
 use metaq::proto::PhysicalOffset;
+use metaq::store::parked;
 
 use crate::checkers::Violation;
+use crate::client::message_of;
 use crate::cluster::{Cluster, Slave, HA_PORT};
 use crate::disk::SimDisk;
+use crate::history::Message;
 use crate::world::{Life, NodeId, World};
 
 const LOG: &str = "/data/store/commitlog";
@@ -96,6 +99,17 @@ pub fn log_length(world: &World, node: NodeId) -> u64 {
         }
     }
     end
+}
+
+/// The messages that a machine has cut off its log.
+pub fn parked_on(world: &World, node: NodeId) -> Vec<Message> {
+    let disk = disk_of(world, node);
+    let mut messages = Vec::new();
+    for path in parked::files(&disk, Path::new("/data/store")).unwrap_or_default() {
+        let bytes = parked::read(&disk, &path).unwrap_or_default();
+        messages.extend(iterate(&bytes, BodyCrc::Verify).flatten().filter_map(|record| message_of(&record).ok()));
+    }
+    messages
 }
 
 /// Somebody who is no slave connects to a master's HA port every now and then and says something.

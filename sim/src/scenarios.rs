@@ -72,6 +72,8 @@ mod promoted;
 mod slave_disks;
 #[path = "../scenarios/slave_reads.rs"]
 mod slave_reads;
+#[path = "../scenarios/succession.rs"]
+mod succession;
 #[path = "../scenarios/superseded.rs"]
 mod superseded;
 #[path = "../scenarios/slave_topics.rs"]
@@ -182,6 +184,10 @@ pub const ALL: &[Scenario] = &[
     replication::SLAVE_CUT,
     lost_masters::CUT,
     superseded::SUPERSEDED,
+    succession::REPEATED,
+    succession::SURPLUS,
+    succession::ROLLED_BACK,
+    succession::ROLLING,
     disks::SLOW,
     disks::FAILED_SYNC,
     disks::FULL,

@@ -93,6 +93,11 @@ impl Role {
         self.0.takes_writes.swap(false, Ordering::AcqRel)
     }
 
+    /// Whether it was started as a master and takes no messages, see [`Role::fence`].
+    pub fn is_fenced(&self) -> bool {
+        self.is_slave() && self.broker_id() == MASTER_ID
+    }
+
     /// It is the master from now on.
     fn take_writes(&self) {
         self.0.broker_id.store(MASTER_ID, Ordering::Release);
@@ -107,7 +112,7 @@ pub enum Step {
     /// Take no byte of the old master's log any more: from here on the log is this broker's.
     StopFollowing,
     /// Have the other slaves leave the old master too, which hangs perhaps and goes on: with one of them it would go on
-    /// acknowledging (ROL-3). None of them may have more of the log than this one.
+    /// acknowledging (ROL-3). None of them may have a newer log, and none be missing that could.
     AskOthers,
     /// Take nothing of its tables any more.
     StopCopying,

@@ -118,7 +118,7 @@ fn client_hint(error: &Error) -> Option<&'static str> {
     match error {
         Error::NoNameServer { .. } => Some(NO_NAMESERVER),
         Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` makes one"),
-        Error::NoBroker { .. } => Some("`metaq cluster list` shows which brokers are registered"),
+        Error::NoBroker { .. } => Some("`metaq cluster health` shows which brokers are there, and who lacks a master"),
         Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
             Some("`metaq cluster health` shows which brokers answer")
         }

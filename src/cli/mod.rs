@@ -19,6 +19,7 @@ mod show;
 #[cfg(feature = "tokio")]
 mod signals;
 mod store_check;
+mod store_parked;
 mod tail;
 mod topic;
 mod trace;

@@ -10,14 +10,16 @@ use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::tell;
 use super::fail::Failure;
 use super::show::{confirmed, Cell, ConfirmArgs, ListArgs, Listing, Plan};
+use crate::client::Error;
 use crate::config::keys::nearest;
-use crate::proto::body::{BrokerData, HaRuntimeInfo};
+use crate::proto::body::BrokerData;
+use crate::store::epoch::Lineage;
 
 #[derive(Debug, Subcommand)]
 pub enum BrokerCommand {
     /// Make a slave the master of its broker name, now that the master is gone
     ///
-    /// Without --id it is the slave that has most of the master's log. The other slaves follow it by themselves; the old
+    /// Without --id it is the slave with the newest log. The other slaves follow it by themselves; the old
     /// master must come back as a slave (metaq broker --broker-id).
     Promote(PromoteArgs),
 }
@@ -27,10 +29,10 @@ pub enum BrokerCommand {
 pub struct PromoteArgs {
     /// The broker's name
     pub broker: String,
-    /// The slave's id; else the one with the longest log
+    /// The slave's id; else the one with the newest log
     #[arg(long, value_name = "ID")]
     pub id: Option<i64>,
-    /// Although the master answers, or another slave does not or has more of its log
+    /// Although the master answers, or another slave is away or has a newer log: messages may be lost
     #[arg(long)]
     pub force: bool,
     #[command(flatten)]
@@ -55,12 +57,12 @@ const TRIES: usize = 3;
 struct Slave {
     id: i64,
     address: String,
-    state: HaRuntimeInfo,
+    log: Lineage,
 }
 
 impl Slave {
     fn end(&self) -> i64 {
-        self.state.ha_client_runtime_info.max_offset.max(self.state.master_commit_log_max_offset)
+        self.log.end().0 as i64
     }
 }
 
@@ -99,17 +101,30 @@ async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<ExitCode> {
             Ok(end) => {
                 let Slave { id, address, .. } = chosen;
                 tell!("slave {id} at {address} is the master of {}; its log ended at {end}", args.broker);
+                tell_promise(&cluster, &address).await;
                 return Ok(ExitCode::SUCCESS);
             }
             Err(refused) => refused,
         };
         // Another one may have been writing what it had got of the master when it was asked where its log ends.
-        let longest = choose(&self::slaves(&cluster, data).await, &args)?.clone();
-        if longest.id == chosen.id || tries == TRIES {
-            return Err(refused.into());
+        let newest = choose(&self::slaves(&cluster, data).await, &args)?.clone();
+        if newest.id == chosen.id || tries == TRIES {
+            let Error::Refused { remark, .. } = refused else { return Err(refused.into()) };
+            let hint = "start the slaves that are away; `--force` goes on without what only they have";
+            let failure = Failure::refused(&remark);
+            return Err(if remark.starts_with("AskOthers") { failure.hint(hint) } else { failure }.into());
         }
-        tell!("slave {} was not promoted, and slave {} has more of the log now: {refused}", chosen.id, longest.id);
-        (chosen, tries) = (longest, tries + 1);
+        tell!("slave {} was not promoted, and slave {} has more of the log now: {refused}", chosen.id, newest.id);
+        (chosen, tries) = (newest, tries + 1);
+    }
+}
+
+/// Says what the new master waits for.
+async fn tell_promise(cluster: &Cluster, address: &str) {
+    match cluster.admin.replication(address).await.ok().and_then(|state| state.nodes_needed) {
+        Some(1) => tell!("it is an ASYNC_MASTER: sends wait for no slave"),
+        Some(nodes) => tell!("it is a SYNC_MASTER: sends succeed while {nodes} nodes are in sync, itself included"),
+        None => {}
     }
 }
 
@@ -118,25 +133,25 @@ async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
     let mut slaves = Vec::new();
     for (id, address) in data.broker_addrs.iter().filter(|(id, _)| **id > 0) {
         match cluster.admin.replication(address).await {
-            Ok(state) => slaves.push(Slave { id: *id, address: address.clone(), state }),
+            Ok(state) => slaves.push(Slave { id: *id, address: address.clone(), log: Lineage::of(&state) }),
             Err(error) => tell!("warning: slave {id} at {address} does not answer: {error}"),
         }
     }
     slaves
 }
 
-/// The slave asked for, or the one whose log is longest.
+/// The slave asked for, or the one whose log is newest.
 fn choose<'a>(slaves: &'a [Slave], args: &PromoteArgs) -> Result<&'a Slave> {
-    let Some(longest) = slaves.iter().max_by_key(|slave| (slave.end(), -slave.id)) else {
+    let Some(newest) = slaves.iter().max_by(|one, other| one.log.compare(&other.log).then(other.id.cmp(&one.id)))
+    else {
         return Err(Failure::refused(format!("no slave of {} answers", args.broker)).into());
     };
-    let Some(id) = args.id else { return Ok(longest) };
+    let Some(id) = args.id else { return Ok(newest) };
     let Some(chosen) = slaves.iter().find(|slave| slave.id == id) else {
         return Err(Failure::refused(format!("no slave {id} of {} answers", args.broker)).into());
     };
-    if chosen.end() < longest.end() && !args.force {
-        let more = size(longest.end() - chosen.end());
-        let failure = Failure::refused(format!("slave {} has {more} more of the log than slave {id}", longest.id));
+    if chosen.log.compare(&newest.log).is_lt() && !args.force {
+        let failure = Failure::refused(format!("slave {} has a newer log than slave {id}", newest.id));
         return Err(failure.hint("promote that one, or lose what this one does not have with `--force`").into());
     }
     Ok(chosen)

@@ -345,6 +345,10 @@ async fn explained(cluster: &Cluster, topic: &str, error: anyhow::Error) -> anyh
         .is_some_and(|error| matches!(error.error, crate::client::Error::NoRoute { .. }));
     if no_route {
         return match cluster.admin.route(topic).await {
+            Ok(route) if !route.broker_datas.iter().any(|broker| broker.broker_addrs.contains_key(&0)) => {
+                let failure = Failure::unreachable(format!("no broker of topic `{topic}` has a master"));
+                failure.hint(format!("{} says what to do", cluster.command("cluster health"))).into()
+            }
             Ok(_) => {
                 let update = cluster.command(&format!("topic update {topic} --perm rw"));
                 let failure = Failure::refused(format!("topic `{topic}` may not be written to"));

@@ -12,6 +12,7 @@ use anyhow::{Context, Result};
 
 use super::console::{say, tell};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
+use crate::actors::broker::replica_group::KnownGroup;
 use crate::actors::broker::BrokerHandle;
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::settings_file::SettingsFile;
@@ -33,9 +34,10 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
         let env = real::env();
         let nameserver_address = resolve(&args.nameserver)?;
         let broker_address = resolve(&args.broker)?;
-        let mut configs = Vec::new();
-        for id in 0..=args.slaves {
-            configs.push(member_config(&args, broker_address, id)?);
+        let master = master_member(&env, &args)?;
+        let mut configs = vec![member_config(&args, broker_address, master, true)?];
+        for member in (0..=args.slaves).filter(|member| *member != master) {
+            configs.push(member_config(&args, broker_address, member, false)?);
         }
         let mut settings = NameServerSettings::default();
         apply_changed_nameserver(&mut settings, &args.data)?;
@@ -55,8 +57,6 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
         if !until_in_sync(&env, broker, slaves.len()).await {
             tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows how far they are");
         }
-        // Who is told that it is ready may ask for a route at once.
-        broker.registered().await;
         print_broker(broker, &args.data);
         for slave in slaves {
             say!("slave {}     {}", slave.shared().role.broker_id(), slave.address());
@@ -73,9 +73,36 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
 /// the one two below for old clients.
 const PORTS_BETWEEN: u16 = 10;
 
-/// The settings of the master, id 0, or of a slave. A slave stays one whatever `--set brokerRole` asks of its master.
-fn member_config(args: &UpArgs, address: SocketAddr, id: u16) -> Result<BrokerConfig> {
-    let data = if id == 0 { args.data.clone() } else { args.data.join(format!("slave-{id}")) };
+/// The id of member 0 once another one is the master; each of the others has its own number.
+const FIRST_MASTER_AS_SLAVE: u64 = 99;
+
+fn member_data(args: &UpArgs, member: u16) -> PathBuf {
+    if member == 0 {
+        args.data.clone()
+    } else {
+        args.data.join(format!("slave-{member}"))
+    }
+}
+
+/// The member that is the master: 0, or the one that was promoted last.
+fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
+    let folders = (0..=u16::MAX).map(|member| member_data(args, member));
+    let stores: Vec<PathBuf> = folders.take_while(|folder| env.disk.exists(&folder.join("config"))).collect();
+    // A store alone may have been promoted in any other group.
+    if stores.len() < 2 {
+        return Ok(0);
+    }
+    let groups = stores.iter().map(|store| Ok(KnownGroup::open(env, store)?.get())).collect::<Result<Vec<_>>>()?;
+    match groups.iter().max_by_key(|group| group.state_version).map_or(0, |group| group.promoted_id) {
+        id if id >= stores.len() as u64 => Ok(0),
+        id if id <= u64::from(args.slaves) => Ok(id as u16),
+        id => Err(UsageError(format!("slave {id} was promoted to be the master: start with `--slaves {id}`")).into()),
+    }
+}
+
+/// The settings of a member. A slave stays one whatever `--set brokerRole` asks of its master.
+fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -> Result<BrokerConfig> {
+    let data = member_data(args, id);
     let mut config = BrokerConfig {
         broker_name: "broker-a".to_owned(),
         store_path_root_dir: data.display().to_string(),
@@ -87,9 +114,11 @@ fn member_config(args: &UpArgs, address: SocketAddr, id: u16) -> Result<BrokerCo
     apply_changed(&mut config, &args.set)?;
     apply_sets(&mut config, &args.set)?;
     config.listen_port = member_port(address, id)?;
-    if id > 0 {
-        config.broker_id = u64::from(id);
+    if !is_master {
+        config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
         config.broker_role = BrokerRole::Slave;
+    }
+    if id > 0 {
         config.store_path_root_dir = data.display().to_string();
         config.store_path_commit_log = String::new();
         config.ha_listen_port = 0;
@@ -116,7 +145,10 @@ async fn start_members(
     for mut config in configs {
         config.namesrv_addr = reachable(nameserver.address()).to_string();
         let address = SocketAddr::new(address.ip(), config.listen_port);
-        members.push(BrokerHandle::start(env, config, address).await?);
+        let member = BrokerHandle::start(env, config, address).await?;
+        // The next one asks for its master at once, and who is told that all is ready for a route.
+        member.registered().await;
+        members.push(member);
     }
     Ok(())
 }

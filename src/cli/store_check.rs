@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::console::{say, tell};
-use super::EXIT_REFUSED;
+use super::{store_parked, EXIT_REFUSED};
 use crate::env::{real, Disk};
 use crate::proto::message::DelayLevels;
 use crate::store::check::{check_store, CheckOptions, CheckReport, Severity};
@@ -45,6 +45,7 @@ enum StoreCommand {
     /// Whatever keeps a broker from starting it says itself, with the file's name.
     #[command(verbatim_doc_comment)]
     Check(CheckArgs),
+    Parked(store_parked::ParkedArgs),
 }
 
 #[derive(Debug, Args)]
@@ -71,7 +72,13 @@ struct CheckArgs {
 
 /// Runs `metaq store`.
 pub fn run(args: StoreArgs) -> Result<ExitCode> {
-    let StoreCommand::Check(args) = args.command;
+    match args.command {
+        StoreCommand::Check(args) => check(args),
+        StoreCommand::Parked(args) => store_parked::run(&args),
+    }
+}
+
+fn check(args: CheckArgs) -> Result<ExitCode> {
     let disk = real::env().disk;
     let directory = args.directory.as_path();
     let log_directory = args.commit_log.clone().unwrap_or_else(|| directory.join("commitlog"));

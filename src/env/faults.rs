@@ -171,6 +171,14 @@ pub enum Canary {
     ClientSeeksAlone,
     /// The client library keeps a route whose brokers have no master until it asks for routes by itself.
     StaleRouteKept,
+    /// A promotion asks only the slaves that run.
+    AbsentSlaveIgnored,
+    /// The slave of a SYNC_MASTER becomes a master that waits for nobody.
+    PromotedForgetsQuorum,
+    /// What is cut off the log is not parked.
+    SurplusDropped,
+    /// A slave cuts its log below what is confirmed.
+    ConfirmedTruncated,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

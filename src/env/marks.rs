@@ -20,6 +20,8 @@ pub const MARKS: &[&str] = &[
     "a master that is cut off gave out no locks",
     "a master started behind another one's promotion",
     "a master started while a slave was promoted",
+    "a promotion missed a slave that does not run",
+    "a start parked what a promotion left behind",
     "a send waited for its sync too long",
     "a send waited for slaves too long",
     "a waiting pull was woken",

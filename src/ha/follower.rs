@@ -98,11 +98,10 @@ pub struct Follower {
 }
 
 impl Follower {
-    /// The slave with this id has connected; what it says first goes to `out`.
-    pub fn new(protocol: Protocol, broker_id: u64, now: Millis, out: &mut Vec<u8>) -> Follower {
+    /// A slave has connected; what it says first goes to `out`.
+    pub fn new(protocol: Protocol, slave: SlaveHandshake, now: Millis, out: &mut Vec<u8>) -> Follower {
         if protocol == Protocol::Switch {
-            let handshake = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id };
-            out.extend_from_slice(&handshake.encode());
+            out.extend_from_slice(&slave.encode());
         }
         Follower {
             protocol,
@@ -319,6 +318,8 @@ impl Follower {
 mod tests {
     use super::*;
 
+    const SLAVE: SlaveHandshake = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 1 };
+
     fn frame(at: u64, epoch: (i32, u64), confirmed: u64, part: &[u8]) -> Vec<u8> {
         let epoch = Epoch { number: epoch.0, start: PhysicalOffset(epoch.1) };
         let (at, confirmed) = (PhysicalOffset(at), PhysicalOffset(confirmed));
@@ -338,7 +339,7 @@ mod tests {
     }
 
     fn following(end: u64) -> Follower {
-        let mut follower = Follower::new(Protocol::Switch, 1, Millis(0), &mut Vec::new());
+        let mut follower = Follower::new(Protocol::Switch, SLAVE, Millis(0), &mut Vec::new());
         follower.begin(end, None, 1000, Millis(0), &mut Vec::new());
         follower
     }
@@ -402,7 +403,7 @@ mod tests {
 
     #[test]
     fn a_master_without_epochs_is_recognized() {
-        let mut follower = Follower::new(Protocol::Switch, 2, Millis(0), &mut Vec::new());
+        let mut follower = Follower::new(Protocol::Switch, SLAVE, Millis(0), &mut Vec::new());
         let header = plain::DataHeader { at: PhysicalOffset(2), size: 0 }.encode();
         on_bytes(&mut follower, &header, &mut PartBuffer::default()).unwrap();
         assert_eq!(follower.handshake(), Err(FollowError::Plain));

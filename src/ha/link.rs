@@ -100,6 +100,7 @@ pub struct Link {
     slave: Option<SlaveHandshake>,
     input: Vec<u8>,
     reports: u64,
+    first_report: Option<u64>,
     acked: Option<u64>,
     /// The slave was told that this much is confirmed.
     told: u64,
@@ -118,6 +119,7 @@ impl Link {
             slave: None,
             input: Vec::new(),
             reports: 0,
+            first_report: None,
             acked: None,
             told: 0,
             last_read: now,
@@ -143,7 +145,8 @@ impl Link {
         self.slave.as_ref()
     }
 
-    /// Up to where the slave is known to have the log. A plain peer's first report does not count: any eight bytes are one.
+    /// Up to where the slave is known to have the log. Any eight bytes are a plain peer's report, so it counts only once
+    /// it has moved on, or repeats where the log ends.
     pub fn acked(&self) -> Option<u64> {
         self.acked
     }
@@ -320,7 +323,8 @@ impl Link {
             };
             self.state = State::Transfer { next };
         }
-        if self.slave.is_some() || self.reports > 1 {
+        let first = *self.first_report.get_or_insert(reported);
+        if self.slave.is_some() || self.reports > 1 && (reported > first || reported == log.end()) {
             self.acked = self.acked.max(Some(reported));
         }
         Ok(())
@@ -395,6 +399,9 @@ mod tests {
         feed(&mut slave, 0, &log, &plain::report(PhysicalOffset(1000))).unwrap();
         assert!(feed(&mut slave, 0, &log, &plain::report(PhysicalOffset(1100))).is_err(), "not sent yet");
         assert!(feed(&mut Link::new(400, Millis(0)), 0, &log, &[0xFF; 8]).is_err());
+        let mut zeros = Link::new(400, Millis(0));
+        feed(&mut zeros, 0, &log, &[0; 32]).unwrap();
+        assert_eq!(zeros.acked(), None, "zeros are no slave");
     }
 
     #[test]
@@ -428,7 +435,7 @@ mod tests {
         assert!(matches!(link.state, State::Transfer { next } if next == 1 << 32));
         let mut two = Link::new(400, Millis(0));
         feed(&mut two, 0, &log, &[both, &plain::report(PhysicalOffset(1 << 32))].concat()).unwrap();
-        assert!(two.slave().is_none() && two.acked() == Some(1 << 32));
+        assert!(two.slave().is_none() && two.begins_at() == Some(1 << 32));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! master. None of them waits, reads a clock or touches a socket.
 
 pub mod follower;
+pub mod group;
 pub mod link;
 pub mod part_buffer;
 pub mod replicas;

@@ -89,6 +89,11 @@ impl Replicas {
         }
     }
 
+    /// Whether the slave counts by this connection, and no later one has taken its place.
+    pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
+        self.slaves.get(&id).is_some_and(|slave| slave.connection == connection)
+    }
+
     /// A connection has ended.
     pub fn on_closed(&mut self, id: SlaveId, connection: u64) {
         let Some(slave) = self.slaves.get_mut(&id).filter(|slave| slave.connection == connection) else { return };

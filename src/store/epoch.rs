@@ -9,13 +9,16 @@
 //! ```
 //! Outside controller mode nobody gives out numbers, so ours cannot be given out twice: the last three digits are the
 //! broker's id, and the first number of a new store is drawn, lest a broker that lost its disk repeat its old numbers.
+//! A master that starts has the id 0, so other digits mark the epoch of a promotion.
 
+use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError};
 use crate::env::Disk;
-use crate::proto::ha::switch::{Epoch, EPOCHS_MAX};
+use crate::proto::body::HaRuntimeInfo;
+use crate::proto::ha::switch::{Epoch, MasterHandshake, EPOCHS_MAX};
 use crate::proto::PhysicalOffset;
 
 /// The longest file that is read, in bytes.
@@ -24,6 +27,8 @@ const FILE_LEN_MAX: u64 = 1 << 20;
 const IDS: i32 = 1000;
 /// First numbers are drawn below this, in units of [`IDS`].
 const FIRST_MAX: u64 = 1_000_000;
+/// Starts of a master that may follow each other without anything of them staying in its log.
+const EMPTY_STARTS_MAX: i32 = 100;
 
 /// Why bytes are no epoch file.
 #[derive(Debug, thiserror::Error)]
@@ -122,8 +127,13 @@ impl Epochs {
     /// Begins an epoch of the master `broker_id` at `end`, where its log ends. `drawn` is any number, for the first one.
     pub fn begin(&mut self, end: PhysicalOffset, broker_id: u64, drawn: u64) -> Epoch {
         let base = self.last().map_or((drawn % FIRST_MAX + 1) as i32, |last| last.number / IDS + 1);
+        let id = match broker_id {
+            // It takes the place of empty epochs, and tells of a promotion if one of them did.
+            0 => self.0.iter().filter(|epoch| epoch.start >= end).map(|epoch| epoch.number % IDS).max().unwrap_or(0),
+            id => ((id - 1) % (IDS as u64 - 1)) as i32 + 1,
+        };
         self.cut(end);
-        let number = base.saturating_mul(IDS).saturating_add((broker_id % IDS as u64) as i32);
+        let number = base.saturating_mul(IDS).saturating_add(id);
         let start = if self.0.is_empty() { PhysicalOffset(0) } else { end };
         let epoch = Epoch { number, start };
         self.0.push(epoch);
@@ -153,10 +163,89 @@ impl Epochs {
             // A log without epochs was copied from somewhere, or is a slave's of the plain protocol.
             (None, _) if end <= master_end => Parting::At(end),
             // All of the master's log is known, and none of it is here: what it had before it lost on its way down.
-            (Some(_), Some(first)) if first.start.0 == 0 => Parting::At(first.start),
+            (Some(_), Some(first)) if first.start.0 == 0 && self.may_precede(first) => Parting::At(first.start),
+            (Some(_), Some(first)) if first.start.0 == 0 => Parting::Foreign,
             (Some(last), Some(first)) if last.number < first.number => Parting::Before(first.start),
             _ => Parting::Foreign,
         }
+    }
+
+    /// Whether a master's first epoch came of a promotion, or counts on from these: one with a new disk draws its number.
+    fn may_precede(&self, first: &Epoch) -> bool {
+        let counts_on = |own: &Epoch| (0..=EMPTY_STARTS_MAX).contains(&(first.number / IDS - own.number / IDS));
+        is_promotion(first) || self.0.iter().any(counts_on)
+    }
+
+    /// The lineage of a log with these epochs that ends at `end`.
+    pub fn up_to(&self, end: PhysicalOffset) -> Lineage {
+        let mut epochs = self.clone();
+        epochs.cut(end);
+        Lineage { epochs, end }
+    }
+}
+
+fn is_promotion(epoch: &Epoch) -> bool {
+    epoch.number % IDS != 0
+}
+
+/// Who wrote a log, and how far: enough to compare it with another broker's.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lineage {
+    epochs: Epochs,
+    end: PhysicalOffset,
+}
+
+impl From<&MasterHandshake> for Lineage {
+    fn from(master: &MasterHandshake) -> Lineage {
+        Lineage { epochs: Epochs(master.epochs.clone()), end: master.end }
+    }
+}
+
+impl Lineage {
+    /// As a broker tells it; Apache's tell no epochs. A master's last epoch counts even while it is empty.
+    pub fn of(told: &HaRuntimeInfo) -> Lineage {
+        let epochs = told.epochs.as_ref().and_then(|text| Epochs::decode(text.as_bytes()).ok()).unwrap_or_default();
+        let end = told.ha_client_runtime_info.max_offset.max(told.master_commit_log_max_offset);
+        let end = PhysicalOffset(end.max(0) as u64);
+        if told.master {
+            Lineage { epochs, end }
+        } else {
+            epochs.up_to(end)
+        }
+    }
+
+    /// Where the log ends.
+    pub fn end(&self) -> PhysicalOffset {
+        self.end
+    }
+
+    /// Which of two logs is the newer one. Where they have parted, it is the one that a promotion continued, else the one
+    /// with the later epoch, however long the other one is; where they have not, the longer one.
+    pub fn compare(&self, other: &Lineage) -> Ordering {
+        let rank = |branch: &[Epoch]| {
+            let promotion = branch.iter().rfind(|epoch| is_promotion(epoch));
+            [promotion, branch.last()].map(|epoch| epoch.map(|epoch| epoch.number))
+        };
+        let by_epochs = self.branches(other).map(|(own, theirs)| rank(own).cmp(&rank(theirs)));
+        by_epochs.unwrap_or(Ordering::Equal).then(self.end.cmp(&other.end))
+    }
+
+    /// From where on this log holds what the promotion of `master`, or of one before it, went on without.
+    pub fn left_behind_by(&self, master: &Lineage) -> Option<PhysicalOffset> {
+        let (_, theirs) = self.branches(master)?;
+        let Parting::At(at) = self.epochs.parting(self.end, master.epochs.list(), master.end) else { return None };
+        (at < self.end && theirs.iter().any(is_promotion) && self.compare(master).is_lt()).then_some(at)
+    }
+
+    /// The epochs of both behind the last common one; `None` if it cannot be told where they part.
+    fn branches<'a>(&'a self, other: &'a Lineage) -> Option<(&'a [Epoch], &'a [Epoch])> {
+        let (own, theirs) = (self.epochs.list(), other.epochs.list());
+        let common = own.iter().enumerate().rev().find_map(|(index, epoch)| {
+            let same = theirs.iter().position(|their| their == epoch)?;
+            Some((&own[index + 1..], &theirs[same + 1..]))
+        });
+        let (first, their_first) = (own.first()?, theirs.first()?);
+        common.or((first.start.0 == 0 && their_first.start.0 == 0).then_some((own, theirs)))
     }
 }
 
@@ -232,7 +321,7 @@ mod tests {
         assert_eq!((second.number, second.start.0), (4_713_002, 900));
         // All of the second is lost: the third takes its place, with another number.
         let third = own.begin(PhysicalOffset(900), 0, 1);
-        assert_eq!((third.number, third.start.0), (4_714_000, 900));
+        assert_eq!((third.number, third.start.0), (4_714_002, 900));
         assert_eq!(own.list().len(), 2);
         assert_eq!(own.of(PhysicalOffset(899)).unwrap().0, first);
         assert_eq!(own.of(PhysicalOffset(899)).unwrap().1, Some(PhysicalOffset(900)));
@@ -274,5 +363,24 @@ mod tests {
         assert_eq!(parting(&[(7, 0)], 300, &[(1, 100), (2, 200)], 500), Parting::Foreign);
         assert_eq!(parting(&[], 300, &[(1, 0)], 200), Parting::Foreign, "no epochs, and ahead");
         assert_eq!(parting(&[], 300, &[(1, 0)], 400), at(300), "a copied log");
+        assert_eq!(parting(&[(5_000, 0)], 300, &[(6_000, 0)], 0), at(0), "a power cut took all of the master's log");
+        assert_eq!(parting(&[(5_000, 0)], 300, &[(900_000, 0)], 0), Parting::Foreign, "the master has a new disk");
+    }
+
+    #[test]
+    fn a_promotion_outranks_a_longer_log() {
+        let log = |list: &[(i32, u64)], end| epochs(list).up_to(PhysicalOffset(end));
+        let promoted = log(&[(1_000, 0), (2_001, 400)], 500);
+        let (behind, old) = (log(&[(1_000, 0)], 300), log(&[(1_000, 0)], 900));
+        let started_twice = log(&[(1_000, 0), (3_000, 900)], 950);
+        for (older, newer) in [(&behind, &old), (&old, &started_twice), (&old, &promoted), (&started_twice, &promoted)]
+        {
+            assert_eq!((older.compare(newer), newer.compare(older)), (Ordering::Less, Ordering::Greater));
+        }
+        assert_eq!(old.left_behind_by(&promoted), Some(PhysicalOffset(400)));
+        assert_eq!(started_twice.left_behind_by(&promoted), Some(PhysicalOffset(400)));
+        assert_eq!(behind.left_behind_by(&promoted), None);
+        assert_eq!(promoted.left_behind_by(&started_twice), None);
+        assert_eq!(old.left_behind_by(&log(&[(1_000, 0), (2_000, 400)], 500)), None, "a loss is nobody's decision");
     }
 }

@@ -29,6 +29,7 @@ mod expire;
 mod handle;
 pub mod index;
 mod options;
+pub mod parked;
 pub(crate) mod paths;
 mod query;
 mod queue_table;

@@ -8,7 +8,7 @@
 //! replaced, say: if it went on, others would get the places of confirmed messages. So it takes none; whoever promotes the
 //! slave has all of them. A master that begins while no such slave answers goes on, and the slave refuses to follow it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,10 +20,11 @@ use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
 use crate::proto::body::route::GetBrokerMemberGroupResponseBody;
-use crate::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
+use crate::proto::body::{from_slice, ConsumerOffsetSerializeWrapper, HaRuntimeInfo};
 use crate::proto::pages::{Pages, PAGE_BYTES};
 use crate::proto::remoting::requests::{GetBrokerMemberGroup, KeptOffsetsResponse, Standing};
 use crate::proto::remoting::{own_request, request, response, Command};
+use crate::store::epoch::Lineage;
 use crate::store::FlushMode;
 
 /// How long a connection and how long an answer may take. Whoever takes longer is done without: the groups' next commits
@@ -41,7 +42,7 @@ pub async fn catch_up(shared: &Shared) {
         return;
     }
     let slaves = all_slaves(shared).await;
-    let answers = join_all(slaves.iter().map(|slave| kept_at(shared, slave))).await;
+    let answers = join_all(slaves.keys().map(|slave| kept_at(shared, slave))).await;
     let end_of = |topic: &str, id| shared.store.stored_end(topic, id);
     let (mut effects, mut moved) = (Vec::new(), 0);
     let answers: Vec<Kept> = answers.into_iter().flatten().collect();
@@ -71,7 +72,7 @@ async fn superseded(shared: &Shared) -> bool {
         let mut changing = false;
         let promoted = known.find(|(_, standing)| {
             changing |= standing.is_changing;
-            standing.is_master && standing.state_version > own
+            standing.state_version > own
         });
         if let Some((other, _)) = promoted {
             crate::sometimes!("a master started behind another one's promotion");
@@ -132,9 +133,16 @@ async fn give_up(shared: &Shared, lost: &Kept) {
     );
 }
 
-/// The addresses of all slaves of this broker's name that NameServers know.
-pub async fn all_slaves(shared: &Shared) -> BTreeSet<String> {
-    members(shared).await.into_iter().filter(|(id, _)| *id > 0).map(|(_, address)| address).collect()
+/// Addresses and ids of all slaves of this broker's name that NameServers know.
+pub async fn all_slaves(shared: &Shared) -> BTreeMap<String, u64> {
+    members(shared).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect()
+}
+
+/// The log of the master that NameServers name, if it answers.
+pub async fn lineage_of_master(env: &Env, config: &BrokerConfig) -> Option<Lineage> {
+    let (_, master) = members_of(env, config).await.into_iter().find(|(id, _)| *id == 0)?;
+    let answer = ask_at(env, &master, Command::request(request::GET_BROKER_HA_STATUS), LIMIT).await?;
+    from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|told| told.master).map(|told| Lineage::of(&told))
 }
 
 /// The addresses of all other brokers of this one's name that NameServers know.

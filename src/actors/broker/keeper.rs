@@ -11,11 +11,11 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
+use super::options::{group_rules, memory_window, topic_rules};
 use super::registrar::RegistrarMessage;
 use super::saved::Saved;
 use super::shared::{Settings, Shared};
 use super::topics_file::TopicsFile;
-use super::{group_rules, memory_window, topic_rules};
 use crate::actors::settings_file::SettingsFile;
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};

@@ -18,8 +18,9 @@ use super::timer::ApacheProgress;
 use crate::actors::net::{connect, ConnectionHandle, NoRequests};
 use crate::broker::metadata_sync::{rest_ms, Marks, Tables, ASK_EVERY_MS, HOLD_MS, RETRY_MS};
 use crate::env::Canary;
+use crate::ha::group::ReplicaGroup;
 use crate::proto::body::{
-    from_slice, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, DeletedTopics, KvTable,
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, DeletedTopics, KvTable,
     SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
@@ -72,6 +73,7 @@ pub struct Copied {
     took: Duration,
     /// Where the master's log begins, if it says so.
     log_min: Option<PhysicalOffset>,
+    group: Option<ReplicaGroup>,
     topics: Option<TopicConfigSerializeWrapper>,
     deleted: Option<DeletedTopics>,
     groups: Option<SubscriptionGroupWrapper>,
@@ -208,8 +210,20 @@ impl State {
 
     /// Returns how long to rest.
     async fn take_over(&mut self, copied: Copied) -> Duration {
-        let Copied { connection, marks, connected, took, log_min, topics, deleted, groups, offsets, delays, timed } =
-            copied;
+        let Copied {
+            connection,
+            marks,
+            connected,
+            took,
+            log_min,
+            group,
+            topics,
+            deleted,
+            groups,
+            offsets,
+            delays,
+            timed,
+        } = copied;
         let incarnation = marks.map(|marks| marks.incarnation);
         // An Apache master does not say whether it was restarted: it may have been whenever its connection ended.
         let anew = if marks.is_some() { incarnation != self.incarnation } else { connected };
@@ -235,6 +249,9 @@ impl State {
             self.timed = timed;
         }
         shared.carry_out(effects);
+        if let Some(group) = group {
+            shared.replica_group.change(|own| *own = group).await;
+        }
         (self.seen, self.incarnation, self.connection) = (marks, incarnation, Some(connection));
         match marks {
             Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),
@@ -278,13 +295,15 @@ async fn copy(
         None => connect(&shared.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?,
     };
     let clock = &*shared.env.clock;
-    let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&header(seen));
-    let answer = connection.call(clock, waiting, WAIT_LIMIT).await?;
+    let question = MetadataMarks { broker_id: shared.role.broker_id() as i64, ..header(seen) };
+    let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
+    let answer = connection.call(clock, waiting.with_body(to_vec(&shared.replica_group.get())), WAIT_LIMIT).await?;
     let marks = match answer.code {
         response::SUCCESS => Some(marks(&MetadataMarks::decode(&answer.ext_fields()?)?)),
         response::REQUEST_CODE_NOT_SUPPORTED => None,
         code => anyhow::bail!("{address} refuses with code {code}: {}", answer.remark.unwrap_or_default()),
     };
+    let group = marks.and_then(|_| from_slice(&answer.body).ok());
     let log_min = log_min(shared, &connection, &answer).await?;
     let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
     let begun = clock.monotonic();
@@ -302,7 +321,7 @@ async fn copy(
     // Behind the topics: whatever is missing among them has been noted as deleted.
     let deleted = table(shared, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
     let took = clock.monotonic().saturating_sub(begun);
-    Ok(Copied { connection, marks, connected, took, log_min, topics, deleted, groups, offsets, delays, timed })
+    Ok(Copied { connection, marks, connected, took, log_min, group, topics, deleted, groups, offsets, delays, timed })
 }
 
 /// Where the master's log begins, as its answer to the question for changes says; an Apache master is asked for it.
@@ -382,6 +401,7 @@ pub fn header(marks: Option<Marks>) -> MetadataMarks {
         offsets: offsets as i64,
         delays: delays as i64,
         min_phy_offset: 0,
+        broker_id: 0,
     }
 }
 

@@ -25,10 +25,13 @@ pub mod keeper;
 mod mender;
 pub mod metadata_sync;
 mod modules;
+mod opening;
+mod options;
 mod parked;
 mod pull;
 pub mod promotion;
 pub mod registrar;
+pub mod replica_group;
 pub mod replication;
 mod restore;
 pub mod saved;
@@ -41,7 +44,6 @@ mod topics_file;
 pub mod transaction;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -53,35 +55,28 @@ use self::delay::{DelayActor, DelayArguments, DelayMessage};
 use self::housekeeper::{Housekeeper, HousekeeperArguments, HousekeeperMessage};
 use self::identity::{advertised, ha_address, role_of};
 use self::keeper::{Keeper, KeeperArguments, KeeperMessage};
-use self::mender::{mend_at_start, Mender};
+use self::mender::Mender;
 use self::metadata_sync::{MetadataSync, MetadataSyncArguments};
+use self::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
 use self::promotion::{PromotionActor, PromotionArguments};
 use self::registrar::{Registrar, RegistrarMessage};
 use self::replication::{Replication, RunningReplication};
 use self::saved::Saved;
 use self::service::BrokerService;
-use self::shared::{monotonic, Parts, Settings, Shared};
+use self::shared::{Parts, Settings, Shared};
 use self::timer::{TimerActor, TimerMessage};
-use self::topics_file::TopicsFile;
 use self::transaction::{TransactionActor, TransactionMessage};
 use super::ha::{HaMasterHandle, HaStatus};
-use super::log_writer::{LogWriterHandle, LogWriterOptions};
+use super::log_writer::LogWriterHandle;
 use super::net::{ListenerHandle, ListenerOptions};
 use super::settings_file::SettingsFile;
-use crate::broker::groups::{GroupRules, GroupTable};
-use crate::broker::locks::QueueLocks;
-use crate::broker::offsets::{lower_to_ends, Lowered, OffsetTable};
-use crate::broker::topics::{deduplication_ms, TopicRules, TopicTable};
+use crate::broker::groups::GroupTable;
+use crate::broker::offsets::OffsetTable;
+use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
-use crate::config::broker::{BrokerConfig, FlushDiskType};
-use crate::env::{Canary, Env, Listener};
-use crate::proto::body::{ConsumerOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig};
-use crate::proto::message::system::BootOptions;
-use crate::proto::PhysicalOffset;
-use crate::store::deduplication::{self, Windows};
-use crate::store::recovery::Exit;
-use crate::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings};
-use crate::store::{self, Deduplication, FlushMode, Opened, Store, StoreError, StoreOptions};
+use crate::config::broker::BrokerConfig;
+use crate::env::{Env, Listener};
+use crate::store::Opened;
 
 /// How long sessions get to take their last answers.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -91,9 +86,7 @@ pub struct BrokerHandle {
     shared: Arc<Shared>,
     listener: ListenerHandle,
     old_clients: Option<ListenerHandle>,
-    transactions: ActorRef<TransactionMessage>,
-    delay: ActorRef<DelayMessage>,
-    timer: ActorRef<TimerMessage>,
+    workers: Workers,
     keeper: ActorRef<KeeperMessage>,
     housekeeper: ActorRef<HousekeeperMessage>,
     registrar: ActorRef<RegistrarMessage>,
@@ -123,46 +116,11 @@ impl BrokerHandle {
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
         let modules = modules::load(&*env.disk, &config.filter_modules_dir)?;
-        let root_directory = PathBuf::from(&config.store_path_root_dir);
-        env.disk
-            .create_dir_all(&root_directory)
-            .with_context(|| format!("cannot make the store's folder {}", root_directory.display()))?;
-        // The topics come first: what a queue's directory means follows from them.
-        let (topics_file, topics) = TopicsFile::open(env, &root_directory)?;
-        let (groups_file, groups) = Saved::open::<SubscriptionGroupWrapper>(env, &root_directory)?;
-        let (mut offsets_file, mut offsets) = Saved::open(env, &root_directory)?;
-        let (delays_file, delays) = Saved::open(env, &root_directory)?;
-        let (locks_file, locks) = Saved::open(env, &root_directory)?;
-        let is_new = groups.subscription_group_table.is_empty();
-        let locks = QueueLocks::load(locks, is_new, config.locks_max, monotonic(env)).with_canaries(env.canaries());
-        let mut opened = store::open(env, store_options(&config, env)).await?;
-        if mend_at_start(env, &config, advertised(env, &config, address)?, &opened).await {
-            drop(opened);
-            opened = store::open(env, store_options(&config, env)).await?;
-        }
-        let Opened { store, mut writer, dispatcher, report } = opened;
-        for repair in &report.repairs {
-            tracing::warn!("{repair}");
-        }
-        tracing::info!(exit = ?report.exit, records = report.records_read, end = report.log_end.0, "the store is open");
-        // Retention begins before it is known what waits for its time, here or at the master.
-        if role.takes_writes() || !env.canary(Canary::SlaveDeletesFirst) {
-            store.pin(Some(PhysicalOffset(0)));
-        }
-        if role.takes_writes() {
-            let usual = config.deduplication_window_ms as i64;
-            let of_topic = |topic: &TopicConfig| deduplication_ms(topic, usual);
-            let table = &topics.topic_config_table;
-            let windows = Windows {
-                of: |topic: &str| table.get(topic).map_or(0, of_topic),
-                longest_ms: table.values().map(of_topic).max().unwrap_or(0),
-            };
-            writer.set_deduplication(sent_lately(env, &store, &config, &windows)?);
-        }
-        // A slave's queues lag behind its master's offsets all the time.
-        if report.exit == Exit::Unclean && role.takes_writes() && !env.canary(Canary::OffsetsAboveEnd) {
-            lower_offsets(&store, &mut offsets, &mut offsets_file).await?;
-        }
+        let advertised = advertised(env, &config, address)?;
+        let (tables, Opened { store, mut writer, dispatcher, .. }) = opening::open(env, &config, advertised).await?;
+        let ((topics_file, topics), (groups_file, groups)) = (tables.topics, tables.groups);
+        let ((offsets_file, offsets), (delays_file, delays)) = (tables.offsets, tables.delays);
+        let (locks_file, locks) = tables.locks;
 
         let (failure_sender, failure) = watch::channel(None);
         let (root, _) = Actor::spawn(None, BrokerActor, failure_sender).await?;
@@ -179,7 +137,6 @@ impl BrokerHandle {
         let parts = (replication.quorum.clone(), replication.signal.clone());
         let writer = LogWriterHandle::start(env, writer, writer_options(&config), dispatch, parts, &root).await?;
         let replication = replication.start(&config, address, writer.clone(), &root).await?;
-        let advertised = advertised(env, &config, address)?;
 
         let mut effects = vec![Effect::PersistLocks];
         let wall = env.clock.now();
@@ -200,6 +157,7 @@ impl BrokerHandle {
                 .with_role(role.clone()),
             locks,
             modules,
+            replica_group: tables.replica_group,
             settings: Settings::new(config, advertised, &role),
             role,
         };
@@ -224,38 +182,14 @@ impl BrokerHandle {
             catch_up::catch_up(&shared).await;
         }
 
-        let (_, _) = Actor::spawn_linked(None, Mender, Arc::clone(&shared), root.get_cell()).await?;
-        // Before the other one that writes by itself: it looks at the log's end.
-        let (transactions, _) =
-            Actor::spawn_linked(None, TransactionActor, Arc::clone(&shared), root.get_cell()).await?;
-        shared.set_transactions(transactions.clone());
-
-        let arguments = DelayArguments { shared: Arc::clone(&shared), file: delays_file };
-        let (delay, _) = Actor::spawn_linked(None, DelayActor, arguments, root.get_cell()).await?;
-        let (timer, _) = Actor::spawn_linked(None, TimerActor, Arc::clone(&shared), root.get_cell()).await?;
-
-        let arguments =
-            MetadataSyncArguments { shared: Arc::clone(&shared), registrar: registrar.clone(), delay: delay.clone() };
-        let (metadata_sync, _) = Actor::spawn_linked(None, MetadataSync, arguments, root.get_cell()).await?;
-        let arguments = PromotionArguments {
-            shared: Arc::clone(&shared),
-            metadata_sync: metadata_sync.clone(),
-            delay: delay.clone(),
-            timer: timer.clone(),
-            registrar: registrar.clone(),
-        };
-        let (promotion, _) = Actor::spawn_linked(None, PromotionActor, arguments, root.get_cell()).await?;
-        shared.set_slave_actors(metadata_sync, promotion);
-
+        let workers = Workers::start(&shared, delays_file, &registrar, &root).await?;
         let (listener, old_clients) = listen(env, &shared, listener).await?;
         registrar.cast(RegistrarMessage::Register { done: None })?;
         Ok(BrokerHandle {
             shared,
             listener,
             old_clients,
-            transactions,
-            delay,
-            timer,
+            workers,
             keeper,
             housekeeper,
             registrar,
@@ -322,17 +256,17 @@ impl BrokerHandle {
             old_clients.drain(DRAIN_LIMIT).await;
         }
         let (done, stopped) = oneshot::channel();
-        if self.transactions.cast(TransactionMessage::Stop { done }).is_ok() {
+        if self.workers.transactions.cast(TransactionMessage::Stop { done }).is_ok() {
             // What it could not save is read from the log at the next start.
             let _ = stopped.await;
         }
         let (done, stopped) = oneshot::channel();
-        let delays_saved = match self.delay.cast(DelayMessage::Stop { done }) {
+        let delays_saved = match self.workers.delay.cast(DelayMessage::Stop { done }) {
             Ok(()) => stopped.await.unwrap_or_else(|_| Err("the delay scheduler has ended".to_owned())),
             Err(_) => Err("the delay scheduler has ended".to_owned()),
         };
         let (done, stopped) = oneshot::channel();
-        let timer_saved = match self.timer.cast(TimerMessage::Stop { done }) {
+        let timer_saved = match self.workers.timer.cast(TimerMessage::Stop { done }) {
             Ok(()) => stopped.await.unwrap_or_else(|_| Err("the timer has ended".to_owned())),
             Err(_) => Err("the timer has ended".to_owned()),
         };
@@ -354,37 +288,45 @@ impl BrokerHandle {
     }
 }
 
-/// After a crash no group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a
-/// second crash does not bring the old ones back.
-async fn lower_offsets(store: &Store, offsets: &mut ConsumerOffsetSerializeWrapper, file: &mut Saved) -> Result<()> {
-    let lowered = lower_to_ends(offsets, |topic, id| store.stored_end(topic, id));
-    for Lowered { key, queue_id, was, is } in &lowered {
-        crate::sometimes!("an offset stood above the end of its queue");
-        tracing::warn!(key, queue_id, was, is, "a group's offset stood above the end of its queue");
-    }
-    if !lowered.is_empty() {
-        file.save(offsets).await.map_err(anyhow::Error::msg)?;
-    }
-    Ok(())
+/// The actors that write to the log by themselves.
+struct Workers {
+    transactions: ActorRef<TransactionMessage>,
+    delay: ActorRef<DelayMessage>,
+    timer: ActorRef<TimerMessage>,
 }
 
-/// The sends that are known by their keys; none after a planted bug.
-fn sent_lately(
-    env: &Env,
-    store: &Store,
-    config: &BrokerConfig,
-    windows: &Windows<impl Fn(&str) -> i64>,
-) -> Result<Deduplication, StoreError> {
-    if env.canary(Canary::DuplicatesForgotten) {
-        return Ok(Deduplication::new(config.deduplication_max_keys));
+impl Workers {
+    /// Starts them, and those that a slave drives them with.
+    async fn start(
+        shared: &Arc<Shared>,
+        delays_file: Saved,
+        registrar: &ActorRef<RegistrarMessage>,
+        root: &ActorRef<BrokerMessage>,
+    ) -> Result<Workers> {
+        let (_, _) = Actor::spawn_linked(None, Mender, Arc::clone(shared), root.get_cell()).await?;
+        // Before the other one that writes by itself: it looks at the log's end.
+        let (transactions, _) =
+            Actor::spawn_linked(None, TransactionActor, Arc::clone(shared), root.get_cell()).await?;
+        shared.set_transactions(transactions.clone());
+
+        let arguments = DelayArguments { shared: Arc::clone(shared), file: delays_file };
+        let (delay, _) = Actor::spawn_linked(None, DelayActor, arguments, root.get_cell()).await?;
+        let (timer, _) = Actor::spawn_linked(None, TimerActor, Arc::clone(shared), root.get_cell()).await?;
+
+        let arguments =
+            MetadataSyncArguments { shared: Arc::clone(shared), registrar: registrar.clone(), delay: delay.clone() };
+        let (metadata_sync, _) = Actor::spawn_linked(None, MetadataSync, arguments, root.get_cell()).await?;
+        let arguments = PromotionArguments {
+            shared: Arc::clone(shared),
+            metadata_sync: metadata_sync.clone(),
+            delay: delay.clone(),
+            timer: timer.clone(),
+            registrar: registrar.clone(),
+        };
+        let (promotion, _) = Actor::spawn_linked(None, PromotionActor, arguments, root.get_cell()).await?;
+        shared.set_slave_actors(metadata_sync, promotion);
+        Ok(Workers { transactions, delay, timer })
     }
-    let begun = env.clock.monotonic();
-    let table = deduplication::rebuild(store, windows, config.deduplication_max_keys, env.clock.now())?;
-    if !table.is_empty() {
-        let took = env.clock.monotonic().saturating_sub(begun);
-        tracing::info!(keys = table.len(), ?took, "read which messages were sent lately");
-    }
-    Ok(table)
 }
 
 /// The main listener, and one two ports below for clients of RocketMQ before 4.5.
@@ -411,99 +353,6 @@ async fn listen(
         }
     };
     Ok((listener, old_clients))
-}
-
-/// What counts as being in memory: that part of it which `accessMessageInMemoryMaxRatio` says.
-pub fn memory_window(config: &BrokerConfig, env: &Env) -> u64 {
-    env.disk.memory() / 100 * u64::from(config.access_message_in_memory_max_ratio.min(100))
-}
-
-fn store_options(config: &BrokerConfig, env: &Env) -> StoreOptions {
-    let mut options = StoreOptions::new(&config.store_path_root_dir);
-    if !config.store_path_commit_log.is_empty() {
-        options.commit_log_dir = PathBuf::from(&config.store_path_commit_log);
-    }
-    options.segment_size = config.mapped_file_size_commit_log;
-    options.queue_file_size = config.mapped_file_size_consume_queue;
-    options.index_slots = config.max_hash_slot_num;
-    options.index_entries = config.max_index_num;
-    options.index_enabled = config.message_index_enable;
-    options.flush = flush_mode(config);
-    options.max_message_size = config.max_message_size;
-    options.delay_levels = config.delay_levels();
-    options.memory_window = memory_window(config, env);
-    options
-}
-
-/// What the settings say about how long files are kept; what contradicts itself in them is logged.
-pub fn retention_policy(config: &BrokerConfig) -> RetentionPolicy {
-    let settings = RetentionSettings {
-        delete_when: config.delete_when.clone(),
-        file_reserved_time: u32::try_from(config.file_reserved_time).unwrap_or(u32::MAX),
-        disk_max_used_space_ratio: config.disk_max_used_space_ratio,
-        disk_space_clean_forcibly_ratio: config.disk_space_clean_forcibly_ratio,
-        disk_space_warning_level_ratio: config.disk_space_warning_level_ratio,
-        clean_file_forcibly_enable: config.clean_file_forcibly_enable,
-        ..RetentionSettings::default()
-    };
-    let mut warnings = Vec::new();
-    let policy = RetentionPolicy::new(&settings, &mut warnings);
-    for warning in warnings {
-        tracing::warn!("{warning}");
-    }
-    policy
-}
-
-/// Watches the disk by the settings.
-fn disk_guard(config: &BrokerConfig, store: &Store) -> DiskGuard {
-    let directory = store.options().commit_log_dir.clone();
-    DiskGuard::new(retention_policy(config), directory, store.root().join("consumequeue"))
-}
-
-fn flush_mode(config: &BrokerConfig) -> FlushMode {
-    match config.flush_disk_type {
-        FlushDiskType::SyncFlush => FlushMode::Sync,
-        FlushDiskType::AsyncFlush => FlushMode::Async,
-    }
-}
-
-fn writer_options(config: &BrokerConfig) -> LogWriterOptions {
-    LogWriterOptions {
-        flush: flush_mode(config),
-        sync_timeout: Duration::from_millis(config.sync_flush_timeout),
-        slave_timeout: Duration::from_millis(config.slave_timeout),
-        flush_interval: Duration::from_millis(config.flush_interval_commit_log.clamp(10, 10_000)),
-    }
-}
-
-/// What the settings say about topics.
-pub fn topic_rules(config: &BrokerConfig) -> TopicRules {
-    TopicRules {
-        auto_create: config.auto_create_topic_enable,
-        validate_system: config.validate_system_topic,
-        topics_max: config.topics_max,
-    }
-}
-
-/// What the settings say about groups.
-pub fn group_rules(config: &BrokerConfig) -> GroupRules {
-    GroupRules { auto_create: config.auto_create_subscription_group, groups_max: config.groups_max }
-}
-
-fn boot_options(config: &BrokerConfig) -> BootOptions<'_> {
-    BootOptions {
-        cluster: &config.broker_cluster_name,
-        broker: &config.broker_name,
-        auto_create_topic: config.auto_create_topic_enable,
-        default_topic_queues: config.default_topic_queue_nums,
-        cluster_topic: config.cluster_topic_enable,
-        broker_topic: config.broker_topic_enable,
-        trace_topic: config.trace_topic_enable,
-        trace_topic_name: &config.msg_trace_topic_name,
-        // Whether messages are taken or not: those that were are delivered from there.
-        timer: true,
-        revive_queues: config.revive_queue_num,
-    }
 }
 
 /// Supervises the actors that a broker cannot do without.

@@ -1,5 +1,6 @@
 //! Carries out the steps by which a slave becomes the master; [`role`](crate::broker::role) says which.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,18 +12,19 @@ use tokio::sync::oneshot;
 use super::catch_up;
 use super::delay::{self, DelayMessage};
 use super::metadata_sync::MetadataSyncMessage;
+use super::opening::sent_lately;
 use super::registrar::RegistrarMessage;
-use super::sent_lately;
 use super::shared::Shared;
 use super::timer::TimerMessage;
 use crate::broker::role::{Progress, Promotion, Step, MASTER_ID};
 use crate::broker::Effect;
-use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::env::Canary;
-use crate::proto::remoting::requests::Supersede;
+use crate::ha::group::ReplicaGroup;
+use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
 use crate::proto::remoting::{own_request, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
+use crate::store::epoch::{Epochs, Lineage};
 
 /// How long another slave may take to leave the old master: it may be about to connect to it.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);
@@ -125,10 +127,10 @@ impl PromotionArguments {
         let role = &self.shared.role;
         let mut promotion = Promotion::begin(role, despite_master).map_err(|error| error.to_string())?;
         tracing::info!(id = role.broker_id(), "this slave is to become the master");
-        let mut end = PhysicalOffset(0);
+        let (mut end, mut slaves) = (PhysicalOffset(0), BTreeSet::new());
         loop {
             let step = promotion.step();
-            let result = self.carry_out(step, despite_others).await;
+            let result = self.carry_out(step, despite_others, &mut slaves).await;
             if let Err(why) = &result {
                 tracing::error!(?step, why, "a step on the way to the master failed");
             }
@@ -154,14 +156,15 @@ impl PromotionArguments {
         Ok(promoted)
     }
 
-    async fn carry_out(&self, step: Step, despite_others: bool) -> Result<(), String> {
+    /// `slaves` are the others that take part, once they have been asked.
+    async fn carry_out(&self, step: Step, despite_others: bool, slaves: &mut BTreeSet<u64>) -> Result<(), String> {
         let shared = &self.shared;
         match step {
             Step::StopFollowing => {
                 shared.replica.stop().await;
                 shared.writer.stop_following().await;
             }
-            Step::AskOthers => return self.ask_others(despite_others).await,
+            Step::AskOthers => *slaves = self.ask_others(despite_others).await?,
             Step::StopCopying => {
                 let (done, stopped) = oneshot::channel();
                 let asked = self.metadata_sync.cast(MetadataSyncMessage::Stop { done });
@@ -174,7 +177,7 @@ impl PromotionArguments {
                 self.load_sent_lately()?;
                 return shared.load_transactions().await;
             }
-            Step::SaveRole => return self.save_role().await,
+            Step::SaveRole => return self.save_role(slaves.clone()).await,
             Step::Supersede => {
                 if let Some(master) = shared.followed() {
                     self.supersede(&master.address).await;
@@ -188,26 +191,37 @@ impl PromotionArguments {
         Ok(())
     }
 
-    /// When this returns no other slave follows the old master, and none has more of its log.
-    async fn ask_others(&self, despite: bool) -> Result<(), String> {
+    /// When this returns no other slave follows the old master, and none has a newer log. Gives the ids of those that said so.
+    async fn ask_others(&self, despite: bool) -> Result<BTreeSet<u64>, String> {
         let shared = &self.shared;
         let mut others = catch_up::all_slaves(shared).await;
         others.remove(&shared.advertised.to_string());
-        let leave = Command::request(own_request::LEAVE_MASTER);
-        let answers = others.iter().map(|other| catch_up::ask(shared, other, leave.clone(), LEAVE_LIMIT));
-        for (other, answer) in others.iter().zip(join_all(answers).await) {
-            let end = answer.and_then(|answer| answer.ext("maxPhyOffset")?.parse::<u64>().ok());
-            let why = match end {
-                Some(end) if end <= shared.store.end().0 => continue,
-                Some(end) => format!("the slave at {other} has {} bytes more of the log", end - shared.store.end().0),
-                None => format!("the slave at {other} does not say that it has left the old master"),
+        let answers = join_all(others.keys().map(|other| leave_master(shared, other))).await;
+        let own = shared.ha.epochs().up_to(shared.store.end());
+        let (mut heard, mut doubts) = (BTreeSet::from([shared.role.broker_id()]), Vec::new());
+        for ((other, id), lineage) in others.iter().zip(answers) {
+            let Some(lineage) = lineage else {
+                doubts.push(format!("the slave at {other} does not say that it has left the old master"));
+                continue;
             };
+            heard.insert(*id);
+            if lineage.compare(&own).is_gt() {
+                doubts.push(format!("the slave at {other} has a newer log, which ends at {}", lineage.end().0));
+            }
+        }
+        let absent = shared.replica_group.get().decisive_absentees(&heard);
+        if let Some(ids) = absent.filter(|_| !shared.env.canary(Canary::AbsentSlaveIgnored)) {
+            crate::sometimes!("a promotion missed a slave that does not run");
+            doubts.push(format!("the slaves {ids:?} are away, and may be the only ones with acknowledged messages"));
+        }
+        for why in doubts {
             if !despite {
                 return Err(why);
             }
             tracing::warn!(why, "promoted all the same");
         }
-        Ok(())
+        heard.remove(&shared.role.broker_id());
+        Ok(heard)
     }
 
     /// Tells the old master, in a second. Says whether it takes no messages now.
@@ -262,28 +276,41 @@ impl PromotionArguments {
         Ok(())
     }
 
-    async fn save_role(&self) -> Result<(), String> {
+    async fn save_role(&self, slaves: BTreeSet<u64>) -> Result<(), String> {
         // Should it start again before it knows who holds what.
         self.shared.locks().on_promoted(self.shared.now());
         self.shared.carry_out_now(vec![Effect::PersistLocks]).await?;
-        let role = master_role(&self.shared.settings().config);
-        let name = if role == BrokerRole::SyncMaster { "SYNC_MASTER" } else { "ASYNC_MASTER" };
-        let text = format!("brokerRole={name}\nbrokerId={MASTER_ID}\n");
-        let updated = self.shared.update_settings(text).await?;
-        updated.map(drop).map_err(|error| error.to_string())
+        let (shared, nodes_needed) = (&self.shared, self.nodes_needed());
+        let role = match nodes_needed {
+            1 => "ASYNC_MASTER".to_owned(),
+            needed => format!("SYNC_MASTER\ninSyncReplicas={needed}"),
+        };
+        let updated = shared.update_settings(format!("brokerRole={role}\nbrokerId={MASTER_ID}\n")).await?;
+        updated.map_err(|error| error.to_string())?;
+        let (promoted_id, state_version) = (shared.role.broker_id(), shared.topics().version().state_version);
+        let group = ReplicaGroup { nodes_needed, promoted_id, slaves, state_version };
+        shared.replica_group.change(|own| *own = group).await;
+        Ok(())
+    }
+
+    /// A slave goes on with its master's promise, unless its own settings make another.
+    fn nodes_needed(&self) -> usize {
+        match self.shared.settings().config.in_sync_replicas {
+            0 if self.shared.env.canary(Canary::PromotedForgetsQuorum) => 1,
+            0 => self.shared.replica_group.get().nodes_needed.max(1),
+            needed => needed as usize,
+        }
     }
 
     fn take_writes(&self) {
         let shared = &self.shared;
-        let settings = shared.settings();
-        let mut config = settings.config.clone();
-        config.broker_role = master_role(&config);
+        let config = &shared.settings().config;
         shared.locks().on_promoted(shared.now());
         shared.ha.set_slave(false);
-        shared.ha.quorum().set_needed(config.replicas_needed());
+        shared.ha.quorum().set_needed(self.nodes_needed());
         let mut effects = Vec::new();
         let progress = shared.delays().snapshot(shared.wall());
-        *shared.delays() = delay::restored(&shared.store, &config, progress, &mut effects);
+        *shared.delays() = delay::restored(&shared.store, config, progress, &mut effects);
         shared.carry_out(effects);
         // Until the timer knows what waits.
         shared.store.pin(Some(PhysicalOffset(0)));
@@ -292,10 +319,9 @@ impl PromotionArguments {
     }
 }
 
-/// What a slave becomes: it waits for copies as its own settings say, since nobody else can tell.
-fn master_role(config: &BrokerConfig) -> BrokerRole {
-    match config.in_sync_replicas {
-        0 | 1 => BrokerRole::AsyncMaster,
-        _ => BrokerRole::SyncMaster,
-    }
+/// Has another slave leave the old master, and gives its log as it stays.
+async fn leave_master(shared: &Shared, other: &str) -> Option<Lineage> {
+    let answer = catch_up::ask(shared, other, Command::request(own_request::LEAVE_MASTER), LEAVE_LIMIT).await?;
+    let end = LeaveMasterResponse::decode(&answer.ext_fields().ok()?).ok()?.end;
+    Some(Epochs::decode(&answer.body).unwrap_or_default().up_to(PhysicalOffset(end.try_into().ok()?)))
 }

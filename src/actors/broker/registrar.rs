@@ -226,6 +226,11 @@ impl State {
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = Duration::from_millis(self.shared.settings().config.register_broker_timeout_ms).min(self.period);
         let nameserver = &mut self.nameservers[index];
+        // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
+        if self.shared.role.is_fenced() {
+            nameserver.told = self.change;
+            return;
+        }
         if std::mem::replace(&mut nameserver.busy, true) {
             nameserver.again = true;
             return;

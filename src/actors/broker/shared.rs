@@ -18,8 +18,9 @@ use super::errors::store_failure;
 use super::housekeeper::HousekeeperMessage;
 use super::keeper::{KeeperMessage, SettingsError};
 use super::metadata_sync::MetadataSyncMessage;
+use super::options::retention_policy;
 use super::promotion::{Promoted, PromotionMessage};
-use super::retention_policy;
+use super::replica_group::KnownGroup;
 use super::timer::{TimerStatus, RECALLS_PER_SECOND_MAX};
 use super::transaction::{HalfMessages, TransactionMessage, TransactionRequest};
 use crate::actors::ha::{HaState, Leader, ReplicaHandle};
@@ -144,6 +145,8 @@ pub struct Shared {
     pub half_messages: HalfMessages,
     /// How far the timer is.
     pub timer: TimerStatus,
+    /// The brokers of this name, whether they run or not.
+    pub replica_group: KnownGroup,
     /// Filters in WebAssembly.
     pub modules: Modules,
     /// Topics, for lookups.
@@ -189,6 +192,8 @@ pub struct Parts {
     pub replica: ReplicaHandle,
     /// All settings.
     pub settings: Settings,
+    /// See [`Shared`].
+    pub replica_group: KnownGroup,
     /// Filter modules as loaded.
     pub modules: Modules,
     /// Topics as loaded.
@@ -206,7 +211,7 @@ pub struct Parts {
 impl Shared {
     /// A broker's shared state. [`Shared::set_actors`] comes next, before any request.
     pub fn new(parts: Parts) -> Self {
-        let Parts { env, store, writer, advertised, ha_address, role, ha, replica, .. } = parts;
+        let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
         let config = &settings.config;
         let instance = env.rng.next_u64();
@@ -217,6 +222,7 @@ impl Shared {
             metadata_changed: Notify::new(),
             knows_deletions: AtomicBool::new(false),
             modules,
+            replica_group,
             ha_address,
             role,
             ha,

@@ -1,19 +1,21 @@
 //! A slave's connection to its master.
 
 use std::future::poll_fn;
+use std::io;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use futures::future::{select, Either};
 use futures::FutureExt;
 
 use super::damage::next_record;
-use super::replica::{End, Following};
+use super::replica::{End, Following, CONNECT_LIMIT};
 use super::FollowState;
 use crate::actors::log_writer::Change;
 use crate::env::{BoxFuture, Canary, Stream};
-use crate::ha::follower::{Follower, Protocol, GATHERED_BYTES};
+use crate::ha::follower::{FollowError, Follower, Protocol, GATHERED_BYTES};
 use crate::ha::part_buffer::PartBuffer;
-use crate::proto::ha::switch::MasterHandshake;
+use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 use crate::store::{FlushMode, ReplicateError};
@@ -39,11 +41,45 @@ pub(super) struct MasterLink<'a> {
 }
 
 impl<'a> MasterLink<'a> {
-    /// A connection to a master that is addressed in this protocol.
-    pub(super) fn new(task: &'a Following, stream: Box<dyn Stream>, protocol: Protocol) -> MasterLink<'a> {
+    /// Connects to a master that is addressed in this protocol. What a `learner` reports counts for no send.
+    pub(super) async fn open(task: &'a Following, protocol: Protocol, learner: bool) -> Result<MasterLink<'a>, End> {
+        let env = task.ha.env();
+        let stream = match select(env.net.connect(&task.master.ha_address), env.clock.sleep(CONNECT_LIMIT)).await {
+            Either::Left((stream, _)) => stream?,
+            Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
+        };
+        let slave = SlaveHandshake { sync_from_last_file: false, async_learner: learner, broker_id: task.broker_id };
         let mut out = Vec::new();
-        let follower = Follower::new(protocol, task.broker_id, task.now(), &mut out);
-        MasterLink { task, stream, follower, out, written: 0, seen: 0, log: PartBuffer::default(), protocol }
+        let follower = Follower::new(protocol, slave, task.now(), &mut out);
+        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log: PartBuffer::default(), protocol })
+    }
+
+    /// Whether the master's log has other bytes than these at `at`; `false` if it has expired there. Nothing is appended.
+    pub(super) async fn differs(mut self, at: u64, mut own: &[u8]) -> Result<bool, End> {
+        if self.protocol == Protocol::Switch {
+            self.handshake().await?;
+        }
+        let (task, began) = (self.task, self.task.now());
+        self.follower.begin(at, None, task.ha.store().options().segment_size, began, &mut self.out);
+        while !own.is_empty() {
+            let taken = self.follower.take(&mut self.log)?;
+            if taken.begins_at.is_some() {
+                break;
+            }
+            let (now, later) = own.split_at(own.len().min(self.log.len()));
+            if !self.log.bytes().starts_with(now) {
+                return Ok(true);
+            }
+            self.log.drop_front(now.len());
+            own = later;
+            if task.is_stopped() || task.now().since(began) > FIRST_BYTES_MS {
+                return Err(FollowError::Silent.into());
+            }
+            if !taken.news {
+                self.turn().await?;
+            }
+        }
+        Ok(false)
     }
 
     /// What the master says first.

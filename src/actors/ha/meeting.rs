@@ -2,15 +2,20 @@
 
 use std::sync::Arc;
 
+use super::master_link::MasterLink;
 use super::replica::{End, Following, CONNECT_LIMIT};
 use crate::actors::log_writer::Change;
 use crate::actors::net::{connect, NoRequests};
+use crate::ha::follower::Protocol;
 use crate::proto::body::{from_slice, KvTable};
 use crate::proto::ha::switch::MasterHandshake;
 use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
 use crate::store::StoreError;
+
+/// Bytes at the end of a log without epochs that are compared with the master's.
+const COMPARED_BYTES: u64 = 64 << 10;
 
 impl Following {
     /// Compares this log with the master's and takes back what the master does not have.
@@ -19,7 +24,15 @@ impl Following {
         let end = store.end();
         let epochs = self.ha.epochs();
         match epochs.parting(end, &master.epochs, master.end) {
+            Parting::At(_) if epochs.last().is_none() => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.take_back(Epochs::clone(&epochs), at).await {
+                Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
+                    Err(End::Refused(format!(
+                        "a promotion went on without what this log has from {} on: start this slave again, and it parks \
+                         that and follows",
+                        at.0
+                    )))
+                }
                 Err(End::Store(StoreError::Confirmed { confirmed })) => Err(End::Refused(format!(
                     "the master's log and this one part at {}, and what is here up to {} is confirmed: promote this \
                      slave, or move its store away to have it copy the master anew",
@@ -61,7 +74,31 @@ impl Following {
         if end < oldest && oldest.is_multiple_of(store.options().segment_size) {
             self.operate(Change::BeginAnew(PhysicalOffset(oldest))).await?;
         }
+        if end > oldest {
+            self.compare_tails(Protocol::Plain).await?;
+        }
         Ok(store.end().0 == newest)
+    }
+
+    /// Where no epoch vouches for this log, its last records are fetched once more, over a connection of their own. Each
+    /// record holds its time, its host and its checksum, so those of another log differ.
+    async fn compare_tails(&self, protocol: Protocol) -> Result<(), End> {
+        let store = self.ha.store();
+        let end = store.end().0;
+        let last_file = end.saturating_sub(1) / store.options().segment_size * store.options().segment_size;
+        // For 0 an Apache master begins with its newest file.
+        let from = end.saturating_sub(COMPARED_BYTES).max(last_file).max(1);
+        let mut own = Vec::new();
+        if from >= end || !store.transfer(PhysicalOffset(from), (end - from) as usize, &mut own)? {
+            return Ok(());
+        }
+        if MasterLink::open(self, protocol, true).await?.differs(from, &own).await? {
+            return Err(End::Refused(format!(
+                "the master has other records than this log before {end}: move this slave's store away to have it copy the \
+                 master anew"
+            )));
+        }
+        Ok(())
     }
 
     /// Where the log of an Apache master begins and ends, if it answers.

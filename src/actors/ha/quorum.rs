@@ -126,6 +126,11 @@ impl Quorum {
         self.tell();
     }
 
+    /// See [`Replicas::is_current`].
+    pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
+        self.replicas().is_current(id, connection)
+    }
+
     /// A slave's connection has ended.
     pub fn closed(&self, id: SlaveId, connection: u64) {
         self.replicas().on_closed(id, connection);

@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
 use futures::lock::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
@@ -275,12 +274,7 @@ impl Following {
 
     /// One connection from its beginning to its end.
     async fn connect(&self, protocol: Protocol) -> Result<(), End> {
-        let env = self.ha.env();
-        let stream = match select(env.net.connect(&self.master.ha_address), env.clock.sleep(CONNECT_LIMIT)).await {
-            Either::Left((stream, _)) => stream?,
-            Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
-        };
-        let mut link = MasterLink::new(self, stream, protocol);
+        let mut link = MasterLink::open(self, protocol, false).await?;
         let mut may_be_silent = true;
         match protocol {
             Protocol::Switch => {

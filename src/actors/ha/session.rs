@@ -35,6 +35,8 @@ pub(super) enum End {
     Expired { at: u64 },
     #[error("this broker serves no slaves any more")]
     Stopped,
+    #[error("another connection speaks for slave {id}: it has come again, or two slaves have that brokerId")]
+    Replaced { id: u64 },
 }
 
 /// A connection to a slave.
@@ -76,6 +78,12 @@ impl Session {
             let now = self.now();
             self.link.on_tick(now, &self.ha)?;
             self.note_slave();
+            // Left open it would never count again. Plain slaves of one machine cannot be told apart, and are all served.
+            if let Some(slave @ SlaveId::Broker(id)) = self.slave {
+                if !self.ha.quorum().is_current(slave, self.number) {
+                    return Err(End::Replaced { id });
+                }
+            }
             self.gather(now)?;
             let wait = Duration::from_millis(self.link.wake_at().since(now).max(1));
             let mut timer = self.ha.env().clock.sleep(wait);

@@ -140,7 +140,7 @@ fn judge(broker: &Broker, all: &[Broker]) -> (State, String) {
     } else if behind >= BEHIND_WARNS {
         (State::Warning, format!("the index is {behind:.0} bytes behind"))
     } else {
-        replication(broker, all).unwrap_or((State::Ok, percent))
+        replication(broker, all).or_else(|| parked(broker)).unwrap_or((State::Ok, percent))
     }
 }
 
@@ -154,12 +154,19 @@ fn replication(broker: &Broker, all: &[Broker]) -> Option<(State, String)> {
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
         return Some((State::Failed, why));
     }
-    let master = all.iter().find(|other| other.id == 0 && other.name == broker.name);
+    let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
+        return Some((State::Failed, format!("has no master: start it, or `metaq broker promote {}`", broker.name)));
+    };
     // What an Apache master tells of its slaves names none.
-    master.and_then(|master| master.number("haNodesInSync"))?;
+    master.number("haNodesInSync")?;
     match broker.at_master(all) {
         None => Some((State::Failed, "does not copy its master's log".to_owned())),
         Some(slave) if !slave.in_sync => Some((State::Warning, format!("{} bytes behind its master", slave.diff))),
         Some(_) => None,
     }
+}
+
+fn parked(broker: &Broker) -> Option<(State, String)> {
+    broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
+    Some((State::Warning, "has cut messages off its log: see `metaq store parked`".to_owned()))
 }

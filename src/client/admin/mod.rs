@@ -91,12 +91,13 @@ impl Admin {
     /// Addresses of all masters by broker name.
     async fn masters(&self) -> Result<Vec<(String, String)>, Error> {
         let brokers = self.clusters().await?.broker_addr_table;
+        let first = brokers.keys().next().cloned();
         let master = |(name, broker): (String, crate::proto::body::BrokerData)| {
             broker.broker_addrs.into_iter().find(|(id, _)| *id == 0).map(|(_, address)| (name, address))
         };
         let masters: Vec<_> = brokers.into_iter().filter_map(master).collect();
         if masters.is_empty() {
-            return Err(Error::NoBroker { broker: "any".into() });
+            return Err(Error::NoBroker { broker: first.unwrap_or_else(|| "any".into()) });
         }
         Ok(masters)
     }

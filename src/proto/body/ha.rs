@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct HaRuntimeInfo {
+    /// metaq's own: the epochs of its log, as their file has them.
+    pub epochs: Option<String>,
     /// Of a slave: how it follows its master.
     pub ha_client_runtime_info: HaClientRuntimeInfo,
     /// Of a master: its slaves.
@@ -16,6 +18,10 @@ pub struct HaRuntimeInfo {
     pub master: bool,
     /// Where the log ends.
     pub master_commit_log_max_offset: i64,
+    /// metaq's own: nodes that hold a message before a master acknowledges it, itself included.
+    pub nodes_needed: Option<i32>,
+    /// metaq's own: files of messages that were cut off its log.
+    pub parked_files: Option<i32>,
 }
 
 /// One slave as its master sees it.

@@ -1,7 +1,7 @@
 //! Taking back the end of the log: what a slave has and its master lost, and what nobody has confirmed yet.
 //!
-//! Nothing confirmed is ever taken back. So nothing that readers, the index or consumers have seen changes; only queue
-//! entries that nobody may see go, and the bytes behind.
+//! While the store serves, nothing confirmed is taken back. So nothing that readers, the index or consumers have seen
+//! changes; only queue entries that nobody may see go, and the bytes behind, which are [parked](crate::store::parked).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use super::{LogWriter, Unconfirmed};
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::record::BodyCrc;
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, EntryBlock};
@@ -29,7 +29,16 @@ impl LogWriter {
         let limit = self.upkeep.confirmed_before();
         // The index holds only what was confirmed.
         let indexed = self.store.index.as_ref().map_or(0, |_| self.store.dispatched().0);
-        let limit = limit.0.max(indexed).max(self.store.log.min());
+        self.unconfirm(PhysicalOffset(limit.0.max(indexed).max(self.store.log.min())))
+    }
+
+    /// For the start, before anybody reads: nothing is confirmed above `limit`, the end of a record. If the log is then cut
+    /// below what the index holds, the store has to be opened anew.
+    ///
+    /// # Errors
+    /// If queue files cannot be read.
+    pub fn unconfirm(&mut self, limit: PhysicalOffset) -> Result<(), StoreError> {
+        let limit = limit.0;
         self.confirm_limit = Some(limit);
         if limit >= self.position {
             return Ok(());
@@ -99,6 +108,9 @@ impl LogWriter {
         if end >= self.position {
             return Ok(());
         }
+        if self.store.env.canary(Canary::ConfirmedTruncated) {
+            self.unconfirm(PhysicalOffset(end))?;
+        }
         // What the master said is confirmed counts, whether it has been synced here or not.
         let told = self.confirm_limit.map_or(self.position, |limit| limit.min(self.position));
         let confirmed = self.store.log.confirmed().max(told);
@@ -106,7 +118,15 @@ impl LogWriter {
             return Err(StoreError::Confirmed { confirmed: PhysicalOffset(confirmed) });
         }
         crate::sometimes!("the end of a log was taken back");
-        tracing::warn!(from = end, to = self.position, "the end of the log is taken back: the master does not have it");
+        if !self.store.env.canary(Canary::SurplusDropped) {
+            self.store.park(end..self.position).await.map_err(StoreError::io("park the end of the log"))?;
+        }
+        tracing::warn!(
+            from = end,
+            to = self.position,
+            "the end of the log is cut off, for the master does not have it; `metaq store parked {}` shows the messages",
+            self.store.options.root.display()
+        );
         self.forget_lengths(end).await?;
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
@@ -127,7 +147,7 @@ impl LogWriter {
         let table = table.map_err(|error| StoreError::io("forget the queues' lengths")(io::Error::other(error)))?;
         self.store.queues_synced.store(0, Ordering::Release);
         (self.last_record, self.last_store_time) = (last, stored);
-        self.upkeep.begin_again(table, stored).await.map_err(StoreError::io("save the checkpoint"))
+        self.upkeep.begin_again(table, end, stored).await.map_err(StoreError::io("save the checkpoint"))
     }
 
     /// Where the last record before `end` begins and when it was stored.

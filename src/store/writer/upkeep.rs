@@ -146,13 +146,19 @@ impl Upkeep {
         Ok((files, self.checkpoint.current))
     }
 
-    /// The log was cut behind a record stored at `store_time`: no queue's length is known on disk, and nothing that was
+    /// The log is cut at `end`, behind a record stored at `store_time`: no queue's length is known on disk, and nothing that was
     /// stored later is. The state's files must be here.
-    pub(super) async fn begin_again(&mut self, queue_table: ConfigFile, store_time: Millis) -> io::Result<()> {
+    pub(super) async fn begin_again(
+        &mut self,
+        queue_table: ConfigFile,
+        end: u64,
+        store_time: Millis,
+    ) -> io::Result<()> {
         let state = &mut self.checkpoint;
         let checkpoint = &mut state.current;
         checkpoint.physic_msg_timestamp = checkpoint.physic_msg_timestamp.min(store_time);
         checkpoint.logics_msg_timestamp = checkpoint.logics_msg_timestamp.min(store_time);
+        checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(end as i64);
         state.gathering = None;
         let Some(files) = &mut state.files else { return Err(io::Error::other("an earlier save has not come back")) };
         files.queue_table = queue_table;

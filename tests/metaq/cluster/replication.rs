@@ -314,3 +314,72 @@ async fn junk_on_the_ha_port_harms_nobody() {
     assert!(answer.ext("msgId").is_some() && answer.ext("queueOffset") == Some("0"));
     master.stop().await;
 }
+
+/// RES-4 on the port for slaves, which takes 256 connections at a time.
+#[tokio::test]
+async fn res_4_port_scans_leave_room_for_slaves() {
+    let master = master("").await;
+    for scan in 0..1000 {
+        let mut stream = TcpStream::connect(ha_address(&master)).await.unwrap();
+        stream.write_all(&[1; 3][..scan % 2 * 3]).await.unwrap();
+    }
+    send_many(&master, 0, 3).await;
+    caught_up(&master, &Broker::start(&slave_settings(&master, 1).await).await).await;
+}
+
+#[tokio::test]
+async fn a_log_without_epochs_follows_only_if_its_last_records_are_the_masters() {
+    let (own, other) = (master("").await, master("").await);
+    // Records of the same sizes: the other log ends where one of the master's records does.
+    send_many(&own, 0, 10).await;
+    send_many(&other, 0, 5).await;
+    let copy = Broker::start(&slave_settings(&own, 1).await).await;
+    caught_up(&own, &copy).await;
+    let forget = async |_: &metaq::env::Env, store: &Path| {
+        std::fs::remove_file(store.join("epochFileCheckpoint")).unwrap();
+        let _ = std::fs::remove_file(store.join("epochFileCheckpoint.bak"));
+    };
+    let copy = copy.restarted_after(forget).await;
+    let other = other.restarted_with_after(&slave_settings(&own, 2).await, forget).await;
+    send_many(&own, 10, 12).await;
+    caught_up(&own, &copy).await;
+    let refuses = |state| matches!(state, FollowState::Refusing(why) if why.contains("has other records"));
+    until(&own.env, async || refuses(other.handle().ha_status().following).then_some(())).await;
+    assert_eq!(own.handle().ha_status().in_sync, 2);
+}
+
+#[tokio::test]
+async fn a_slave_counts_again_after_another_had_its_id() {
+    let master = master("").await;
+    send_many(&master, 0, 3).await;
+    let slave = Broker::start(&slave_settings(&master, 1).await).await;
+    caught_up(&master, &slave).await;
+    let double = Broker::start(&slave_settings(&master, 1).await).await;
+    caught_up(&master, &double).await;
+    double.stop().await;
+    send_many(&master, 3, 4).await;
+    until(&master.env, async || master.handle().ha_status().slaves.pop().filter(|slave| slave.behind == Some(0))).await;
+}
+
+/// ROL-2, ROL-4: a start shows nothing that was not confirmed, and gives none of its offsets away.
+#[tokio::test]
+async fn rol_2_rol_4_what_is_not_confirmed_keeps_its_offsets_and_stays_unseen() {
+    let master = master("brokerRole=SYNC_MASTER\n").await;
+    let slave = Broker::start(&slave_settings(&master, 1).await).await;
+    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    send_many(&master, 0, 10).await;
+    let (folder, settings) = slave.stop_and_keep().await;
+    let send_alone = async |master: &Broker, offsets: std::ops::Range<u32>| {
+        for offset in offsets {
+            let answer = master.client().await.ask(send_command("orders", "alone", &[])).await;
+            assert_ne!(answer.code, response::SUCCESS);
+            assert_eq!(answer.ext("queueOffset"), Some(&*offset.to_string()));
+        }
+    };
+    send_alone(&master, 10..13).await;
+    let master = master.restarted().await;
+    send_alone(&master, 13..15).await;
+    assert_eq!(master.client().await.wait_messages("audit", "orders", 0).await.len(), 10);
+    caught_up(&master, &Broker::start_again(folder, &settings).await).await;
+    assert_eq!(master.client().await.wait_messages("audit", "orders", 0).await.len(), 15);
+}

@@ -8,21 +8,30 @@ use futures::pin_mut;
 use super::exports::{asked, page};
 use super::{Call, Refused};
 use crate::actors::broker::metadata_sync::{header, marks};
+use crate::actors::broker::shared::Shared;
 use crate::actors::ha::FollowState;
 use crate::broker::metadata_sync::{tells_now, HOLD_MS, PROGRESS_EVERY_MS};
 use crate::broker::BrokerError;
+use crate::ha::group::ReplicaGroup;
 use crate::ha::replicas::SlaveId;
-use crate::proto::body::{to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo};
+use crate::proto::body::{
+    from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
+};
 use crate::proto::remoting::requests::{
     ExchangeBrokerHaInfo, KeptOffsetsResponse, LeaveMasterResponse, MetadataMarks, PromoteBroker,
     PromoteBrokerResponse, Standing, Supersede,
 };
 use crate::proto::remoting::{request, Response};
+use crate::store::parked;
 
 /// 70001. Answered when something has changed that the slave does not have.
 pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
-    let seen = marks(&MetadataMarks::decode(&call.ext()?)?);
+    let question = MetadataMarks::decode(&call.ext()?)?;
+    let (seen, seen_group) = (marks(&question), from_slice::<ReplicaGroup>(&call.command.body).ok());
     let shared = &call.shared;
+    if shared.role.takes_writes() {
+        remember_slave(shared, question.broker_id.max(0) as u64).await;
+    }
     let asked = shared.now();
     loop {
         // Registered before the tables are looked at: whatever changes from then on wakes.
@@ -33,13 +42,28 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
             return Err(BrokerError::NotAMaster.into());
         }
         let (now, waited_ms) = (shared.marks(), shared.now().since(asked) as i64);
-        if tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
+        let group = shared.replica_group.get();
+        let regrouped = seen_group.as_ref().is_some_and(|seen| *seen != group);
+        if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
             let min_phy_offset = shared.store.min().0 as i64;
-            return Ok(Response::success().with_ext(&MetadataMarks { min_phy_offset, ..header(Some(now)) }));
+            let marks = MetadataMarks { min_phy_offset, ..header(Some(now)) };
+            return Ok(Response::success().with_ext(&marks).with_body(to_vec(&group)));
         }
         let look_again = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
         let pause = shared.env.clock.sleep(Duration::from_millis(look_again as u64));
         select(changed, pause).await;
+    }
+}
+
+/// Brings a master's group up to date; its other slaves hear of a new one at once.
+async fn remember_slave(shared: &Shared, id: u64) {
+    let (nodes_needed, state_version) = (shared.ha.quorum().needed(), shared.topics().version().state_version);
+    let changed = shared.replica_group.change(|group| {
+        (group.nodes_needed, group.state_version) = (nodes_needed, state_version);
+        group.add(id);
+    });
+    if changed.await {
+        shared.metadata_changed.notify_waiters();
     }
 }
 
@@ -82,7 +106,8 @@ pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
         return Err("this broker is the master".to_owned().into());
     }
     shared.leave_master().await;
-    Ok(Response::success().with_ext(&LeaveMasterResponse { end: shared.store.end().0 as i64 }))
+    let answer = LeaveMasterResponse { end: shared.store.end().0 as i64 };
+    Ok(Response::success().with_ext(&answer).with_body(shared.ha.epochs().encode()))
 }
 
 /// 70006
@@ -91,7 +116,11 @@ pub fn standing(call: &Call) -> Response {
     Response::success().with_ext(&Standing {
         is_master: shared.role.takes_writes(),
         is_changing: shared.role.is_changing(),
-        state_version: shared.topics().version().state_version,
+        state_version: match shared.role.takes_writes() {
+            true => shared.topics().version().state_version,
+            // Not that of its tables, which a promotion that came to nothing has raised as well.
+            false => shared.replica_group.get().state_version,
+        },
     })
 }
 
@@ -142,7 +171,11 @@ pub fn ha_status(call: &Call) -> Response {
         FollowState::Refusing(why) => Some(why.clone()),
         _ => None,
     };
+    let parked = parked::files(&*call.shared.env.disk, &call.shared.store.options().root);
     Response::success().with_body(to_vec(&HaRuntimeInfo {
+        epochs: Some(call.shared.ha.epochs().encode()),
+        nodes_needed: Some(status.needed as i32),
+        parked_files: parked.ok().map(|files| files.len() as i32),
         master: !status.is_slave,
         master_commit_log_max_offset: status.end as i64,
         in_sync_slave_nums: if status.is_slave { 0 } else { status.in_sync.saturating_sub(1) as i32 },

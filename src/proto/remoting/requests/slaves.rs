@@ -6,7 +6,7 @@ use super::fields::ext_fields;
 
 ext_fields! {
     /// 70001, and its answer: how far the tables are that a slave has, and that its master has. Each counts the changes of
-    /// one life of the master's process.
+    /// one life of the master's process. The body of either is the replica group as its sender knows it.
     pub struct MetadataMarks {
         /// That life; 0 in a request: none is known yet.
         incarnation: i64 = "incarnation",
@@ -16,6 +16,8 @@ ext_fields! {
         delays: i64 = "delays",
         /// In an answer where the master's log begins.
         min_phy_offset: i64 = "minPhyOffset" or 0,
+        /// In a request the slave's id.
+        broker_id: i64 = "brokerId" or 0,
     }
 }
 
@@ -56,7 +58,7 @@ ext_fields! {
         is_master: bool = "master" or false,
         /// It is being promoted.
         is_changing: bool = "changing" or false,
-        /// Each promotion raises it.
+        /// Each promotion raises it. Who is no master tells that of the last one it knew.
         state_version: i64 = "stateVersion" or 0,
     }
 }
@@ -82,7 +84,7 @@ ext_fields! {
 }
 
 ext_fields! {
-    /// The answer to 70004.
+    /// The answer to 70004, whose body holds the slave's epochs.
     pub struct LeaveMasterResponse {
         /// Where the slave's log ends, for good until it follows another one.
         end: i64 = "maxPhyOffset",

@@ -1,0 +1,149 @@
+//! The first half of a broker's start: its files are read and put right, while nobody else can touch them.
+
+use std::net::SocketAddr;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+
+use super::catch_up;
+use super::mender::mend_at_start;
+use super::options::store_options;
+use super::replica_group::KnownGroup;
+use super::replication::is_slave;
+use super::saved::Saved;
+use super::shared::monotonic;
+use super::topics_file::TopicsFile;
+use crate::broker::locks::QueueLocks;
+use crate::broker::offsets::{lower_to_ends, Lowered};
+use crate::broker::topics::deduplication_ms;
+use crate::config::broker::BrokerConfig;
+use crate::env::{Canary, Env};
+use crate::proto::body::{
+    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig,
+    TopicConfigSerializeWrapper,
+};
+use crate::proto::PhysicalOffset;
+use crate::store::deduplication::{self, Windows};
+use crate::store::epoch::EpochFile;
+use crate::store::recovery::Exit;
+use crate::store::{self, paths, Deduplication, Opened, Store, StoreError};
+
+/// The config files, each with what it holds.
+pub(super) struct Tables {
+    pub topics: (TopicsFile, TopicConfigSerializeWrapper),
+    pub groups: (Saved, SubscriptionGroupWrapper),
+    pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
+    pub delays: (Saved, DelayOffsetSerializeWrapper),
+    pub locks: (Saved, QueueLocks),
+    pub replica_group: KnownGroup,
+}
+
+/// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
+pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAddr) -> Result<(Tables, Opened)> {
+    let mut tables = Tables::load(env, config)?;
+    let mut opened = store::open(env, store_options(config, env)).await?;
+    let mended = mend_at_start(env, config, advertised, &opened).await;
+    let parked = is_slave(config) && park_surplus(env, config, &mut tables, &mut opened).await?;
+    if mended || parked {
+        drop(opened);
+        opened = store::open(env, store_options(config, env)).await?;
+    }
+    let Opened { store, writer, report, .. } = &mut opened;
+    for repair in &report.repairs {
+        tracing::warn!("{repair}");
+    }
+    tracing::info!(exit = ?report.exit, records = report.records_read, end = report.log_end.0, "the store is open");
+    // Retention begins before it is known what waits for its time, here or at the master.
+    if !is_slave(config) || !env.canary(Canary::SlaveDeletesFirst) {
+        store.pin(Some(PhysicalOffset(0)));
+    }
+    // A slave takes no sends, and its queues lag behind its master's offsets all the time.
+    if !is_slave(config) {
+        let of_topic = |topic: &TopicConfig| deduplication_ms(topic, config.deduplication_window_ms as i64);
+        let table = &tables.topics.1.topic_config_table;
+        let windows = Windows {
+            of: |topic: &str| table.get(topic).map_or(0, of_topic),
+            longest_ms: table.values().map(of_topic).max().unwrap_or(0),
+        };
+        writer.set_deduplication(sent_lately(env, store, config, &windows)?);
+        if report.exit == Exit::Unclean && !env.canary(Canary::OffsetsAboveEnd) {
+            tables.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
+        }
+    }
+    Ok((tables, opened))
+}
+
+impl Tables {
+    fn load(env: &Env, config: &BrokerConfig) -> Result<Tables> {
+        let root = Path::new(&config.store_path_root_dir);
+        env.disk.create_dir_all(root).with_context(|| format!("cannot make the store's folder {}", root.display()))?;
+        let topics = TopicsFile::open(env, root)?;
+        let groups = Saved::open::<SubscriptionGroupWrapper>(env, root)?;
+        let (offsets, delays) = (Saved::open(env, root)?, Saved::open(env, root)?);
+        let (locks_file, locks) = Saved::open(env, root)?;
+        let is_new = groups.1.subscription_group_table.is_empty();
+        let locks = QueueLocks::load(locks, is_new, config.locks_max, monotonic(env)).with_canaries(env.canaries());
+        let replica_group = KnownGroup::open(env, root)?;
+        Ok(Tables { topics, groups, offsets, delays, locks: (locks_file, locks), replica_group })
+    }
+
+    /// No group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a crash does not
+    /// bring the old ones back.
+    async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
+        let (file, offsets) = &mut self.offsets;
+        let lowered = lower_to_ends(offsets, end_of);
+        for Lowered { key, queue_id, was, is } in &lowered {
+            crate::sometimes!("an offset stood above the end of its queue");
+            tracing::warn!(key, queue_id, was, is, "a group's offset stood above the end of its queue");
+        }
+        if !lowered.is_empty() {
+            file.save(offsets).await.map_err(anyhow::Error::msg)?;
+        }
+        Ok(())
+    }
+}
+
+/// A slave that has what a promotion left behind parks it, confirmed or not: a person has decided which log goes on. Only a
+/// start can do that, for readers and index rely on what is confirmed. `true` if it did; the store has to be opened anew.
+async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut Tables, opened: &mut Opened) -> Result<bool> {
+    let (store, root) = (&opened.store, Path::new(&config.store_path_root_dir));
+    if store.end() == store.min() {
+        return Ok(false);
+    }
+    let Some(master) = catch_up::lineage_of_master(env, config).await else { return Ok(false) };
+    let own = EpochFile::open(&env.disk, root)?.epochs().up_to(store.end());
+    let Some(at) = own.left_behind_by(&master).filter(|at| *at >= store.min()) else { return Ok(false) };
+    crate::sometimes!("a start parked what a promotion left behind");
+    opened.writer.unconfirm(at)?;
+    // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of
+    // delays again, and the timer log follows from the commit log.
+    tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
+    let (file, delays) = &mut tables.delays;
+    *delays = DelayOffsetSerializeWrapper::default();
+    file.save(delays).await.map_err(anyhow::Error::msg)?;
+    let timer_log = paths::timer_log_dir(root);
+    if env.disk.exists(&timer_log) {
+        env.disk.remove_dir_all(&timer_log).with_context(|| format!("cannot remove {}", timer_log.display()))?;
+    }
+    opened.writer.truncate(at).await?;
+    Ok(true)
+}
+
+/// The sends that are known by their keys; none after a planted bug.
+pub(super) fn sent_lately(
+    env: &Env,
+    store: &Store,
+    config: &BrokerConfig,
+    windows: &Windows<impl Fn(&str) -> i64>,
+) -> Result<Deduplication, StoreError> {
+    if env.canary(Canary::DuplicatesForgotten) {
+        return Ok(Deduplication::new(config.deduplication_max_keys));
+    }
+    let begun = env.clock.monotonic();
+    let table = deduplication::rebuild(store, windows, config.deduplication_max_keys, env.clock.now())?;
+    if !table.is_empty() {
+        let took = env.clock.monotonic().saturating_sub(begun);
+        tracing::info!(keys = table.len(), ?took, "read which messages were sent lately");
+    }
+    Ok(table)
+}

@@ -1,0 +1,64 @@
+//! What the brokers of one name remember of each other.
+//!
+//! NameServers know only who runs. Who is to become the master also has to know who does not, and what its master has
+//! promised: so a master writes both down, and its slaves copy it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::proto::body::config_files::ConfigFile;
+
+/// Slaves that are remembered, at most.
+const SLAVES_MAX: usize = 256;
+
+/// A master and its slaves; the content of `config/replicaGroup.json`, our own file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ReplicaGroup {
+    /// Nodes that hold a message before the master acknowledges it, itself included; 0: not known.
+    pub nodes_needed: usize,
+    /// The id that the master had before it was promoted; 0 if it never was.
+    pub promoted_id: u64,
+    /// Ids of the slaves that took part in the last promotion, or have followed since.
+    pub slaves: BTreeSet<u64>,
+    /// The master's; each promotion raises it.
+    pub state_version: i64,
+}
+
+impl ConfigFile for ReplicaGroup {
+    const NAME: &'static str = "replicaGroup.json";
+}
+
+impl ReplicaGroup {
+    /// A slave follows the master.
+    pub fn add(&mut self, slave: u64) {
+        if slave > 0 && self.slaves.len() < SLAVES_MAX {
+            self.slaves.insert(slave);
+        }
+    }
+
+    /// The slaves that are not among `heard`, if they are enough to have acknowledged a message without any of those.
+    pub fn decisive_absentees(&self, heard: &BTreeSet<u64>) -> Option<Vec<u64>> {
+        let absent: Vec<u64> = self.slaves.difference(heard).copied().collect();
+        (self.nodes_needed > 1 && absent.len() >= self.nodes_needed - 1).then_some(absent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn absent_slaves_matter_if_they_make_a_quorum_with_the_master() {
+        let absent = |nodes_needed, heard: &[u64]| {
+            let group = ReplicaGroup { nodes_needed, slaves: [1, 2, 3].into(), ..ReplicaGroup::default() };
+            group.decisive_absentees(&heard.iter().copied().collect())
+        };
+        assert_eq!(absent(1, &[1]), None, "nothing was promised of slaves");
+        assert_eq!(absent(2, &[1, 2, 3]), None);
+        assert_eq!(absent(2, &[1, 2]), Some(vec![3]));
+        assert_eq!(absent(3, &[1, 2]), None, "of two slaves that have a message one is here");
+        assert_eq!(absent(3, &[1]), Some(vec![2, 3]));
+    }
+}
