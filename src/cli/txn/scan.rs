@@ -45,7 +45,11 @@ pub async fn scan(cluster: &Cluster) -> Result<Vec<Open>> {
     let ops = read(cluster, system::TRANS_OP_HALF_TOPIC, true).await?;
     let open = undecided(halves, &ops);
     let ids: BTreeSet<_> = open.iter().filter_map(|message| transaction_of(&message.properties)).collect();
-    let given_up = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
+    let mut given_up = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
+    for queue in given_up.iter().map(|message| Arc::clone(&message.queue)).collect::<BTreeSet<_>>() {
+        let resumed = cluster.admin.resumed_transactions(&queue).await?;
+        given_up.retain(|message| message.queue != queue || !resumed.contains(&message.physical_offset));
+    }
     let given_up = given_up.into_iter().filter(|message| {
         // One that was put into work again is open.
         transaction_of(&message.properties).is_some_and(|id| !ids.contains(&id))

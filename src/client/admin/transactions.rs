@@ -1,12 +1,15 @@
 //! Transactions, decided by hand.
 
+use std::collections::BTreeSet;
+
 use super::Admin;
 use crate::client::error::Error;
+use crate::client::nameservers::read_body;
 use crate::client::producer::Named;
-use crate::client::{LocalTransaction, Received};
+use crate::client::{LocalTransaction, MessageQueue, Received};
 use crate::proto::message::{ids, properties};
 use crate::proto::remoting::requests::ResumeCheckHalfMessage;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{own_request, request, response, Command};
 
 impl Admin {
     /// Decides about the transaction of a half message, read from the half topic, in the place of its producer. The broker
@@ -22,11 +25,23 @@ impl Admin {
         self.client.ask_master(&half.queue, named.end(state.code(), true)).await.map(drop)
     }
 
+    /// The physical offsets of those messages in a queue of `TRANS_CHECK_MAX_TIME_TOPIC` that were put into work again. An
+    /// Apache broker knows of none.
+    ///
+    /// # Errors
+    /// If the queue's broker does not answer.
+    pub async fn resumed_transactions(&self, queue: &MessageQueue) -> Result<BTreeSet<i64>, Error> {
+        match self.client.ask_broker(queue, Command::request(own_request::GET_RESUMED_TRANSACTIONS)).await {
+            Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(BTreeSet::new()),
+            answer => read_body(&answer?),
+        }
+    }
+
     /// Puts a transaction that was given up into work again: its producer is asked anew. `given_up` is its message in
     /// `TRANS_CHECK_MAX_TIME_TOPIC`.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the transaction is open.
+    /// [`Error::Refused`] if the transaction is open; of metaq also if this message was put into work before.
     pub async fn resume_transaction(&self, given_up: &Received) -> Result<(), Error> {
         let at = crate::proto::PhysicalOffset(given_up.physical_offset as u64);
         let header = ResumeCheckHalfMessage {

@@ -17,6 +17,8 @@ pub const TRANS_HALF_TOPIC: &str = "RMQ_SYS_TRANS_HALF_TOPIC";
 pub const TRANS_OP_HALF_TOPIC: &str = "RMQ_SYS_TRANS_OP_HALF_TOPIC";
 /// Half messages whose producer never decided.
 pub const TRANS_CHECK_MAX_TIME_TOPIC: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
+/// Marks of those of them that were put into work again; our own, and known to no client.
+pub const TRANS_RESUMED_TOPIC: &str = "rmq_sys_trans_resumed";
 /// Traces of clients.
 pub const TRACE_TOPIC: &str = "RMQ_SYS_TRACE_TOPIC";
 /// Legacy of self tests.

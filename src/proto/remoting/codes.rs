@@ -214,6 +214,8 @@ pub mod own_request {
         GET_STANDING = 70006;
         /// Promoted slave to the old master: take no messages any more.
         SUPERSEDE = 70007;
+        /// Tool to broker: where the given-up transactions lie that were put into work again.
+        GET_RESUMED_TRANSACTIONS = 70008;
     }
 }
 

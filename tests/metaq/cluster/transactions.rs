@@ -224,6 +224,11 @@ async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     assert_eq!(message.property("TRANSACTION_CHECK_TIMES"), Some("1"));
     assert_eq!(client.ask(end_command(place, COMMIT, "pg", None)).await.code, 0);
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
+
+    let again = resume(given_up[0].position);
+    assert_eq!(client.ask(again.clone()).await.code, 604, "it would be committed twice");
+    let broker = broker.restarted().await;
+    assert_eq!(broker.client().await.ask(again).await.code, 604);
 }
 
 /// TXN-6, T10: a group that nobody of is there uses up no questions, and is asked when it is back.

@@ -1,9 +1,12 @@
 //! Producers end transactions; tools put given-up ones into work again.
 
 use super::{Call, Refused};
+use crate::actors::broker::errors::store_failure;
+use crate::actors::broker::transaction::resumed::resumed;
 use crate::actors::broker::transaction::TransactionRequest;
 use crate::broker::transaction::{Decision, Place};
 use crate::broker::BrokerError;
+use crate::proto::body::to_vec;
 use crate::proto::message::{ids, sys_flag};
 use crate::proto::remoting::requests::{EndTransaction, ResumeCheckHalfMessage};
 use crate::proto::remoting::{response, Response};
@@ -46,4 +49,10 @@ pub async fn resume(call: &Call) -> Result<Response, Refused> {
     }
     call.shared.transaction(TransactionRequest::Resume { position }).await?;
     Ok(Response::success())
+}
+
+/// 70008
+pub fn all_resumed(call: &Call) -> Result<Response, Refused> {
+    let positions = resumed(&call.shared).map_err(|error| store_failure(&error))?;
+    Ok(Response::success().with_body(to_vec(&positions)))
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::resumed::{mark, resumed};
 use super::{Done, State, TransactionRequest};
 use crate::actors::broker::errors::store_failure;
 use crate::actors::broker::restore::{self, Unmoved};
@@ -218,6 +219,9 @@ impl State {
         if self.ledger.as_ref().is_none_or(|ledger| ledger.is_open(&id)) {
             return Err(BrokerError::NothingToResume);
         }
+        if resumed(&self.shared).map_err(|error| store_failure(&error))?.contains(&(position.0 as i64)) {
+            return Err(BrokerError::TransactionEndedBefore { id: id.key.to_string() });
+        }
         let tags_code = real_destination(&text).map_err(|_| BrokerError::HalfWithoutDestination)?.tags_code;
         let edits = [
             Edit::Set(properties::TRANSACTION_CHECK_TIMES, "0"),
@@ -226,7 +230,9 @@ impl State {
         let half =
             NewRecord { queue_id: 0, edits: &edits, ..NewRecord::copy_of(&record, system::TRANS_HALF_TOPIC, &text) };
         let (group, batch) = (writes.batch.next_group(), &mut writes.batch);
-        restore::push(&self.shared, &mut self.queues, batch, group, &half, tags_code).map_err(not_written)?;
+        for record in [&mark(&half, position), &half] {
+            restore::push(&self.shared, &mut self.queues, batch, group, record, tags_code).map_err(not_written)?;
+        }
         writes.ends.push(Write { ends: None, item: batch.items.len() - 1, committed: None });
         Ok(Prepared::Written)
     }

@@ -6,6 +6,7 @@
 mod checks;
 mod ends;
 mod follow;
+pub mod resumed;
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
