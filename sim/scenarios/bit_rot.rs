@@ -80,7 +80,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if lost {
         world.sleep(Duration::from_millis(random.below(5_000))).await;
     }
-    if lost || random.chance(300) {
+    // Nor does one that goes on become the master.
+    if lost || ended > 0 && random.chance(400) {
         let master = cluster.brokers[0];
         world.kill(master);
         promote_newest(&mut cluster).await?;

@@ -49,6 +49,8 @@ impl Store {
         if !paths::is_directory_name(topic) {
             return Ok(Vec::new());
         }
+        // First of all: from here on the writer makes no queue of an older record.
+        self.deleted_topics.lock().await.add(topic, deleted_at.0);
         // A queue's numbers begin anew with the topic, and the queue with them: none has records on both sides.
         let is_old = |queue: &ConsumeQueue| queue.extent().last_end <= deleted_at.0;
         let removed = self.queues.remove_some(topic, is_old);
@@ -60,7 +62,7 @@ impl Store {
                 _ => {}
             }
         }
-        self.note_deleted(topic, Some(deleted_at.0)).await?;
+        self.note_deleted(topic, None).await?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
         if self.env.disk.exists(&directory) {
             self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("sync the queues' directory"))?;

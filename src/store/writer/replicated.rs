@@ -227,6 +227,10 @@ impl LogWriter {
             let old = PhysicalOffset(queue.extent().last_end);
             self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
+            // Meanwhile the master may have told of a later deletion.
+            if at < self.store.deleted_at(topic).await {
+                return Ok(());
+            }
             queue = self.store.queues.get_or_create(topic, id)?;
         }
         if !self.bring_to(&queue, number, at) {
