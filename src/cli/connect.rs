@@ -73,12 +73,12 @@ where
     outcome
 }
 
-/// The client library logs nothing unless `METAQ_LOG` asks for it.
+/// The client library logs only errors, unless `METAQ_LOG` asks for more.
 fn start_logging() {
-    if let Ok(filter) = tracing_subscriber::EnvFilter::try_from_env("METAQ_LOG") {
-        let format = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false);
-        format.with_writer(std::io::stderr).log_internal_errors(false).init();
-    }
+    let filter = tracing_subscriber::EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| "error".into());
+    let format = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false);
+    // A command that has begun to log already goes on as it does.
+    let _ = format.with_writer(std::io::stderr).log_internal_errors(false).try_init();
 }
 
 impl ClusterArgs {

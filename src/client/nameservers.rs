@@ -1,14 +1,24 @@
 //! What the client asks of NameServers.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::rules::route::{Route, TEMPLATE_TOPIC};
+use super::timing::within;
 use crate::proto::body::{from_slice, ClusterInfo, TopicList, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
+
+/// How long a NameServer is waited for before the next one is asked as well.
+const NEXT_AFTER: Duration = Duration::from_millis(300);
+/// How long silent ones may take to know better than one that refused. A send to a new topic has 3 s for two routes.
+const REFUSAL_STANDS_AFTER: Duration = Duration::from_secs(1);
 
 /// The NameServers of a cluster and the one that answered last.
 pub(super) struct NameServers {
@@ -35,22 +45,31 @@ impl NameServers {
 }
 
 impl Shared {
-    /// Asks one NameServer after the other until one answers with success; a refusal counts only if none does better,
-    /// as one that has just started may not know yet what the others do.
+    /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
+    /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
-        let servers = &self.nameservers;
-        let first = servers.current.load(Ordering::Relaxed);
-        let (mut refused, mut failed) = (None, None);
-        for step in 0..servers.addresses.len() {
-            let index = (first + step) % servers.addresses.len();
-            match self.ask(&servers.addresses[index], command.clone(), ANSWER_LIMIT).await {
-                Ok(answer) => {
-                    servers.current.store(index, Ordering::Relaxed);
+        let NameServers { addresses, current } = &self.nameservers;
+        let first = current.load(Ordering::Relaxed);
+        let ask = |index: usize| {
+            self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
+        };
+        let (mut asked, mut refused, mut failed) = (FuturesUnordered::new(), None, None);
+        for step in 0.. {
+            if step < addresses.len() {
+                asked.push(ask((first + step) % addresses.len()));
+            }
+            let is_last = step + 1 >= addresses.len();
+            match within(&*self.env.clock, if is_last { REFUSAL_STANDS_AFTER } else { NEXT_AFTER }, asked.next()).await
+            {
+                Some(Some((index, Ok(answer)))) => {
+                    current.store(index, Ordering::Relaxed);
                     return Ok(answer);
                 }
-                Err(error @ Error::Refused { .. }) => refused = Some(error),
-                Err(Error::Closed) => return Err(Error::Closed),
-                Err(error) => failed = Some(error),
+                Some(Some((_, Err(error @ Error::Refused { .. })))) => refused = Some(error),
+                Some(Some((_, Err(Error::Closed)))) => return Err(Error::Closed),
+                Some(Some((_, Err(error)))) => failed = Some(error),
+                None if !is_last || refused.is_none() => {}
+                None | Some(None) => break,
             }
         }
         Err(refused.unwrap_or_else(|| {

@@ -38,7 +38,7 @@ impl Shared {
     }
 
     /// Asks the broker that answers for a queue.
-    async fn ask_broker(&self, queue: &MessageQueue, command: Command) -> Result<Command, Error> {
+    pub async fn ask_broker(&self, queue: &MessageQueue, command: Command) -> Result<Command, Error> {
         let address = self.broker_of(queue).await?;
         self.ask(&address, command, ANSWER_LIMIT).await
     }
@@ -49,13 +49,19 @@ impl Shared {
         self.ask(&address, command, ANSWER_LIMIT).await
     }
 
-    /// The offset that a group has committed for a queue; `None` if it never has.
-    pub async fn committed(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
+    /// The offset that a group has committed for a queue; `None` if it never has, but with `young_is_zero` 0 for a queue whose
+    /// first message is still in memory. Brokers before RocketMQ 5 always answer so.
+    pub async fn committed(
+        &self,
+        group: &str,
+        queue: &MessageQueue,
+        young_is_zero: bool,
+    ) -> Result<Option<i64>, Error> {
         let header = QueryConsumerOffset {
             consumer_group: group.into(),
             topic: queue.topic.as_str().into(),
             queue_id: queue.queue_id,
-            set_zero_if_not_found: true,
+            set_zero_if_not_found: young_is_zero,
         };
         let command = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header);
         match self.ask_broker(queue, command).await {

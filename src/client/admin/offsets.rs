@@ -75,7 +75,7 @@ impl Admin {
     /// # Errors
     /// As [`Admin::min_offset`].
     pub async fn committed(&self, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
-        self.client.committed(group, queue).await
+        self.client.committed(group, queue, true).await
     }
 
     /// Sets the offset at which a group goes on in a queue. Members that run may commit over it; [`Admin::reset`] is for

@@ -207,7 +207,7 @@ fn unlocked(queues: Vec<MessageQueue>) -> Vec<(MessageQueue, Option<Duration>)> 
 /// Where to begin in a queue, and what is committed for it. A start that was chosen just now is committed at once: what
 /// comes in between now and the first commit would be skipped by the next start (OFF-8).
 async fn find_start(core: &Core, queue: &MessageQueue) -> Result<(i64, Option<i64>), Error> {
-    let committed = core.offsets.read(&core.client, &core.group, queue).await?;
+    let committed = core.offsets.read(&core.client, &core.group, queue, core.settings.consume_from).await?;
     if let Some(recorder) = core.recorder() {
         recorder.told_offset(&core.group, queue, committed);
     }

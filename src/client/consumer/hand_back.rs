@@ -114,10 +114,8 @@ pub(super) async fn send_to_retry(
     let command = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body);
     let answer = core.client.connections.call(&address, command, ANSWER_LIMIT).await?;
     match answer.code {
-        response::SUCCESS
-        | response::FLUSH_DISK_TIMEOUT
-        | response::FLUSH_SLAVE_TIMEOUT
-        | response::SLAVE_NOT_AVAILABLE => Ok(()),
+        // With a copy that is less safe than the broker promises, the offset may not pass the message.
+        response::SUCCESS => Ok(()),
         _ => Err(refusal(&address, answer)),
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 
 use crate::client::error::Error;
 use crate::client::instance::Shared;
+use crate::client::rules::start::ConsumeFrom;
 use crate::client::MessageQueue;
 use crate::env::Env;
 use crate::proto::body::{from_slice, to_vec_pretty, ResetOffsetBody};
@@ -48,9 +49,15 @@ impl LocalOffsets {
 
 impl Offsets {
     /// The offset at which the group goes on; `None` if it never was in the queue. An error is no answer.
-    pub async fn read(&self, client: &Shared, group: &str, queue: &MessageQueue) -> Result<Option<i64>, Error> {
+    pub async fn read(
+        &self,
+        client: &Shared,
+        group: &str,
+        queue: &MessageQueue,
+        from: ConsumeFrom,
+    ) -> Result<Option<i64>, Error> {
         match self {
-            Offsets::Brokers => client.committed(group, queue).await,
+            Offsets::Brokers => client.committed(group, queue, !matches!(from, ConsumeFrom::Time(_))).await,
             Offsets::Nowhere => Ok(None),
             Offsets::Local(local) => Ok(local.table().get(queue).copied()),
         }

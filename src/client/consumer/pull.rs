@@ -25,6 +25,9 @@ const HOLD_SLACK: Duration = Duration::from_secs(15);
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 /// The pause after a broker asked for one.
 const AFTER_FLOW_CONTROL: Duration = Duration::from_millis(20);
+/// Refusals that last until a person does something.
+const LASTING: [i32; 3] =
+    [response::NO_PERMISSION, response::SUBSCRIPTION_GROUP_NOT_EXIST, response::SUBSCRIPTION_PARSE_FAILED];
 /// Bits of a pull's flags.
 const MAY_BE_HELD: i32 = 2;
 const HAS_SUBSCRIPTION: i32 = 4;
@@ -39,7 +42,7 @@ pub(super) enum Pulled {
 
 /// Pulls until the queue is taken away.
 pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
-    let mut broker_id = 0;
+    let (mut broker_id, mut refused) = (0, None);
     loop {
         wait_for_room(&core, &owned).await;
         if owned.is_dropped() || core.is_stopping() {
@@ -57,13 +60,20 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
         };
         let pause = match pulled {
             Ok(Pulled::Messages { messages, next, broker_id: id }) => {
-                broker_id = id;
+                (broker_id, refused) = (id, None);
                 deliver(&core, &owned, messages, next);
                 continue;
             }
             Ok(Pulled::Moved { next }) => return core.tell(RebalanceMessage::Moved { owned, next }),
             Err(Error::Closed) => return,
-            Err(error) => after_error(&core, &owned, &error),
+            Err(error) => {
+                let lasting = error.code().filter(|code| LASTING.contains(code));
+                if std::mem::replace(&mut refused, lasting) != lasting && lasting.is_some() {
+                    let (group, queue) = (&core.group, &owned.queue);
+                    tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, trying on: {error}");
+                }
+                after_error(&core, &owned, &error)
+            }
         };
         within(&*core.client.env.clock, pause, taken_away(&owned)).await;
     }

@@ -90,6 +90,10 @@ impl Actor for RebalanceActor {
             RebalanceMessage::Commit => state.commit_all(),
             RebalanceMessage::Moved { owned, next } => {
                 tracing::info!(queue = ?owned.queue, next, "the broker moves the group in a queue");
+                // Who commits finds the new place as its committed offset.
+                if !state.core.commits() && !owned.is_dropped() {
+                    state.seeks.insert(owned.queue.clone(), Sought { offset: next, paused: owned.is_paused() });
+                }
                 state.release(vec![(owned, Some(next))]).await;
                 state.rebalance().await;
             }

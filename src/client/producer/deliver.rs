@@ -105,7 +105,7 @@ impl Inner {
             if failure != Failure::Final {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
-            self.look_again(&packet.topic, &error).await;
+            within(clock, deadline.left(clock), self.look_again(&packet.topic, &error)).await;
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "an attempt to send failed");
             let took = now.saturating_sub(began);
             failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });

@@ -280,7 +280,7 @@ async fn a_new_group_begins_where_it_is_told() {
         ("first", ConsumeFrom::First, BTreeSet::from(["m0", "m1", "m2", "m3"])),
         // The queue is so young that its first message is still there: nothing may be missed.
         ("last", ConsumeFrom::Last, BTreeSet::from(["m0", "m1", "m2", "m3"])),
-        ("time", ConsumeFrom::Time(middle), BTreeSet::from(["m0", "m1", "m2", "m3"])),
+        ("time", ConsumeFrom::Time(middle), BTreeSet::from(["m2", "m3"])),
     ] {
         let seen = Seen::default();
         let heard = seen.clone();

@@ -1,0 +1,85 @@
+//! Servers that say nothing, queues that have moved on, and ends that must come all the same.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use metaq::client::{Action, Client, ConsumeFrom, Message, PushConsumer};
+use metaq::env::real;
+use metaq::proto::body::to_vec;
+use metaq::proto::remoting::{response, Response};
+use tokio::time::timeout;
+
+use super::support::{route, until, Cluster, Server, LIMIT};
+
+#[tokio::test]
+async fn a_nameserver_that_hangs_stops_no_send() {
+    let (cluster, hangs) = (Cluster::start(1, "").await, Server::start(|_| None).await);
+    cluster.make_topic("Orders", 1).await;
+    for (list, topic) in
+        [([&hangs.address, &cluster.nameserver()], "Orders"), ([&cluster.nameserver(), &hangs.address], "New")]
+    {
+        let client = Client::new(&cluster.env, &format!("{};{}", list[0], list[1])).unwrap();
+        client.producer("pg").start().unwrap().send(Message::new(topic, "a")).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn looking_for_a_new_route_ends_with_the_send() {
+    let broker = Server::start(|_| Some(Response::error(response::TOPIC_NOT_EXIST, "deleted"))).await;
+    let (known, asked) = (to_vec(&route([("a", 0, broker.address.as_str())].into_iter())), AtomicBool::new(false));
+    let once = move |_: &_| (!asked.swap(true, Ordering::SeqCst)).then(|| Response::success().with_body(known.clone()));
+    let client = Client::new(&real::env(), &Server::start(once).await.address).unwrap();
+    let producer = client.producer("pg").timeout(Duration::from_millis(500)).start().unwrap();
+    // A NameServer is waited for 3 s.
+    timeout(Duration::from_millis(2_900), producer.send(Message::new("Orders", "a"))).await.unwrap().unwrap_err();
+}
+
+#[tokio::test]
+async fn a_reader_goes_on_behind_what_has_expired() {
+    let cluster = Cluster::start(1, "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n").await;
+    cluster.make_topic("Orders", 1).await;
+    let client = cluster.client();
+    let producer = client.producer("pg").start().unwrap();
+    for _ in 0..20 {
+        producer.send(Message::new("Orders", [b'x'; 2000])).await.unwrap();
+    }
+    let store = &cluster.brokers[0].as_ref().unwrap().handle().shared().store;
+    until(&cluster.env, async || (store.delete_oldest_segments(1).await.unwrap().0 > 0).then_some(())).await;
+    let queues = client.admin().queues("Orders").await.unwrap();
+    let min =
+        until(&cluster.env, async || client.admin().min_offset(&queues[0]).await.ok().filter(|min| *min > 0)).await;
+    let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
+    assert_eq!(reader.poll(LIMIT).await.unwrap().first().map(|message| message.offset), Some(min));
+}
+
+/// RES-3: stops while a route is looked for, in the first rebalance, and by the listener itself.
+#[tokio::test]
+async fn res_3_a_stop_ends_whatever_is_under_way() {
+    let (cluster, hangs) = (Cluster::start(1, "").await, Server::start(|_| None).await);
+    cluster.make_topic("Orders", 4).await;
+    let lost = Client::new(&cluster.env, &hangs.address).unwrap();
+    let admin = lost.admin();
+    let (route, ()) = timeout(LIMIT, futures::future::join(admin.route("Orders"), lost.close())).await.unwrap();
+    assert!(route.is_err());
+
+    let client = cluster.client();
+    let member = || client.push_consumer("cg").subscribe("Orders", "*");
+    let consumer = member().concurrently(|_| async { Action::Done }).await.unwrap();
+    timeout(LIMIT, consumer.stop(LIMIT)).await.unwrap();
+
+    let own: Arc<Mutex<Option<PushConsumer>>> = Arc::default();
+    let taken = Arc::clone(&own);
+    let stops_itself = member().concurrently(move |_| {
+        let consumer = taken.lock().unwrap().take();
+        async move {
+            consumer.expect("one message").stop(Duration::from_millis(100)).await;
+            Action::Done
+        }
+    });
+    let consumer = stops_itself.await.unwrap();
+    *own.lock().unwrap() = Some(consumer);
+    client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
+    // The group's place is free once the last one has ended.
+    until(&cluster.env, async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
+}
