@@ -178,7 +178,7 @@ pub struct BrokerArgs {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    let outcome = run(Cli::parse());
+    let outcome = run(Cli::parse()).and_then(|code| console::all_written().map(|()| code));
     match outcome {
         Ok(code) => code,
         Err(error) => {

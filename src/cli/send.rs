@@ -62,7 +62,8 @@ pub struct SendArgs {
     /// Property of your own, as often as needed
     #[arg(short = 'p', long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
-    /// Deliver later: after a time (`10s`, `5m`, `36h`), or by the number of one of the broker's delays
+    /// Deliver later: after a time (`10s`, `5m`, `36h`), or by the number of one of the broker's delays. A time that is
+    /// one of those goes as that level, which a broker's crash may repeat; any other time, and `--at`, comes once
     #[arg(long, value_name = "DELAY")]
     pub delay: Option<String>,
     /// Deliver at a time: `18:30`, `2026-12-24 18:00`, milliseconds since 1970
@@ -117,7 +118,11 @@ pub fn run(args: SendArgs) -> Result<ExitCode> {
 async fn send(cluster: Cluster, args: SendArgs) -> Result<ExitCode> {
     let mut template = template(&args)?;
     if let Some(at) = args.at {
-        template = template.deliver_at(at.resolve(cluster.now(), cluster.screen.zone));
+        let at = at.resolve(cluster.now(), cluster.screen.zone);
+        if at < cluster.now() {
+            tell!("warning: that time has passed, so messages are delivered at once; `--delay 10m` counts from now");
+        }
+        template = template.deliver_at(at);
     }
     let timeout = Duration::from_secs(args.timeout.max(1));
     let producer = cluster.client.producer("metaq-send").timeout(timeout);
@@ -182,6 +187,12 @@ fn template(args: &SendArgs) -> Result<Message> {
 fn delayed(message: Message, text: &str) -> Result<Message> {
     let levels = DelayLevels::default();
     if let Ok(level @ 1..) = text.parse::<u8>() {
+        if i64::from(level) > levels.max() as i64 {
+            tell!(
+                "warning: {level} is taken for a level, and brokers usually have {}; `{level}s` are seconds",
+                levels.max()
+            );
+        }
         return Ok(message.delay_level(level));
     }
     let Some(delay) = duration_of(text).and_then(|delay| u64::try_from(delay).ok()) else {
@@ -333,6 +344,10 @@ async fn read_file(cluster: &Cluster, path: &Path) -> Result<Vec<u8>> {
     let unreadable = || format!("{} cannot be read", path.display());
     let file = cluster.env.disk.open(path, OpenMode::Read).with_context(unreadable)?;
     bytes.resize(file.len().with_context(unreadable)?.min(BODY_MAX) as usize, 0);
+    if bytes.is_empty() {
+        let failure = Failure::refused(format!("{} is empty, or a pipe", path.display()));
+        return Err(failure.hint("`-f -` reads a pipe from standard input").into());
+    }
     let read = file.read_at(0, &mut bytes).with_context(unreadable)?;
     bytes.truncate(read);
     Ok(bytes)

@@ -1,5 +1,6 @@
 //! `metaq dlq redrive`: dead letters, consumed again.
 
+use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,9 +26,9 @@ const LISTED_MAX: usize = 20;
 /// Have a group consume its dead letters again
 ///
 /// They are sent to the group's retry topic, so nobody else gets them, with the
-/// retries of new messages. What was redriven is marked: the next redrive goes on
-/// behind it, unless filters or `--again` choose otherwise. The dead letters
-/// themselves stay until retention takes them.
+/// retries of new messages. A redrive marks how far it came, and the next one goes
+/// on from there. With filters or `--again` it neither heeds nor moves that mark:
+/// run twice, it sends twice. The dead letters stay until retention takes them.
 ///
 /// While a group consumes in order, brokers put what is sent to its retry topic
 /// back among the dead letters: stop its members first, or use `--to-topic`.
@@ -52,7 +53,7 @@ pub struct RedriveArgs {
     to_topic: Option<String>,
     /// At most so many
     #[arg(long, value_name = "N")]
-    max: Option<usize>,
+    max: Option<NonZeroUsize>,
     #[command(flatten)]
     confirm: ConfirmArgs,
     #[command(flatten)]
@@ -73,7 +74,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
         crate::cli::group::settings(&cluster, &args.group).await?;
     }
     let filter = args.filter.resolve(&cluster);
-    let max = args.max.unwrap_or(usize::MAX);
+    let max = args.max.map_or(usize::MAX, NonZeroUsize::get);
     let (mut listed, mut found) = (Vec::new(), 0);
     scan(&cluster, &queues, &filter, async |message| {
         found += 1;

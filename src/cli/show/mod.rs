@@ -104,7 +104,7 @@ impl Screen {
     /// Prints a line of data; `false` if nobody reads any more.
     pub fn line(&self, line: &[u8]) -> bool {
         let mut out = io::stdout().lock();
-        out.write_all(line).and_then(|()| out.write_all(b"\n")).is_ok()
+        super::console::written(out.write_all(line).and_then(|()| out.write_all(b"\n")))
     }
 }
 

@@ -169,7 +169,7 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
                 return Ok(());
             }
         }
-        follow(&mut reader, |message| printer.print(message)).await?;
+        follow(cluster, args, &mut reader, |message| printer.print(message)).await?;
     }
     Ok(())
 }
@@ -177,7 +177,9 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
 /// As a member of a group: until nothing waits, or on and on.
 async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut Printer) -> Result<()> {
     let from = match args.from {
-        None | Some(From::End) => ConsumeFrom::Last,
+        None => ConsumeFrom::Last,
+        // `Last` gives all of a young queue.
+        Some(From::End) => ConsumeFrom::Time(cluster.now()),
         Some(From::Begin) => ConsumeFrom::First,
         Some(From::Time(when)) => ConsumeFrom::Time(when.resolve(cluster.now(), cluster.screen.zone)),
         Some(From::Offset(_)) => {

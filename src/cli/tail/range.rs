@@ -73,17 +73,17 @@ pub async fn ranges(cluster: &Cluster, args: &TailArgs) -> Result<Vec<Range>> {
     let mut ranges = Vec::new();
     for queue in queues {
         let (min, max) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
-        let from = match args.from {
-            Some(place) => offset_at(cluster, &queue, place, (min, max)).await?,
-            // With a filter the last ones that fit may be anywhere.
-            None if !args.chooses() => max - i64::try_from(args.last.unwrap_or(LAST)).unwrap_or(i64::MAX),
-            None => min,
-        };
         let to = match args.to {
             Some(place) => offset_at(cluster, &queue, place, (min, max)).await?,
             None => max,
         };
         let to = to.clamp(min, max);
+        let from = match args.from {
+            Some(place) => offset_at(cluster, &queue, place, (min, max)).await?,
+            // With a filter the last ones that fit may be anywhere.
+            None if !args.chooses() => to - i64::try_from(args.last.unwrap_or(LAST)).unwrap_or(i64::MAX),
+            None => min,
+        };
         ranges.push(Range { from: from.clamp(min, max), to, queue });
     }
     Ok(ranges)
