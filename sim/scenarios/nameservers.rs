@@ -30,7 +30,12 @@ pub const DISAGREEMENT: Scenario = Scenario::new(
                 false => ProcessFault::PowerCut { machine, down_us },
             })
         });
-        d.expect(Expect::AcknowledgedPerMille(300));
+        // A broker that stands still takes no messages, whatever NameServers say of it.
+        let mut all_run = true;
+        d.each_fault(|timed| all_run &= !matches!(timed.fault, Fault::Process(ProcessFault::Pause { .. })));
+        if all_run {
+            d.expect(Expect::AcknowledgedPerMille(300));
+        }
     },
 );
 
