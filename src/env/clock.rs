@@ -36,4 +36,9 @@ pub trait Clock: Send + Sync + 'static {
 
     /// Completes once `duration` of monotonic time has passed. Resolution 1 ms.
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
+
+    /// Completes once connections with something to say have had their turn; at once where work takes no time.
+    fn yield_now(&self) -> BoxFuture<'static, ()> {
+        Box::pin(std::future::ready(()))
+    }
 }

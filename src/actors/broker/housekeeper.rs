@@ -22,13 +22,15 @@ const GATHER: Duration = Duration::from_millis(50);
 const SETTLE: Duration = Duration::from_millis(1_100);
 /// Bytes of the log that are looked through for damage with each look at the disk: 8 GiB a day.
 const SCRUBBED_BYTES: u64 = 1 << 20;
-/// Pause after an error.
-const RETRY: Duration = Duration::from_secs(1);
+/// An index that is so many bytes of log behind lets no connection go first between its steps.
+const HURRIES_BYTES: u64 = 8 << 20;
 
 /// What the housekeeper is told.
 pub enum HousekeeperMessage {
     /// Index the next records.
     Dispatch,
+    /// Look whether index entries still wait to be written.
+    Settle,
     /// Look at the disk, delete what has expired.
     Clean,
     /// An operator wants expired files deleted, whatever the hour.
@@ -84,7 +86,10 @@ pub struct HousekeeperArguments {
 pub struct State {
     arguments: HousekeeperArguments,
     queued: Arc<AtomicBool>,
+    /// A `Settle` is on its way.
     settling: bool,
+    /// How far the index was when the last one was sent.
+    settled: PhysicalOffset,
     draining: bool,
     cleaning: Trouble,
     trimming: Trouble,
@@ -132,6 +137,7 @@ impl Actor for Housekeeper {
             arguments,
             queued,
             settling: false,
+            settled: PhysicalOffset(0),
             draining: false,
             cleaning,
             trimming,
@@ -152,7 +158,13 @@ impl Actor for Housekeeper {
             return Ok(());
         }
         match message {
-            HousekeeperMessage::Dispatch => state.dispatch(&myself)?,
+            HousekeeperMessage::Dispatch => state.dispatch(&myself).await?,
+            HousekeeperMessage::Settle => {
+                state.settling = false;
+                if !state.queued.load(Ordering::Acquire) {
+                    state.dispatch(&myself).await?;
+                }
+            }
             HousekeeperMessage::DeleteExpired => {
                 state.arguments.guard.request_deletion();
                 myself.cast(HousekeeperMessage::Clean)?;
@@ -181,21 +193,28 @@ impl Actor for Housekeeper {
 }
 
 impl State {
-    fn dispatch(&mut self, myself: &ActorRef<HousekeeperMessage>) -> Result<(), ActorProcessingErr> {
+    /// One step. However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
+    async fn dispatch(&mut self, myself: &ActorRef<HousekeeperMessage>) -> Result<(), ActorProcessingErr> {
+        let HousekeeperArguments { env, dispatcher, .. } = &mut self.arguments;
+        // Before the look at the log: what comes after it is signalled.
         self.queued.store(false, Ordering::Release);
-        let before = self.arguments.dispatcher.position();
-        let dispatched = self.arguments.dispatcher.dispatch_some(self.arguments.env.clock.now());
+        let dispatched = dispatcher.dispatch_some(env.clock.now());
         self.indexing.note("extend the index", &dispatched);
         match dispatched {
-            Ok(Dispatched::More) => myself.cast(HousekeeperMessage::Dispatch)?,
-            // Entries that gathered are written a second later; once that is done nothing more is to do.
-            Ok(Dispatched::CaughtUp) if before != self.arguments.dispatcher.position() || !self.settling => {
-                self.settling = true;
-                myself.send_after(SETTLE, || HousekeeperMessage::Dispatch);
+            Ok(Dispatched::More) if self.queued.swap(true, Ordering::AcqRel) => {}
+            Ok(Dispatched::More) => {
+                if dispatcher.behind() < HURRIES_BYTES {
+                    env.clock.yield_now().await;
+                }
+                myself.cast(HousekeeperMessage::Dispatch)?;
             }
-            Ok(Dispatched::CaughtUp) => self.settling = false,
-            Err(_) => {
-                myself.send_after(RETRY, || HousekeeperMessage::Dispatch);
+            Ok(Dispatched::CaughtUp) if dispatcher.position() == self.settled => {}
+            // Entries that gathered are written a second later, and what failed is tried again then.
+            Ok(Dispatched::CaughtUp) | Err(_) => {
+                if !std::mem::replace(&mut self.settling, true) {
+                    self.settled = dispatcher.position();
+                    myself.send_after(SETTLE, || HousekeeperMessage::Settle);
+                }
             }
         }
         Ok(())
