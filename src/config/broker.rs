@@ -136,8 +136,8 @@ settings! {
     // Replication.
     /// Where a slave finds its master's log, `host:port`; by default NameServers tell.
     ha_master_address: String = String::new();
-    /// Most bytes of the log in a frame to a slave.
-    ha_transfer_batch_size: u32 = 32 * 1024;
+    /// Most bytes of the log in a frame to a slave. RocketMQ's 32 KiB cost a slave eight times as many reads.
+    ha_transfer_batch_size: u32 = 256 * 1024;
     /// Send a slave no more of the log than `maxHaTransferByteInSecond`.
     ha_flow_control_enable: bool = false;
     /// Bytes of the log that a slave gets in a second.

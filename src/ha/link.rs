@@ -104,6 +104,8 @@ pub struct Link {
     acked: Option<u64>,
     /// The slave was told that this much is confirmed.
     told: u64,
+    /// More is by now.
+    has_news: bool,
     last_read: Millis,
     last_write: Millis,
     pace: Pace,
@@ -122,6 +124,7 @@ impl Link {
             first_report: None,
             acked: None,
             told: 0,
+            has_news: false,
             last_read: now,
             last_write: now,
             pace: Pace { per_second: None, left: 0, at: now },
@@ -219,7 +222,7 @@ impl Link {
         match self.state {
             State::Undecided { since } if self.input.len() >= 8 => silent.min(since.plus(UNDECIDED_MS as i64)),
             State::Transfer { .. } => {
-                let heartbeat = self.last_write.plus(HEARTBEAT_MS as i64);
+                let heartbeat = self.heartbeat_at();
                 silent.min(heartbeat).min(self.pace.again_at().unwrap_or(heartbeat))
             }
             _ => silent,
@@ -240,8 +243,8 @@ impl Link {
         let State::Transfer { next } = self.state else { return Ok(None) };
         let confirmed = log.confirmed();
         let left = log.end().saturating_sub(next).min(self.pace.allowed(now));
-        let news = self.slave.is_some() && confirmed > self.told;
-        if left == 0 && !news && now.since(self.last_write) < HEARTBEAT_MS {
+        self.has_news = self.slave.is_some() && confirmed > self.told;
+        if left == 0 && now < self.heartbeat_at() {
             return Ok(None);
         }
         let in_file = log.segment_size() - next % log.segment_size();
@@ -255,10 +258,16 @@ impl Link {
         } else {
             out.extend_from_slice(&plain::DataHeader { at: PhysicalOffset(next), size: len as u32 }.encode());
         }
-        (self.told, self.last_write) = (confirmed, now);
+        (self.told, self.has_news, self.last_write) = (confirmed, false, now);
         self.pace.left = self.pace.left.saturating_sub(len);
         self.state = State::Transfer { next: next + len };
         Ok(Some(Batch { at: next, len: len as u32 }))
+    }
+
+    /// When a frame without any of the log is due. News of what is confirmed waits for the next millisecond: it mostly goes
+    /// with the next message then, and does not stand before the answer to the last one.
+    fn heartbeat_at(&self) -> Millis {
+        self.last_write.plus(if self.has_news { 1 } else { HEARTBEAT_MS as i64 })
     }
 
     /// Whether the slave speaks AutoSwitchHA; `None` while that is open.
@@ -420,6 +429,7 @@ mod tests {
         assert_eq!(link.acked(), Some(0));
         let parts = [(1000, 400), (1400, 100), (1500, 400), (1900, 100), (2000, 100)];
         assert_eq!(batches(&mut link, 0, &log), parts, "from the oldest file, cut at the epoch");
+        assert_eq!((batches(&mut link, 0, &Log(1000, 2100, 2100)), link.wake_at()), (vec![], Millis(1)));
         assert_eq!(batches(&mut link, 1, &Log(1000, 2100, 2100)), [(2100, 0)], "news of what is confirmed");
         assert_eq!(batches(&mut link, 2, &Log(1000, 2100, 2100)), []);
     }

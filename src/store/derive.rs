@@ -3,6 +3,7 @@
 
 use super::batch::TagsCode;
 use super::consume_queue::QueueEntry;
+use super::index::{key_hashes, KeyHashes};
 use crate::env::Millis;
 use crate::proto::message::{hash, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
@@ -16,13 +17,32 @@ pub fn has_entry(sys_flag: i32) -> bool {
 
 /// The tags code of a message: the hash of its tag; in the delay topic the time of delivery.
 pub fn tags_code(topic: &str, properties: &str, levels: &DelayLevels) -> TagsCode {
-    if topic == system::SCHEDULE_TOPIC {
-        let level = properties::find_number::<i32>(properties, properties::DELAY).unwrap_or(0);
-        if level > 0 {
-            return TagsCode::DeliverAfter(levels.deliver_at(level, Millis(0)).0);
+    due_code(topic, properties, levels).unwrap_or_else(|| code_of(properties::find(properties, properties::TAGS)))
+}
+
+/// The same, and the hashes of the keys, from one pass over the properties: a slave needs both of every record.
+pub(crate) fn tags_code_and_keys(record: &RecordView<'_>, topic: &str, levels: &DelayLevels) -> (TagsCode, KeyHashes) {
+    let (text, mut tag, mut unique_key, mut keys) = (record.properties(), None, None, None);
+    let is_indexed = sys_flag::transaction_type(record.sys_flag()) != sys_flag::TRANSACTION_ROLLBACK;
+    for (name, value) in properties::iterate(&text) {
+        match name {
+            properties::TAGS => tag = Some(value),
+            properties::UNIQ_KEY if is_indexed => unique_key = Some(value),
+            properties::KEYS if is_indexed => keys = Some(value),
+            _ => {}
         }
     }
-    TagsCode::Fixed(properties::find(properties, properties::TAGS).map_or(0, hash::tags_code))
+    (due_code(topic, &text, levels).unwrap_or_else(|| code_of(tag)), key_hashes(topic, unique_key, keys))
+}
+
+fn due_code(topic: &str, properties: &str, levels: &DelayLevels) -> Option<TagsCode> {
+    let level: i32 =
+        (topic == system::SCHEDULE_TOPIC).then(|| properties::find_number(properties, properties::DELAY))??;
+    (level > 0).then(|| TagsCode::DeliverAfter(levels.deliver_at(level, Millis(0)).0))
+}
+
+fn code_of(tag: Option<&str>) -> TagsCode {
+    TagsCode::Fixed(tag.map_or(0, hash::tags_code))
 }
 
 /// The entry of a record that lies at `physical`; `None` if it stands in no queue.

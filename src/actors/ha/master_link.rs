@@ -3,16 +3,15 @@
 use std::future::poll_fn;
 use std::io;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 use futures::future::{select, Either};
-use futures::FutureExt;
 
+use super::alarm::Alarm;
 use super::damage::next_record;
 use super::replica::{End, Following, CONNECT_LIMIT};
 use super::FollowState;
 use crate::actors::log_writer::Change;
-use crate::env::{BoxFuture, Canary, Stream};
+use crate::env::{Canary, Stream};
 use crate::ha::follower::{FollowError, Follower, Protocol, GATHERED_BYTES};
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
@@ -25,7 +24,7 @@ pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;
 /// An Apache master that has the beginning of its log sends it within this time, in milliseconds.
 const FIRST_BYTES_MS: u64 = 15_000;
 /// Bytes read at once.
-const READ_BYTES: usize = 64 << 10;
+const READ_BYTES: usize = 256 << 10;
 
 /// The connection to a master.
 pub(super) struct MasterLink<'a> {
@@ -38,6 +37,7 @@ pub(super) struct MasterLink<'a> {
     /// Bytes of the log that came and are not appended.
     log: PartBuffer,
     protocol: Protocol,
+    alarm: Alarm,
 }
 
 impl<'a> MasterLink<'a> {
@@ -51,7 +51,8 @@ impl<'a> MasterLink<'a> {
         let slave = SlaveHandshake { sync_from_last_file: false, async_learner: learner, broker_id: task.broker_id };
         let mut out = Vec::new();
         let follower = Follower::new(protocol, slave, task.now(), &mut out);
-        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log: PartBuffer::default(), protocol })
+        let (log, alarm) = Default::default();
+        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, protocol, alarm })
     }
 
     /// Whether the master's log has other bytes than these at `at`; `false` if it has expired there. Nothing is appended.
@@ -194,12 +195,11 @@ impl<'a> MasterLink<'a> {
     async fn turn(&mut self) -> Result<(), End> {
         let now = self.task.now();
         self.follower.on_tick(now, &mut self.out)?;
-        let wait = Duration::from_millis(self.follower.wake_at().since(now).max(1));
-        let mut timer = self.task.ha.env().clock.sleep(wait);
-        poll_fn(|cx| self.poll(cx, &mut timer)).await
+        self.alarm.set(&*self.task.ha.env().clock, now, self.follower.wake_at());
+        poll_fn(|cx| self.poll(cx)).await
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>, timer: &mut BoxFuture<'static, ()>) -> Poll<Result<(), End>> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), End>> {
         while self.written < self.out.len() {
             match self.stream.poll_write(cx, &self.out[self.written..]) {
                 Poll::Ready(Ok(0)) => return Poll::Ready(Err(End::Closed)),
@@ -232,7 +232,7 @@ impl<'a> MasterLink<'a> {
         let mut ready = came > 0;
         // A sync that has ended is news for the master.
         ready |= self.task.ha.signal().poll_changed(&mut self.seen, cx).is_ready();
-        ready |= timer.poll_unpin(cx).is_ready();
+        ready |= self.alarm.rings(cx);
         match ready {
             true => Poll::Ready(Ok(())),
             false => Poll::Pending,

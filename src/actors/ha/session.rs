@@ -6,12 +6,10 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
-use futures::FutureExt;
-
+use super::alarm::Alarm;
 use super::HaState;
-use crate::env::{BoxFuture, Millis, Stream};
+use crate::env::{Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
 use crate::proto::PhysicalOffset;
@@ -74,6 +72,7 @@ impl Session {
     }
 
     async fn serve(&mut self) -> Result<(), End> {
+        let mut alarm = Alarm::default();
         while !self.stopped.load(Ordering::Acquire) {
             let now = self.now();
             self.link.on_tick(now, &self.ha)?;
@@ -85,9 +84,8 @@ impl Session {
                 }
             }
             self.gather(now)?;
-            let wait = Duration::from_millis(self.link.wake_at().since(now).max(1));
-            let mut timer = self.ha.env().clock.sleep(wait);
-            poll_fn(|cx| self.poll(cx, &mut timer)).await?;
+            alarm.set(&*self.ha.env().clock, now, self.link.wake_at());
+            poll_fn(|cx| self.poll(cx, &mut alarm)).await?;
         }
         Ok(())
     }
@@ -115,7 +113,7 @@ impl Session {
     }
 
     /// Writes, reads, and looks for news; ready if there was any of it.
-    fn poll(&mut self, cx: &mut Context<'_>, timer: &mut BoxFuture<'static, ()>) -> Poll<Result<(), End>> {
+    fn poll(&mut self, cx: &mut Context<'_>, alarm: &mut Alarm) -> Poll<Result<(), End>> {
         let mut ready = false;
         while self.written < self.out.len() {
             match self.stream.poll_write(cx, &self.out[self.written..]) {
@@ -145,7 +143,7 @@ impl Session {
         if self.written == self.out.len() {
             ready |= self.ha.signal().poll_changed(&mut self.seen, cx).is_ready();
         }
-        ready |= timer.poll_unpin(cx).is_ready();
+        ready |= alarm.rings(cx);
         match ready {
             true => Poll::Ready(Ok(())),
             false => Poll::Pending,

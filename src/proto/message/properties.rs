@@ -105,8 +105,7 @@ pub fn iterate(text: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
     Segments { rest: Some(text) }.filter_map(pair)
 }
 
-/// The pieces between [`VALUE_END`]s. They are short, and there are many in each message: looking at one byte after the
-/// other takes half the time of a search made for long texts.
+/// The pieces between [`VALUE_END`]s.
 struct Segments<'a> {
     rest: Option<&'a str>,
 }
@@ -114,9 +113,10 @@ struct Segments<'a> {
 impl<'a> Iterator for Segments<'a> {
     type Item = &'a str;
 
+    #[inline]
     fn next(&mut self) -> Option<&'a str> {
         let rest = self.rest?;
-        let end = memchr::memchr(VALUE_END as u8, rest.as_bytes());
+        let end = position(VALUE_END, rest);
         let (segment, behind) = end.map_or((rest, None), |end| (&rest[..end], Some(&rest[end + 1..])));
         self.rest = behind;
         Some(segment)
@@ -265,8 +265,26 @@ pub fn edited(text: &str, edits: &[Edit<'_>]) -> String {
     String::from_utf8(out).unwrap_or_default()
 }
 
+/// Where a separator first stands. Names and values are short and many, so eight bytes are looked at in place: the call of a
+/// search made for long texts costs more than that.
+#[inline]
+fn position(separator: char, text: &str) -> Option<usize> {
+    const LOW_BITS: u64 = 0x7F7F_7F7F_7F7F_7F7F;
+    let (words, rest) = text.as_bytes().as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        let others = u64::from_be_bytes(*word) ^ u64::from_be_bytes([separator as u8; 8]);
+        // The highest bit of each byte that is zero.
+        let found = !(((others & LOW_BITS) + LOW_BITS) | others | LOW_BITS);
+        if found != 0 {
+            return Some(index * 8 + found.leading_zeros() as usize / 8);
+        }
+    }
+    rest.iter().position(|byte| *byte == separator as u8).map(|at| words.len() * 8 + at)
+}
+
+#[inline]
 fn pair(segment: &str) -> Option<(&str, &str)> {
-    let end = memchr::memchr(NAME_END as u8, segment.as_bytes())?;
+    let end = position(NAME_END, segment)?;
     let (name, value) = (&segment[..end], &segment[end + 1..]);
     (!name.is_empty() && !value.is_empty()).then_some((name, value))
 }
@@ -276,6 +294,13 @@ mod tests {
     use super::*;
 
     const TEXT: &str = "KEYS\u{1}a b\u{2}TAGS\u{1}TagA\u{2}";
+
+    proptest::proptest! {
+        #[test]
+        fn separators_are_found_wherever_they_stand(text in "[a-k\u{0}-\u{3}\u{82}]{0,40}") {
+            proptest::prop_assert_eq!(position(VALUE_END, &text), text.find(VALUE_END));
+        }
+    }
 
     #[test]
     fn finds_the_last_of_a_repeated_name() {

@@ -59,8 +59,12 @@ impl<'a> IndexRecord<'a> {
     }
 
     /// Hashes of the keys in order, each once (IDX-2: a message with the same key twice is found once).
-    pub(crate) fn key_hashes(&self) -> KeyHashes {
-        hash_all(self.topic, self.keys())
+    pub(super) fn key_hashes(&self) -> KeyHashes {
+        if self.rolled_back {
+            KeyHashes::new()
+        } else {
+            key_hashes(self.topic, self.unique_key, self.keys)
+        }
     }
 }
 
@@ -70,18 +74,14 @@ pub type KeyHashes = SmallVec<[u32; 4]>;
 /// Hashes of the keys of a message that goes to `topic` with these values of UNIQ_KEY and KEYS: what the index will hold
 /// of it.
 pub fn key_hashes(topic: &str, unique_key: Option<&str>, keys: Option<&str>) -> KeyHashes {
-    hash_all(topic, each_key(unique_key, keys))
+    let (hasher, mut hashes) = (KeyHasher::new(topic), KeyHashes::new());
+    each_key(unique_key, keys).for_each(|key| hashes.push(hasher.hash(key)));
+    remove_repeats(&mut hashes);
+    hashes
 }
 
 fn each_key<'a>(unique_key: Option<&'a str>, keys: Option<&'a str>) -> impl Iterator<Item = &'a str> {
-    unique_key.into_iter().chain(keys.unwrap_or_default().split(' ')).filter(|key| !key.is_empty())
-}
-
-fn hash_all<'a>(topic: &str, keys: impl Iterator<Item = &'a str>) -> KeyHashes {
-    let hasher = KeyHasher::new(topic);
-    let mut hashes = keys.map(|key| hasher.hash(key)).collect();
-    remove_repeats(&mut hashes);
-    hashes
+    unique_key.into_iter().chain(keys.into_iter().flat_map(|keys| keys.split(' '))).filter(|key| !key.is_empty())
 }
 
 /// Hash of `topic#key`.

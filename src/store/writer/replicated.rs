@@ -9,10 +9,9 @@ use super::LogWriter;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
 use crate::proto::PhysicalOffset;
-use crate::store::batch::TagsCode;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry, QueueExtent};
 use crate::store::error::StoreError;
-use crate::store::index::{Fed, IndexRecord};
+use crate::store::index::Fed;
 use crate::store::{derive, paths};
 
 /// Why a master's bytes are not appended.
@@ -121,7 +120,7 @@ impl LogWriter {
     async fn append_in_segment(&mut self, bytes: &[u8]) -> Result<usize, ReplicateError> {
         let Some(segment) = self.active.clone() else { return Ok(0) };
         let (base, mut len) = (self.position, 0);
-        let mut wrong = None;
+        let (mut records, mut wrong) = (Vec::new(), None);
         while base + (len as u64) < segment.end() {
             let at = PhysicalOffset(base + len as u64);
             match parse(&bytes[len..], BodyCrc::Verify) {
@@ -132,6 +131,7 @@ impl LogWriter {
                         break;
                     }
                     len += record.bytes().len();
+                    records.push(record);
                 }
                 Ok(Parsed::Record(_)) => {
                     wrong = Some(ReplicateError::Damaged { at, what: "it was written for another place".to_owned() });
@@ -155,72 +155,68 @@ impl LogWriter {
                 }
             }
         }
-        self.append_run(&bytes[..len]).await?;
+        self.append_run(&bytes[..len], &records).await?;
         wrong.map_or(Ok(len), |wrong| if len > 0 { Ok(len) } else { Err(wrong) })
     }
 
-    /// Writes records and gives them to their queues and to the index.
-    async fn append_run(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+    /// Writes `bytes` and gives the records in them to their queues and to the index.
+    async fn append_run(&mut self, bytes: &[u8], records: &[RecordView<'_>]) -> Result<(), StoreError> {
         if bytes.is_empty() {
             return Ok(());
         }
-        let base = self.position;
         self.put("write to the commit log", bytes)?;
         // Each record's entry by itself: a master that lost something may take any of them back.
         self.joinable = usize::MAX;
-        let (mut at, mut records) = (0, 0);
-        let (mut keys, mut queue) = (Vec::new(), None);
-        while let Ok(Parsed::Record(record)) = parse(&bytes[at..], BodyCrc::Trust) {
-            let physical = base + at as u64;
-            at += record.bytes().len();
-            records += 1;
-            let stored = record.store_timestamp();
+        let (mut keys, mut queue) = (Vec::with_capacity(records.len()), None);
+        for record in records {
+            let (physical, stored) = (record.physical_offset().0, record.store_timestamp());
             (self.last_record, self.last_store_time) = (physical, stored.max(self.last_store_time));
-            let (topic, properties) = (record.topic(), record.properties());
-            if self.store.index.is_some() {
-                let hashes = IndexRecord::of(&record, &topic, &properties).key_hashes();
-                keys.push(Fed { at: physical, end: base + at as u64, stored, hashes });
+            let topic = record.topic();
+            let (code, hashes) = derive::tags_code_and_keys(record, &topic, &self.store.options.delay_levels);
+            keys.push(Fed { at: physical, end: physical + u64::from(record.total_size()), stored, hashes });
+            let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
+                continue;
+            };
+            let (number, at) = (record.queue_offset().0, PhysicalOffset(physical));
+            // Mostly a record is the next one of the last one's queue.
+            let goes_on = |last: &Arc<ConsumeQueue>| {
+                last.id() == id && last.next() == number && **last.topic() == *topic && !last.is_deleted()
+            };
+            if !queue.as_ref().is_some_and(goes_on) {
+                queue = self.queue_for(&topic, id, number, at).await?;
             }
-            let code = derive::tags_code(&topic, &properties, &self.store.options.delay_levels);
-            self.enqueue_replicated(&record, &topic, code, PhysicalOffset(physical), &mut queue).await?;
+            if let Some(queue) = &queue {
+                queue.set_next(number + 1);
+                self.add_entry(queue, number, &derive::entry(at, record.total_size(), code, stored));
+            }
         }
         if let Some(index) = &self.store.index {
             index.feed.put(keys.into_iter());
         }
         let counters = &self.store.counters;
-        counters.messages_appended.fetch_add(records, Ordering::Relaxed);
+        counters.messages_appended.fetch_add(records.len() as u64, Ordering::Relaxed);
         counters.bytes_appended.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Adds the entry of a record, if it has one. `recent` is the queue of the last one: mostly it is the same.
-    async fn enqueue_replicated(
+    /// The queue of the record at `at`, ready for the entry `number`; `None` if the record goes into none.
+    async fn queue_for(
         &mut self,
-        record: &RecordView<'_>,
         topic: &str,
-        code: TagsCode,
+        id: u32,
+        number: u64,
         at: PhysicalOffset,
-        recent: &mut Option<Arc<ConsumeQueue>>,
-    ) -> Result<(), StoreError> {
-        let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
-            return Ok(());
-        };
-        let number = record.queue_offset().0;
-        // As in recovery: no queue can be that long.
-        if number > i64::MAX as u64 / 20 {
-            return Ok(());
+    ) -> Result<Option<Arc<ConsumeQueue>>, StoreError> {
+        // As in recovery no queue can be that long, and no directory have that name; or the topic was deleted since.
+        if number > i64::MAX as u64 / 20 || !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await
+        {
+            return Ok(None);
         }
-        let same = |queue: &Arc<ConsumeQueue>| queue.id() == id && **queue.topic() == *topic && !queue.is_deleted();
-        let mut queue = match recent.take().filter(same) {
-            Some(queue) => queue,
-            // No directory can have that name, or the topic was deleted since, and the master has told so.
-            None if !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await => return Ok(()),
-            None => self.store.queues.get_or_create(topic, id)?,
-        };
+        let mut queue = self.store.queues.get_or_create(topic, id)?;
         if number < queue.next() {
             if number > 0 {
                 tracing::warn!(%topic, id, number, next = queue.next(), "a message's number was there before");
-                return Ok(());
+                return Ok(None);
             }
             // The topic was deleted on the master and made again. Where that was nobody has told yet; what comes before this
             // queue's last message is old, and another queue's messages behind it may be new.
@@ -229,17 +225,11 @@ impl LogWriter {
             self.forget_deleted();
             // Meanwhile the master may have told of a later deletion.
             if at < self.store.deleted_at(topic).await {
-                return Ok(());
+                return Ok(None);
             }
             queue = self.store.queues.get_or_create(topic, id)?;
         }
-        if !self.bring_to(&queue, number, at) {
-            return Ok(());
-        }
-        queue.set_next(number + 1);
-        self.add_entry(&queue, number, &derive::entry(at, record.total_size(), code, record.store_timestamp()));
-        *recent = Some(queue);
-        Ok(())
+        Ok(self.bring_to(&queue, number, at).then_some(queue))
     }
 
     /// Has `number` come next in a queue whose records before it are not in this log; `false` if it cannot be right: it is
