@@ -239,7 +239,12 @@ pub struct Probe {
 impl Probe {
     /// Starts one with a log of `bytes` bytes.
     pub fn start(ground: &Ground, bytes: u64) -> Result<Probe> {
-        let folder = DataFolder::temporary(ground, "probe")?;
+        // On a disk its pages are written back and evicted between rounds, and a probe that faults is no ceiling.
+        let memory = Path::new("/dev/shm");
+        let fits = ground.env.disk.space(memory).is_ok_and(|space| space.available > 2 * bytes);
+        let data = if fits { memory.to_owned() } else { ground.data.clone() };
+        let place = Ground { env: ground.env.clone(), data, settings: Vec::new(), cpu: ground.cpu };
+        let folder = DataFolder::temporary(&place, "probe")?;
         let log: &Path = &folder.path.join("log");
         let arguments = ["bench", "probe-server", "--log", &log.display().to_string(), "--bytes", &bytes.to_string()];
         let addresses = |line: &str| {

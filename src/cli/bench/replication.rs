@@ -92,11 +92,13 @@ impl Run<'_> {
         let ballast = Ballast::new(self.ground)?;
         let (mut plain, mut replicated, mut ratios, mut cpu) = (Vec::new(), Vec::new(), Vec::new(), [0.0; 2]);
         for _ in 0..self.args.rounds.max(1) {
+            self.settle()?;
             ballast.free(end)?;
             let sink = Sink::start(self.ground, end)?;
             let took = source.copy(sink.address, end)?;
             drop(sink);
             plain.push(end as f64 / 1e6 / took.as_secs_f64());
+            self.settle()?;
             ballast.free(end + (end >> 4))?;
             let copied = self.copied(&master, end)?;
             let rate = copied.bytes as f64 / 1e6 / copied.took.as_secs_f64();
@@ -120,6 +122,12 @@ impl Run<'_> {
             "slaveCpuNanosPerByte": cpu[0],
             "masterCpuNanosPerByte": cpu[1],
         }))
+    }
+
+    /// Has the file system finish deleting the last copy: else the next one's first sync waits for that.
+    fn settle(&self) -> Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+        Ok(runtime.block_on(async { self.ground.env.disk.sync_dir(&self.ground.data).await })?)
     }
 
     /// Sends until the log is as long as was asked for; says where it ends.
