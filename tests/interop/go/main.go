@@ -32,6 +32,8 @@ var checks = []check{
 	{"resume-broker-after", consumeSecondHalf},
 	{"broadcast", broadcast},
 	{"delayed", delayed},
+	{"timed", timed},
+	{"request", request},
 	{"auto-create", autoCreate},
 	{"send", send},
 	{"async", async},

@@ -134,6 +134,20 @@ func delayed(s *scene) {
 	}
 }
 
+// The client has no call for a time of delivery; it is a property.
+func timed(s *scene) {
+	topic := s.topic()
+	var in inbox
+	s.consume(topic, "*", in.take)
+	m := message(topic, "later")
+	m.WithProperty("TIMER_DELAY_SEC", "3")
+	sent(s.producer(), m)
+	in.awaitExactly([]string{"later"})
+	// Apache's broker rounds down to a second.
+	waited := in.all()[0].StoreTimestamp - in.all()[0].BornTimestamp
+	expect(waited >= 2000, "it came after %d ms", waited)
+}
+
 // Bodies above 4 KiB travel and are stored compressed; the consumer gets them whole.
 func big(s *scene) {
 	topic := s.topic()

@@ -34,6 +34,7 @@ public final class Driver {
         OffsetChecks.addTo(checks);
         SendChecks.addTo(checks);
         ConsumeChecks.addTo(checks);
+        RequestChecks.addTo(checks);
         QueryChecks.addTo(checks);
         MigrationChecks.addTo(checks);
         AcrossChecks.addTo(checks);
