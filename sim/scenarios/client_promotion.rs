@@ -5,12 +5,10 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
-use metaq::proto::remoting::requests::PromoteBroker;
-use metaq::proto::remoting::{own_request, response, Command};
 
 use super::client_support::produce;
+use super::slaves::promote_newest;
 use crate::checkers::{works_again, Violation};
-use crate::client::Remote;
 use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::plan::Plan;
@@ -44,33 +42,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let master = cluster.brokers[0];
     world.kill(master);
     world.sleep(Duration::from_millis(random.below(10_000))).await;
-    promote(&mut cluster).await?;
+    promote_newest(&mut cluster).await?;
     world.history().add(NodeId::WORLD, Event::Healed);
     for sender in senders {
         sender.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }
     works_again(&world.history().timed(), GOES_ON_WITHIN)
-}
-
-/// Promotes the only slave.
-async fn promote(cluster: &mut Cluster) -> Verdict {
-    let (world, slave) = (cluster.world.clone(), cluster.slaves[0]);
-    let address = format!("{}:10911", world.ip(slave.node));
-    let deadline = world.now() + Duration::from_secs(60);
-    loop {
-        let promote = Command::request(own_request::PROMOTE_BROKER)
-            .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
-        let answer =
-            Remote::new(world.env(cluster.admin), address.as_str()).call(promote, Duration::from_secs(20)).await;
-        match answer {
-            Ok(answer) if answer.code == response::SUCCESS => break,
-            _ if world.now() > deadline => {
-                return Err(Violation::new("a slave can be promoted", format!("{answer:?}")));
-            }
-            _ => world.sleep(Duration::from_millis(100)).await,
-        }
-    }
-    world.note(slave.node, "promoted", &[], "");
-    cluster.promoted(slave);
-    Ok(())
 }

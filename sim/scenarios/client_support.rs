@@ -420,7 +420,7 @@ pub async fn settle(world: &World, cluster: &Cluster) -> Result<(), Violation> {
 }
 
 /// The group consumed every message that was acknowledged, from its queue or its retry queue.
-fn everything_consumed(events: &[Event]) -> Result<(), Violation> {
+pub fn everything_consumed(events: &[Event]) -> Result<(), Violation> {
     let consumed: BTreeSet<u64> = events
         .iter()
         .filter_map(|event| if let Event::Consumed(_, message, _) = event { Some(*message) } else { None })

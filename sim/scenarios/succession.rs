@@ -1,6 +1,6 @@
 //! One master after another, and who has what when the next one is chosen.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +8,9 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::slaves::{begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, replication_at, COPIED};
-use crate::checkers::{acknowledged_kept, messages_intact, Violation};
+use crate::checkers::{acknowledged_kept, messages_intact, timed_kept, Violation};
 use crate::cluster::{Cluster, GROUP};
+use crate::history::Event;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::{logs_become_equal, parked_on};
@@ -64,6 +65,19 @@ pub const ROLLING: Scenario = Scenario {
         d.set("brokerRole", "SYNC_MASTER");
     },
     play: |world, plan| rolling(world, plan).boxed_local(),
+};
+
+/// DLY-4.
+pub const DELAYED: Scenario = Scenario {
+    name: "promotions_delayed",
+    story:
+        "the master changes four times while delayed and timed messages wait; all come, timed ones once, and a delayed \
+            one again only if it came just before a change",
+    draft: |d| {
+        d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");
+        d.consumer(GROUP, 0).producers(1..=1, 100..=150, &[800]).delayed(400).timed(400, 500..=40_000);
+    },
+    play: |world, plan| dly_4_new_masters_repeat_nothing_that_is_done(world, plan).boxed_local(),
 };
 
 /// A slave has written down by then what its master has confirmed, and who else there is.
@@ -153,6 +167,42 @@ async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
     match cluster.members().into_iter().find(|node| !parked_on(&world, *node).is_empty()) {
         Some(node) => Err(Violation::new("a restart in order cuts nothing off", world.name(node))),
         None => in_sync(&cluster).await,
+    }
+}
+
+async fn dly_4_new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<Plan>) -> Verdict {
+    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
+    let (workload, mut changes) = (Workload::start(&cluster, &plan), Vec::new());
+    for _ in 0..4 {
+        all_follow(&cluster).await?;
+        pause(&world, &mut random, 10_000).await;
+        let master = cluster.brokers[0];
+        world.kill(master);
+        changes.push(world.now());
+        promote_newest(&mut cluster).await?;
+        come_back(&cluster, master, &mut random).await?;
+    }
+    workload.finished().await;
+    end_in_sync(&cluster, &plan).await?;
+    let history = world.history().timed();
+    timed_kept(&history, Duration::ZERO)?;
+    let (mut came, mut found) = (BTreeMap::new(), BTreeSet::new());
+    for (at, event) in &history {
+        match event {
+            Event::Consumed(_, message, _) => drop(came.entry(*message).or_insert(*at)),
+            Event::Found(message, _) if !found.insert(*message) => {
+                // Its consumer may have got it only from the next master.
+                let near = |first: &Duration| changes.iter().any(|at| *at < *first + NOTED && *first < *at + NOTED * 2);
+                if !came.get(message).is_some_and(near) {
+                    return Err(Violation::new("messages are stored once", format!("{message} was delivered again")));
+                }
+            }
+            _ => {}
+        }
+    }
+    match history.iter().find(|(_, event)| matches!(event, Event::Scheduled(message, _) if !found.contains(message))) {
+        Some((_, lost)) => Err(Violation::new("delayed messages are kept and on time", format!("{lost:?} is lost"))),
+        None => Ok(()),
     }
 }
 

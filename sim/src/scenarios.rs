@@ -16,6 +16,8 @@ mod client_edges;
 mod client_groups;
 #[path = "../scenarios/client_promotion.rs"]
 mod client_promotion;
+#[path = "../scenarios/client_routes.rs"]
+mod client_routes;
 #[path = "../scenarios/client_seek.rs"]
 mod client_seek;
 #[path = "../scenarios/client_support.rs"]
@@ -188,6 +190,7 @@ pub const ALL: &[Scenario] = &[
     succession::SURPLUS,
     succession::ROLLED_BACK,
     succession::ROLLING,
+    succession::DELAYED,
     disks::SLOW,
     disks::FAILED_SYNC,
     disks::FULL,
@@ -211,6 +214,8 @@ pub const ALL: &[Scenario] = &[
     client_edges::LOCK_LOST,
     client_edges::STALE_ROUTES,
     client_edges::LATE_ANSWERS,
+    client_routes::GROWS,
+    client_routes::SILENT,
     client_seek::SEEK,
     client_waiting::WAITING,
     transactions::TRANSACTIONS,

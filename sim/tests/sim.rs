@@ -88,63 +88,9 @@ fn a_cluster_keeps_its_promises() {
 
 /// A planted bug that is found proves nothing unless the same story holds without it.
 #[test]
-fn replicas_timers_transactions_and_clients_keep_theirs() {
-    for scenario in [
-        "slave_metadata",
-        "promotion",
-        "replication",
-        "replication_lagging",
-        "replication_master_lost",
-        "replication_master_lost_unsynced",
-        "replication_expired",
-        "replication_all_cut",
-        "replication_slave_cut",
-        "master_cut_unsynced",
-        "superseded_master",
-        "promotion_waiting",
-        "promotion_retention",
-        "clock_jumps",
-        "bit_rot",
-        "bit_rot_last",
-        "disk_swap",
-        "slave_reads",
-        "slave_topics_again",
-        "timers_calm",
-        "timers_power_cut",
-        "timers_async_power_cut",
-        "timers_full_disk",
-        "timers_retention",
-        "transactions",
-        "transactions_async",
-        "transactions_cut",
-        "transactions_group_gone",
-        "filters",
-        "requests",
-        "many_topics",
-        "client_rebalance_storm",
-        "client_ordered",
-        "fenced_owners",
-        "ordered_promotion",
-        "late_commits",
-        "retried_sends",
-        "retried_sends_promoted",
-        "client_retries",
-        "client_scheduled",
-        "client_lock_lost",
-        "client_stale_routes",
-        "client_late_answers",
-        "client_seek",
-        "client_waiting",
-        "promotion_clients",
-        "registers",
-        "derived_lost",
-        "slave_disk_lost",
-        "slave_disk_lost_counted",
-        "swarm_slaves",
-        "deleted_topic",
-    ] {
-        assert_passed(&runs(scenario, 2));
-    }
+fn every_scenario_holds() {
+    let names: Vec<&str> = scenarios::ALL.iter().map(|scenario| scenario.name).collect();
+    sweep(binary(), &names, 10..11, JOBS, &BTreeSet::new(), &|run| assert_passed(std::slice::from_ref(run)));
 }
 
 #[test]

@@ -10,5 +10,6 @@ mod deleted;
 mod dispatch;
 mod expire;
 mod mini_store;
+mod parked;
 mod power_cuts;
 mod recovery;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The areas whose every case is listed, with their last numbers.
-const AREAS: [(&str, u32); 14] = [
+const AREAS: [(&str, u32); 17] = [
     ("STO", 11),
     ("DSK", 5),
     ("IDX", 6),
@@ -19,6 +19,9 @@ const AREAS: [(&str, u32); 14] = [
     ("TXN", 8),
     ("WIR", 6),
     ("RES", 5),
+    ("REP", 8),
+    ("ROL", 10),
+    ("OTH", 7),
 ];
 
 fn functions(directory: &Path, found: &mut BTreeSet<String>) {
@@ -60,5 +63,4 @@ fn every_case_is_listed_and_every_test_listed_exists() {
             assert!(listed.contains(case.as_str()), "{case} is not listed");
         }
     }
-    assert!(listed.contains("OTH-7"));
 }

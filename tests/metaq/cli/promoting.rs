@@ -82,6 +82,28 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     assert_eq!((check(1), check(2)), (Some(0), Some(0)));
 }
 
+#[test]
+fn up_goes_on_with_the_master_that_was_promoted() {
+    let directory = TempDir::new().unwrap();
+    let start = || {
+        let mut server = up(directory.path(), &["--slaves", "1"]);
+        let nameserver = server.line("nameserver ");
+        let slave = server.line("slave ");
+        server.line("ready");
+        (server, nameserver, slave)
+    };
+    let (server, nameserver, _) = start();
+    let promoted = run(&["broker", "promote", "broker-a", "-n", &nameserver, "--yes", "--force"]);
+    assert!(promoted.says("it is an ASYNC_MASTER"), "{promoted:?}");
+    server.signal(libc::SIGTERM);
+    assert_eq!(server.ended().code, Some(0));
+
+    let (_server, nameserver, slave) = start();
+    assert!(slave.starts_with("99"), "the first master is the slave now: {slave}");
+    assert_eq!(run(&["send", "Orders", "a", "-n", &nameserver]).code, Some(0));
+    assert!(run(&["store", "parked", text(directory.path())]).says("nothing is parked"));
+}
+
 /// `up --slaves` is ready once its slaves are in sync, and `cluster list` says so.
 #[test]
 fn up_starts_slaves_and_tells_how_they_are() {
@@ -154,7 +176,7 @@ async fn a_promotion_looks_again_when_another_slave_turns_out_to_have_more() {
     let (one, other) = (slave(&[100], 120).await, slave(&[90, 120], 120).await);
     let named = promote(&[&one, &other], &["--id", "1"]).await;
     assert_eq!(named.code, Some(1), "who names a slave is told, and no other one is taken: {named:?}");
-    assert!(named.says("slave 2 has 20 B more of the log than slave 1"), "{named:?}");
+    assert!(named.says("slave 2 has a newer log than slave 1"), "{named:?}");
 
     let (one, other) = (slave(&[10, 10, 30, 30, 50], 99).await, slave(&[9, 20, 20, 40], 99).await);
     let given_up = promote(&[&one, &other], &[]).await;

@@ -83,3 +83,16 @@ async fn res_3_a_stop_ends_whatever_is_under_way() {
     // The group's place is free once the last one has ended.
     until(&cluster.env, async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
 }
+
+/// OTH-4: one of several sends under way was dropped, and nobody heard of it.
+#[tokio::test]
+async fn oth_4_of_ten_sends_the_one_without_an_answer_is_told() {
+    let stored = || Response::success().with("msgId", "00").with("queueId", "0").with("queueOffset", "0");
+    let broker = Server::start(move |command| (command.body != b"4").then(stored)).await;
+    let nameserver = Server::nameserver("Orders", &[("a", &broker.address)]).await;
+    let producer = Client::new(&real::env(), &nameserver.address).unwrap().producer("pg").start().unwrap();
+    let sends = (0..10).map(|number| producer.send(Message::new("Orders", number.to_string())));
+    for (number, result) in futures::future::join_all(sends).await.into_iter().enumerate() {
+        assert_eq!(result.err().map(|error| error.may_be_stored()), (number == 4).then_some(true));
+    }
+}

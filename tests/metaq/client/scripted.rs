@@ -107,10 +107,12 @@ async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
     let env = real::env();
     let client = Client::new(&env, &nameserver.address).unwrap();
     let seen = Seen::default();
-    let heard = seen.clone();
+    let (heard, server) = (seen.clone(), broker.clone());
     let consumer = client.push_consumer("cg").subscribe("Orders", "*");
     let consumer = consumer
         .concurrently(move |message| {
+            // Here and not afterwards: the periodic commit falls due together with the second try.
+            assert_eq!(server.asked(request::UPDATE_CONSUMER_OFFSET).len(), 0, "while it fails nothing is committed");
             heard.add(&message);
             async move {
                 if message.reconsume_times == 0 {
@@ -127,7 +129,6 @@ async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
     assert_eq!(broker.asked(request::CONSUMER_SEND_MSG_BACK).len(), 1);
     assert_eq!(broker.asked(request::SEND_MESSAGE_V2)[0].ext("b"), Some("%RETRY%cg"), "then as a message of its own");
     let commits = || broker.asked(request::UPDATE_CONSUMER_OFFSET);
-    assert_eq!(commits().len(), 0, "while it failed nothing was committed");
     consumer.stop(super::support::LIMIT).await;
     assert_eq!(commits()[0].ext("commitOffset"), Some("1"));
     let goodbye = broker.asked(request::UNREGISTER_CLIENT);

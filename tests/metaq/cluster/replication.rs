@@ -90,7 +90,7 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
 }
 
 #[tokio::test]
-async fn a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
+async fn rol_5_a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
     let port = free_port().await;
     let master = Broker::start(&format!("{SMALL_FILES}haListenPort={port}\n")).await;
     send_many(&master, 0, 30).await;
@@ -264,7 +264,9 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
     assert_eq!(client.ask(send_command("orders", "50", &[])).await.code, response::SLAVE_NOT_AVAILABLE);
 
     let mut silent = TcpStream::connect(ha_address(&master)).await.unwrap();
-    silent.write_all(&[0; 16]).await.unwrap();
+    silent.write_all(&[0; 8]).await.unwrap();
+    silent.readable().await.unwrap();
+    silent.write_all(&plain::report(PhysicalOffset(1))).await.unwrap();
     until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
     let begun = master.env.clock.monotonic();
     let answer = client.ask(send_command("orders", "51", &[])).await;
@@ -328,7 +330,7 @@ async fn res_4_port_scans_leave_room_for_slaves() {
 }
 
 #[tokio::test]
-async fn a_log_without_epochs_follows_only_if_its_last_records_are_the_masters() {
+async fn oth_3_a_slave_without_its_epochs_follows_only_if_its_records_are_the_masters() {
     let (own, other) = (master("").await, master("").await);
     // Records of the same sizes: the other log ends where one of the master's records does.
     send_many(&own, 0, 10).await;
