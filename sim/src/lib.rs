@@ -18,6 +18,7 @@ pub mod faults;
 pub mod files;
 pub mod history;
 pub mod judge;
+mod logs;
 pub mod marks;
 pub mod model;
 pub mod net;

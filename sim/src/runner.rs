@@ -108,6 +108,9 @@ fn machine_number(node: madsim::task::NodeId) -> i64 {
 /// If the plan names no scenario; a plan that was read or drawn does.
 pub fn run(plan: &Plan, watch: Watch) -> Outcome {
     latch_panics(watch.print);
+    if watch.print {
+        crate::logs::print();
+    }
     let scenario = plan.scenario().expect("a plan of a scenario");
     let plan = plan.clone();
     let (send, receive) = mpsc::channel();

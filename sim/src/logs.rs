@@ -1,0 +1,48 @@
+//! What the product logs, between the events of a replay. The lines are no events: they do not enter the hash.
+//!
+//! The usual subscribers make hash maps, which shifts the order of all later ones: a replay would be another run.
+
+use std::fmt::{Debug, Write as _};
+use std::io::Write as _;
+
+use madsim::time::TimeHandle;
+use tracing::field::Field;
+use tracing::span::{Attributes, Id, Record};
+use tracing::{Event, Level, Metadata, Subscriber};
+
+/// Prints what is logged from now on, down to `info`.
+pub fn print() {
+    // A process makes one run.
+    let _ = tracing::subscriber::set_global_default(Printer);
+}
+
+struct Printer;
+
+impl Subscriber for Printer {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.is_event() && *metadata.level() <= Level::INFO && metadata.target().starts_with("metaq")
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        let Some(time) = TimeHandle::try_current() else { return };
+        let machine = format!("machine {}", madsim::plugin::node());
+        let mut line = format!("{:>14.6} {machine:<12} {:<16}", time.elapsed().as_secs_f64(), event.metadata().level());
+        event.record(&mut |field: &Field, value: &dyn Debug| {
+            let _ =
+                if field.name() == "message" { write!(line, " {value:?}") } else { write!(line, " {field}={value:?}") };
+        });
+        let _ = writeln!(std::io::stdout(), "{line}");
+    }
+
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+
+    fn enter(&self, _: &Id) {}
+
+    fn exit(&self, _: &Id) {}
+}
