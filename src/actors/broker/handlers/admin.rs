@@ -2,7 +2,7 @@
 
 use super::{only_on_master, Call, Refused};
 use crate::actors::broker::keeper::SettingsError;
-use crate::broker::{attributes, BrokerError};
+use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::UpdateError;
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
@@ -42,7 +42,12 @@ async fn update_topics(call: &Call, configs: Vec<TopicConfig>) -> Result<Respons
     only_on_master(call, "its topics are")?;
     let mut effects = Vec::new();
     call.shared.topics().update(configs, call.shared.wall(), &mut effects)?;
-    call.shared.carry_out_now(effects).await?;
+    answer_when_saved(call, effects, Effect::PersistTopics).await
+}
+
+/// A request that changes nothing may repeat one whose save has failed or is not over: its success tells of the disk too.
+async fn answer_when_saved(call: &Call, effects: Vec<Effect>, save: Effect) -> Result<Response, Refused> {
+    call.shared.carry_out_now(if effects.is_empty() { vec![save] } else { effects }).await?;
     Ok(Response::success())
 }
 
@@ -53,8 +58,7 @@ pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     only_on_master(call, "its topics are")?;
     let mut effects = Vec::new();
     call.shared.topics().delete(&header.topic, call.shared.wall(), &mut effects)?;
-    call.shared.carry_out_now(effects).await?;
-    Ok(Response::success())
+    answer_when_saved(call, effects, Effect::PersistTopics).await
 }
 
 /// 351
@@ -82,8 +86,7 @@ async fn update_groups(call: &Call, configs: Vec<SubscriptionGroupConfig>) -> Re
     only_on_master(call, "its groups are")?;
     let mut effects = Vec::new();
     call.shared.groups().update(configs, call.shared.wall(), &mut effects)?;
-    call.shared.carry_out_now(effects).await?;
-    Ok(Response::success())
+    answer_when_saved(call, effects, Effect::PersistGroups).await
 }
 
 /// 207
@@ -93,8 +96,7 @@ pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     only_on_master(call, "its groups are")?;
     let mut effects = Vec::new();
     call.shared.groups().delete(&header.group_name, header.clean_offset, call.shared.wall(), &mut effects);
-    call.shared.carry_out_now(effects).await?;
-    Ok(Response::success())
+    answer_when_saved(call, effects, Effect::PersistGroups).await
 }
 
 /// 352
