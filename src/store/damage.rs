@@ -9,15 +9,17 @@
 //! says; damage to other fields (flags, times, hosts, properties) cannot be seen.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-use super::consume_queue::ConsumeQueue;
+use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
+use super::derive;
 use super::error::StoreError;
 use super::handle::Store;
 use super::recovery::Scanner;
 use crate::env::{Canary, Millis};
 use crate::proto::message::parse;
-use crate::proto::message::record::{BodyCrc, Parsed};
+use crate::proto::message::record::{BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
 
 /// Damaged records that are known at once; further ones are passed over until some of these are mended.
@@ -76,8 +78,8 @@ impl Store {
         let segments = self.log.segments();
         let Some(segment) = segments.find(at.0).cloned() else { return Ok(false) };
         let end = at.0 + bytes.len() as u64;
-        let is_record = matches!(parse(bytes, BodyCrc::Verify), Ok(Parsed::Record(record))
-            if record.physical_offset() == at && record.bytes().len() == bytes.len());
+        let Ok(Parsed::Record(record)) = parse(bytes, BodyCrc::Verify) else { return Ok(false) };
+        let is_record = record.physical_offset() == at && record.bytes().len() == bytes.len();
         if !is_record || end > segment.end().min(self.log.end()) {
             return Ok(false);
         }
@@ -88,8 +90,23 @@ impl Store {
         let failed = StoreError::io("write a damaged record again");
         segment.file().write_at(at.0 - segment.base(), bytes).map_err(failed)?;
         segment.file().sync().await.map_err(StoreError::io("sync a record that was written again"))?;
+        self.enter_again(&record).map_err(StoreError::io("put a record that was written again into its queue"))?;
         self.damage.records().remove(&at.0);
         Ok(true)
+    }
+
+    /// A start that could not read a record has left a filler in its place in the queue.
+    fn enter_again(&self, record: &RecordView<'_>) -> io::Result<()> {
+        let number = record.queue_offset();
+        let queue = self.queue(&record.topic(), record.queue_id() as u32);
+        let Some(queue) = queue.filter(|queue| (queue.min()..queue.stored_end()).contains(&number)) else {
+            return Ok(());
+        };
+        let is_filler = queue.entry(&self.files, number.0)?.is_some_and(|entry| entry.is_filler());
+        match derive::entry_of(record, record.physical_offset(), &self.options.delay_levels) {
+            Some(entry) if is_filler => self.files.write(&queue, number.0 * CQ_UNIT_SIZE as u64, &entry.encode()),
+            _ => Ok(()),
+        }
     }
 
     /// Reads on in the log from `from`, about `most` bytes, and takes note of what is damaged. Returns where to go on, from

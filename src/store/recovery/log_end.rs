@@ -102,15 +102,15 @@ fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &Record
 /// ends there, because a crash came before it was complete.
 fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Result<Option<u64>> {
     let next_segment = recovery.segments.find(at).map_or(at, |segment| segment.end());
+    let mut scanner = Scanner::new(&recovery.segments);
     if at < plan.verify_from {
-        return Ok(Some(plan.verify_from.min(next_segment)));
+        return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
     // A record of the checkpoint's time may have come right behind the sync that the checkpoint tells of. One before
     // that time was synced, and so was everything before it; after a clean exit all is.
     let is_synced = |first: &RecordView<'_>| {
         recovery.exit == Exit::Clean || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp
     };
-    let mut scanner = Scanner::new(&recovery.segments);
     // Damage is never all zeros.
     if !matches!(bad, Bad::Unwritten) {
         let next = scanner.next_record(at)?;

@@ -99,6 +99,9 @@ impl Recovery<'_> {
         let incomplete = table.is_some() && replays.iter_mut().any(|replay| replay.lacks_entries());
         if !incomplete {
             self.end_log(&end, &plan, table.as_ref(), &mut repairs).await?;
+            if table.is_none() && !repairs.iter().any(|repair| matches!(repair, Repair::Damage { .. })) {
+                replays.iter_mut().try_for_each(|replay| replay.drop_unvouched(&self.files, log_min)).map_err(io())?;
+            }
             for replay in replays.into_iter() {
                 let (queue, was) = (Arc::clone(&replay.queue), replay.was);
                 let finished = replay.finish(&self.files, log_min.min(end.at), end.at).map_err(io())?;

@@ -211,6 +211,18 @@ impl QueueReplay {
         Ok(())
     }
 
+    /// The whole log was read without damage, from `log_min` on. If it has no record of this queue, entries that point into it
+    /// are of records that a crash took: their places were written anew, and a second crash undid the cut of the queue.
+    pub(super) fn drop_unvouched(&mut self, files: &QueueFiles, log_min: u64) -> io::Result<()> {
+        if self.known || !self.repairs.is_empty() {
+            return Ok(());
+        }
+        match self.last_record(files, self.extent.min, self.extent.next)? {
+            Some(last) if last.end().0 > log_min => self.cut_to_log(files, log_min),
+            _ => Ok(()),
+        }
+    }
+
     /// All records have been read; the log ends at `log_end` and begins at `log_min`. Puts the files in order and gives
     /// the queue its extent.
     pub(super) fn finish(mut self, files: &QueueFiles, log_min: u64, log_end: u64) -> io::Result<Finished> {

@@ -78,6 +78,19 @@ async fn a_damaged_record_is_waited_for_and_mended() {
 }
 
 #[tokio::test]
+async fn a_record_that_a_start_could_not_read_gets_its_place_when_it_is_mended() {
+    let world = World::new(FlushMode::Async);
+    let places = closed(&world).await;
+    let good = std::fs::read(world.path(LOG)).unwrap()[places[2] as usize..places[3] as usize].to_vec();
+    rot(&world, places[2] + MAGIC_AT as u64);
+    std::fs::remove_dir_all(world.path("consumequeue/T")).unwrap();
+    let running = world.open().await;
+    assert_eq!(running.firsts("T", 0), [0, 1, 3, 4]);
+    assert!(running.store.mend(PhysicalOffset(places[2]), &good).await.unwrap());
+    assert_eq!(running.firsts("T", 0), [0, 1, 2, 3, 4]);
+}
+
+#[tokio::test]
 async fn what_nobody_has_is_passed_over() {
     let world = World::new(FlushMode::Async);
     let places = closed(&world).await;
