@@ -43,6 +43,9 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
     let mut tables = Tables::load(env, config)?;
     let mut opened = store::open(env, store_options(config, env)).await?;
     let mended = mend_at_start(env, config, advertised, &opened).await;
+    if is_slave(config) {
+        remove_timer_log(env, opened.store.root()).await?;
+    }
     let parked = is_slave(config) && park_surplus(env, config, &mut tables, &mut opened).await?;
     if mended || parked {
         drop(opened);
@@ -103,6 +106,17 @@ impl Tables {
     }
 }
 
+/// A former master's timer log may tell of records that it cuts off as a slave. A promotion makes one from the commit log.
+async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
+    let folder = paths::timer_log_dir(root);
+    if env.disk.exists(&folder) {
+        let failed = || format!("cannot remove {}", folder.display());
+        env.disk.remove_dir_all(&folder).with_context(failed)?;
+        env.disk.sync_dir(folder.parent().unwrap_or(root)).await.with_context(failed)?;
+    }
+    Ok(())
+}
+
 /// A slave that has what a promotion left behind parks it, confirmed or not: a person has decided which log goes on. Only a
 /// start can do that, for readers and index rely on what is confirmed. `true` if it did; the store has to be opened anew.
 async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut Tables, opened: &mut Opened) -> Result<bool> {
@@ -116,15 +130,11 @@ async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut Tables, ope
     crate::sometimes!("a start parked what a promotion left behind");
     opened.writer.unconfirm(at)?;
     // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of
-    // delays again, and the timer log follows from the commit log.
+    // delays again.
     tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
     let (file, delays) = &mut tables.delays;
     *delays = DelayOffsetSerializeWrapper::default();
     file.save(delays).await.map_err(anyhow::Error::msg)?;
-    let timer_log = paths::timer_log_dir(root);
-    if env.disk.exists(&timer_log) {
-        env.disk.remove_dir_all(&timer_log).with_context(|| format!("cannot remove {}", timer_log.display()))?;
-    }
     opened.writer.truncate(at).await?;
     Ok(true)
 }

@@ -16,10 +16,10 @@ pub struct LogScan {
 }
 
 impl LogScan {
-    /// From the first record at or above `from` to where the log ends now. `from` has to be a record's beginning, unless
-    /// that part of the log has expired.
+    /// From the first record at or above `from` to where the log ends now, confirmed or not: what a master has it will
+    /// confirm. `from` has to be a record's beginning, unless that part of the log has expired.
     pub fn new(store: &Store, from: PhysicalOffset) -> LogScan {
-        LogScan { at: from.0.max(store.min().0), to: store.confirmed().0, buffer: Vec::new() }
+        LogScan { at: from.0.max(store.min().0), to: store.end().0, buffer: Vec::new() }
     }
 
     /// Shows the next records to `visit`; `false` once all were shown. Damaged parts are left out: what is not a record
@@ -37,7 +37,7 @@ impl LogScan {
         let read = |at: u64, len: u64, buffer: &mut Vec<u8>| {
             buffer.clear();
             let len = len.min(end - at) as usize;
-            store.log.read(&segments, at, len, buffer).map_err(StoreError::io("read the commit log"))
+            store.log.read_below(end, &segments, at, len, buffer).map_err(StoreError::io("read the commit log"))
         };
         read(self.at, 4, &mut self.buffer)?;
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));

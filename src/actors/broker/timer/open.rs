@@ -35,7 +35,7 @@ pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> 
     }
     let mut timer = Timer::open(log, store.env.canaries())?;
     let mut copies = BTreeSet::new();
-    let is_used = queue.max() > QueueOffset(0);
+    let is_used = queue.stored_end() > QueueOffset(0);
     if is_used && !store.env.canary(Canary::TimerForgetsCopies) {
         let mut scan = LogScan::new(store, timer.scan_from());
         while scan.step(store, &mut |record| copies.extend(copied_number(record))).map_err(io::Error::other)? {
@@ -43,7 +43,7 @@ pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> 
             store.env.clock.sleep(Duration::ZERO).await;
         }
     }
-    timer.adopt_copies(&copies, store.confirmed())?;
+    timer.adopt_copies(&copies, store.end())?;
     timer.leave_out(queue.min());
     tracing::info!(pending = timer.pending(), copies = copies.len(), next = timer.next().0, "the timer is ready");
     Ok(timer)
