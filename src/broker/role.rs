@@ -109,12 +109,13 @@ impl Role {
 /// What is to be done on the way from a slave to the master.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Take no byte of the old master's log any more: from here on the log is this broker's.
+    /// Take no byte of the old master's log any more.
     StopFollowing,
     /// Have the other slaves leave the old master too, which hangs perhaps and goes on: with one of them it would go on
     /// acknowledging (ROL-3). None of them may have a newer log, and none be missing that could.
     AskOthers,
-    /// Take nothing of its tables any more.
+    /// Take nothing of its tables any more, and the log for this broker's own, which confirms all of it. Not earlier: a slave
+    /// whose promotion the others refuse has to be able to follow one of them.
     StopCopying,
     /// Offsets above the end of their queue come down to it: the messages between are lost with the old master, and others
     /// will get their numbers.

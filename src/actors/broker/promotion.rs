@@ -160,12 +160,10 @@ impl PromotionArguments {
     async fn carry_out(&self, step: Step, despite_others: bool, slaves: &mut BTreeSet<u64>) -> Result<(), String> {
         let shared = &self.shared;
         match step {
-            Step::StopFollowing => {
-                shared.replica.stop().await;
-                shared.writer.stop_following().await;
-            }
+            Step::StopFollowing => shared.replica.stop().await,
             Step::AskOthers => *slaves = self.ask_others(despite_others).await?,
             Step::StopCopying => {
+                shared.writer.stop_following().await;
                 let (done, stopped) = oneshot::channel();
                 let asked = self.metadata_sync.cast(MetadataSyncMessage::Stop { done });
                 asked.map_err(|_| "the broker is stopping".to_owned())?;

@@ -72,8 +72,10 @@ pub fn kept_offsets(call: &Call) -> Result<Response, Refused> {
     let shared = &call.shared;
     let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
     let kept = shared.offsets().kept(after.as_deref(), bytes, shared.now());
+    // What the master has confirmed may still wait for a sync here.
+    let told = shared.ha.status().master_confirmed.min(shared.store.end().0);
     let answer = KeptOffsetsResponse {
-        confirmed: shared.store.confirmed().0 as i64,
+        confirmed: shared.store.confirmed().0.max(told) as i64,
         epoch: shared.ha.epochs().last().map_or(0, |epoch| epoch.number),
         end: shared.store.end().0 as i64,
     };
