@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
+use super::lost_masters::started;
 use super::slave_topics::shown;
 use super::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, COPIED};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once, Violation};
@@ -55,6 +56,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let members = cluster.members();
     let victim = *random.pick(&members);
+    let had = crate::replicas::log_length(&world, victim);
     // What only the victim has cannot be mended: the others have what was confirmed.
     let rotten = rot(&world, victim, &members, &mut random);
     sometimes!(rotten > 0, "records rotted that another broker has");
@@ -83,6 +85,13 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     // Nor does one that goes on become the master.
     if lost || ended > 0 && random.chance(400) {
         let master = cluster.brokers[0];
+        if !lost {
+            // Two copies are promised, and one is damaged: the other stays until that is made good.
+            started(&cluster, victim).await;
+            while crate::replicas::log_length(&world, victim) < had {
+                world.sleep(Duration::from_millis(50)).await;
+            }
+        }
         world.kill(master);
         promote_newest(&mut cluster).await?;
         world.boot(master);

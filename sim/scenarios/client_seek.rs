@@ -33,6 +33,8 @@ pub const SEEK: Scenario = Scenario {
 const COUNT: u64 = 150;
 /// What a group's place has to be after a seek.
 const MOVED: &str = "a group is where it was told to be";
+/// A member has committed again after this long.
+const COMMITTED: Duration = Duration::from_secs(6);
 /// How often it is looked at.
 const LOOK: Duration = Duration::from_millis(250);
 
@@ -186,13 +188,18 @@ impl Seeking {
         let moved = self.world.now();
         self.told.insert(queue.clone(), (to, asked));
         let until = moved + Duration::from_millis(self.plan.below(15_000));
+        // The former owner's last pull may have come after this member's first. Then the broker lets the offset go back
+        // only with the next commit (INV-OFF-1).
+        let first = member.client.admin().committed(GROUP, &queue).await.map_err(failed)?;
+        let next_commit = if self.joined > 1 { moved + COMMITTED } else { moved };
         while self.world.now() < until {
             let committed = member.client.admin().committed(GROUP, &queue).await.map_err(failed)?;
             let consumed = self.calls.consumed(&queue, asked);
             let next = (to..).find(|offset| !consumed.contains(offset)).unwrap_or(to);
             // In order the queue moves only once the call that runs is over.
             let has_moved = !self.in_order || self.calls.any(&queue, moved);
-            if has_moved && !committed.is_some_and(|offset| (to..=next).contains(&offset)) {
+            let waits = committed == first && self.world.now() < next_commit;
+            if has_moved && !waits && !committed.is_some_and(|offset| (to..=next).contains(&offset)) {
                 let finding = format!("{queue:?}: told {to}, consumed from there to {next}, committed {committed:?}");
                 return Err(Violation::new(MOVED, finding));
             }

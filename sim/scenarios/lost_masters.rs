@@ -75,10 +75,10 @@ async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
     end_without_loss(&cluster, &plan).await
 }
 
-/// Nobody promotes a slave while the master starts.
-async fn started(cluster: &Cluster, master: NodeId) {
-    cluster.world.boot(master);
-    while ask(cluster, master, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
+/// Boots a broker, unless it runs, and waits until it answers: nobody promotes a slave while a member starts.
+pub(super) async fn started(cluster: &Cluster, node: NodeId) {
+    cluster.world.boot(node);
+    while ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
         cluster.world.sleep(Duration::from_millis(100)).await;
     }
 }

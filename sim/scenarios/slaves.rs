@@ -322,7 +322,10 @@ pub(super) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Op
     (answer.code == response::SUCCESS).then_some(answer)
 }
 
-/// Looks at a slave's offsets all the time: within one life of its process none goes back.
+/// A slave holds an offset against a lower one of its master for a minute; this is less by the time that a look may take.
+const KEPT: Duration = Duration::from_secs(55);
+
+/// Looks at a slave's offsets all the time: within one life of its process none goes back that is younger than [`KEPT`].
 pub(super) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
     let (mut life, mut seen) = (0, BTreeMap::new());
@@ -337,8 +340,11 @@ pub(super) async fn watch_offsets(cluster: Cluster, node: NodeId) {
             seen.clear();
         }
         for (queue, offset) in now {
-            let was = seen.insert(queue, offset).unwrap_or(0);
-            if offset < was {
+            let (was, since) = *seen.entry(queue).or_insert((offset, world.now()));
+            if offset != was {
+                seen.insert(queue, (offset, world.now()));
+            }
+            if offset < was && world.now() < since + KEPT {
                 let finding = format!("{}: queue {queue} went from {was} to {offset}", world.name(node));
                 world.violated(Violation::new(NEVER_BACK, finding));
             }
