@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use metaq::actors::ha::{FollowState, HaStatus};
@@ -19,7 +20,14 @@ const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n"
 
 /// A port that nobody has. By default slaves are served a port above that for clients, which another test may have.
 pub async fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port()
+    // Below the ports that the system gives out, or another test's connection may take it while a broker restarts.
+    static TRIED: AtomicU32 = AtomicU32::new(0);
+    loop {
+        let port = 12_000 + ((std::process::id() * 500 + TRIED.fetch_add(1, Ordering::Relaxed)) % 7_000) as u16;
+        if TcpListener::bind(("127.0.0.1", port)).await.is_ok() {
+            return port;
+        }
+    }
 }
 
 async fn master(settings: &str) -> Broker {
