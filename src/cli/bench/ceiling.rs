@@ -185,7 +185,7 @@ pub fn compare(
     let writes = matches!(case.work, Work::Sends(sends) if sends.connections * sends.in_flight > 1);
     let ballast = if writes { Some(Ballast::new(ground)?) } else { None };
     let turn = |target: &Target| {
-        ballast.as_ref().map_or(Ok(()), |ballast| ballast.free(bytes_of_a_round(extent)))?;
+        ballast.as_ref().map_or(Ok(()), Ballast::fill)?;
         run(bench, case.work, target, extent)
     };
     let mut measured = Vec::new();
@@ -196,13 +196,6 @@ pub fn compare(
         measured.push(if round % 2 == 0 { (first, second) } else { (second, first) });
     }
     Ok(case.metrics.iter().map(|metric| Row::of(case.name, *metric, &measured)).collect())
-}
-
-/// What a server may write in a round.
-fn bytes_of_a_round(extent: Extent) -> u64 {
-    const PER_SECOND: f64 = 1.5e9;
-    const MAX: f64 = 4e9;
-    ((extent.warmup + extent.span).as_secs_f64() * PER_SECOND).min(MAX) as u64
 }
 
 /// A lone send beside an echo of the same bytes: whether the probe is one.

@@ -89,6 +89,31 @@ impl Source {
         Ok(Source { disk: Arc::clone(disk), clock: Arc::clone(clock), files })
     }
 
+    /// Has their first `bytes` bytes in memory. The kernel keeps what was read twice.
+    ///
+    /// # Errors
+    /// If they cannot be read.
+    pub fn warm(&self, bytes: u64) -> Result<()> {
+        (0..2).try_for_each(|_| self.read(bytes, |_| Ok(())))
+    }
+
+    fn read(&self, mut left: u64, mut take: impl FnMut(&[u8]) -> Result<()>) -> Result<()> {
+        let mut buffer = vec![0; PIECE];
+        for path in &self.files {
+            let file = self.disk.open(path, OpenMode::Read)?;
+            let mut at = 0;
+            while let read @ 1.. = file.read_at(at, &mut buffer[..left.min(PIECE as u64) as usize])? {
+                take(&buffer[..read])?;
+                at += read as u64;
+                left -= read as u64;
+            }
+        }
+        if left > 0 {
+            bail!("the log ended {left} bytes early");
+        }
+        Ok(())
+    }
+
     /// Sends their first `bytes` bytes to a sink and says how long it took until all were written there.
     ///
     /// # Errors
@@ -97,32 +122,16 @@ impl Source {
         let mut socket = Socket::connect(to, LIMIT)?;
         let mut poller = Poller::new()?;
         poller.watch(&socket, 0)?;
-        let mut buffer = vec![0; PIECE];
-        let (mut left, mut tokens) = (bytes, Vec::new());
-        let began = self.clock.monotonic();
-        for path in &self.files {
-            let file = self.disk.open(path, OpenMode::Read)?;
-            let mut at = 0;
-            while left > 0 {
-                let most = left.min(PIECE as u64) as usize;
-                let read = file.read_at(at, &mut buffer[..most])?;
-                if read == 0 {
-                    break;
+        let (began, mut tokens) = (self.clock.monotonic(), Vec::new());
+        self.read(bytes, |mut piece| {
+            while !piece.is_empty() {
+                match socket.write(piece)? {
+                    Some(written) => piece = &piece[written..],
+                    None => poller.wait(Some(LIMIT), &mut tokens)?,
                 }
-                let mut written = 0;
-                while written < read {
-                    match socket.write(&buffer[written..read])? {
-                        Some(more) => written += more,
-                        None => poller.wait(Some(LIMIT), &mut tokens)?,
-                    }
-                }
-                at += read as u64;
-                left -= read as u64;
             }
-        }
-        if left > 0 {
-            bail!("the log ended {left} bytes early");
-        }
+            Ok(())
+        })?;
         let mut done = [0];
         loop {
             match socket.read(&mut done)? {

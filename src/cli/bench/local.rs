@@ -275,7 +275,14 @@ impl Probe {
     }
 }
 
-/// An address of this machine that nobody listens on at this moment.
+/// An address of this machine that is free at this moment, as is the port above it, where a broker serves slaves.
 fn free_address() -> Result<SocketAddr> {
-    Ok(Acceptor::listen(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?.local_addr()?)
+    let listen = |port: u16| Acceptor::listen(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    for _ in 0..1_000 {
+        let address = listen(0)?.local_addr()?;
+        if address.port().checked_add(1).is_some_and(|above| listen(above).is_ok()) {
+            return Ok(address);
+        }
+    }
+    bail!("this machine has no two free ports side by side")
 }

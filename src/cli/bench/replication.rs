@@ -16,7 +16,7 @@ use super::local::{Ground, PrivateBroker, PrivateSlave, Sink};
 use super::measured::{median, span};
 use super::target::{call, Target};
 use super::work::{Bench, Extent, Sends};
-use crate::cli::console::say;
+use crate::cli::console::{say, tell};
 use crate::env::real::poll::Poller;
 use crate::env::real::{self, process};
 use crate::proto::body::{from_slice, KvTable};
@@ -33,8 +33,9 @@ const EXTENT: Extent =
 /// Arguments of `metaq bench replication`.
 #[derive(Debug, Args)]
 pub struct ReplicationArgs {
-    /// How much log is copied, in MiB
-    #[arg(long, default_value_t = 2048, value_name = "MIB")]
+    /// How much log is copied, in MiB; twice as much disk is needed. Below a tenth of the machine's memory a plain copy
+    /// never reaches the disk, while a slave's does
+    #[arg(long, default_value_t = 10_240, value_name = "MIB")]
     log: u64,
     /// Bytes of a message's body
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
@@ -91,19 +92,19 @@ impl Run<'_> {
         let source = Source::folder(&self.ground.env.disk, &self.bench.clock, master.log())?;
         let ballast = Ballast::new(self.ground)?;
         let (mut plain, mut replicated, mut ratios, mut cpu) = (Vec::new(), Vec::new(), Vec::new(), [0.0; 2]);
-        for _ in 0..self.args.rounds.max(1) {
-            self.settle()?;
-            ballast.free(end)?;
+        let prepare = || self.settle().and_then(|()| source.warm(end)).and_then(|()| ballast.fill());
+        for round in 1..=self.args.rounds.max(1) {
+            prepare()?;
             let sink = Sink::start(self.ground, end)?;
             let took = source.copy(sink.address, end)?;
             drop(sink);
             plain.push(end as f64 / 1e6 / took.as_secs_f64());
-            self.settle()?;
-            ballast.free(end + (end >> 4))?;
+            prepare()?;
             let copied = self.copied(&master, end)?;
             let rate = copied.bytes as f64 / 1e6 / copied.took.as_secs_f64();
             cpu = copied.cpu.map(|cpu| cpu.as_secs_f64() * 1e9 / copied.bytes as f64);
-            ratios.push(rate / plain[plain.len() - 1]);
+            tell!("round {round}: {:.0} MB/s plainly, {rate:.0} by a slave", plain[round - 1]);
+            ratios.push(rate / plain[round - 1]);
             replicated.push(rate);
         }
         let (plain, replicated, ratio) = (median(&mut plain), median(&mut replicated), median(&mut ratios));

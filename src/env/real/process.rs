@@ -32,10 +32,10 @@ pub fn open_files(process: u32) -> io::Result<usize> {
     fs::read_dir(format!("/proc/{process}/fd")).map(Iterator::count)
 }
 
-/// Memory that could be used, in bytes: what is free, and what files' pages hold that can be dropped.
-pub fn available_memory() -> io::Result<u64> {
+/// Memory that holds nothing, not even a file's pages, in bytes.
+pub fn free_memory() -> io::Result<u64> {
     let text = fs::read_to_string("/proc/meminfo")?;
-    bytes_of(&text, "MemAvailable:")
+    bytes_of(&text, "MemFree:")
 }
 
 /// Memory of this machine in bytes.
