@@ -297,7 +297,8 @@ impl State {
     /// What follows a write: the sync, the index, the next segment.
     fn after_write(&mut self, myself: &ActorRef<LogMessage>) -> Result<(), ActorProcessingErr> {
         let must_sync = std::mem::take(&mut self.must_sync);
-        if must_sync && self.env.buggify(BuggifySite::ShortBatch) {
+        let at_once = must_sync && self.env.buggify(BuggifySite::ShortBatch);
+        if at_once || self.writer.as_ref().is_some_and(LogWriter::wants_sync) {
             self.start_sync(myself);
         } else if must_sync && !std::mem::replace(&mut self.commit_queued, true) {
             myself.cast(LogMessage::Commit)?;

@@ -67,6 +67,12 @@ impl LogWriter {
         Ok(PhysicalOffset(done.up_to))
     }
 
+    /// Whether so much is unsynced that a sync should not wait for its time: the device would idle now and be overrun then.
+    pub fn wants_sync(&self) -> bool {
+        const UNSYNCED_BYTES: u64 = 64 << 20;
+        self.position.saturating_sub(self.store.log.flushed()) >= UNSYNCED_BYTES
+    }
+
     /// Whether a sync is running.
     pub fn is_syncing(&self) -> bool {
         self.syncing

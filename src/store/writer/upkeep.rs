@@ -27,6 +27,9 @@ const QUEUES_PER_PASS: usize = 512;
 const KEEPING_QUEUES_MAX: usize = 4096;
 /// A queue that got nothing for this long gives its memory back.
 const COOLING_MS: u64 = 10_000;
+/// The next segment is made when so much of this one is used, or half of it. Its syncs stand behind those of the log, for a
+/// second and more at full speed, and a writer without a segment holds up every send.
+const NEXT_SEGMENT_AFTER_BYTES: u64 = 32 << 20;
 /// How often the checkpoint is written.
 const CHECKPOINT_MS: u64 = 1_000;
 /// How often queue files are synced and the table of queue lengths is written: what recovery has to read again.
@@ -235,10 +238,10 @@ impl LogWriter {
         Ok(())
     }
 
-    /// There is no segment yet or half of it is used, and the next one does not exist.
+    /// There is no segment yet or enough of it is used, and the next one does not exist.
     fn wants_segment(&self) -> bool {
-        let half = self.store.options.segment_size / 2;
-        let used = self.active.as_ref().is_none_or(|active| self.position - active.base() >= half);
+        let enough = NEXT_SEGMENT_AFTER_BYTES.min(self.store.options.segment_size / 2);
+        let used = self.active.as_ref().is_none_or(|active| self.position - active.base() >= enough);
         used && self.upkeep.next.is_none() && self.upkeep.preparing.is_none()
     }
 
