@@ -22,17 +22,16 @@ pub fn tags_code(topic: &str, properties: &str, levels: &DelayLevels) -> TagsCod
 
 /// The same, and the hashes of the keys, from one pass over the properties: a slave needs both of every record.
 pub(crate) fn tags_code_and_keys(record: &RecordView<'_>, topic: &str, levels: &DelayLevels) -> (TagsCode, KeyHashes) {
-    let (text, mut tag, mut unique_key, mut keys) = (record.properties(), None, None, None);
-    let is_indexed = sys_flag::transaction_type(record.sys_flag()) != sys_flag::TRANSACTION_ROLLBACK;
-    for (name, value) in properties::iterate(&text) {
-        match name {
-            properties::TAGS => tag = Some(value),
-            properties::UNIQ_KEY if is_indexed => unique_key = Some(value),
-            properties::KEYS if is_indexed => keys = Some(value),
-            _ => {}
-        }
+    let names = [properties::TAGS, properties::UNIQ_KEY, properties::KEYS];
+    let [tag, unique_key, keys] = properties::find_each(record.properties_bytes(), names);
+    let code = match topic {
+        system::SCHEDULE_TOPIC => tags_code(topic, &record.properties(), levels),
+        _ => TagsCode::Fixed(tag.map_or(0, |tag| hash::extend(0, tag).into())),
+    };
+    match sys_flag::transaction_type(record.sys_flag()) {
+        sys_flag::TRANSACTION_ROLLBACK => (code, KeyHashes::new()),
+        _ => (code, key_hashes(topic, unique_key, keys)),
     }
-    (due_code(topic, &text, levels).unwrap_or_else(|| code_of(tag)), key_hashes(topic, unique_key, keys))
 }
 
 fn due_code(topic: &str, properties: &str, levels: &DelayLevels) -> Option<TagsCode> {

@@ -69,6 +69,7 @@ impl Dispatcher {
         if self.behind() == 0 {
             // An idle store needs no buffer.
             (self.buffer, self.fed) = (Vec::new(), Vec::new());
+            index.feed.rest();
             return Ok(Dispatched::CaughtUp);
         }
         if self.dispatch_fed(now)? {
@@ -94,18 +95,13 @@ impl Dispatcher {
     fn dispatch_fed(&mut self, now: Millis) -> Result<bool, StoreError> {
         let store = Arc::clone(&self.store);
         let Some(index) = &store.index else { return Ok(false) };
-        let mut fed = std::mem::take(&mut self.fed);
-        index.feed.take(self.position, store.log.confirmed(), FED_AT_ONCE, &mut fed);
-        let found = !fed.is_empty();
-        // After an error the rest is read from the log.
-        let put = fed.drain(..).try_for_each(|record| {
-            index.put_fed(&record, now)?;
-            self.advance(record.end);
-            Ok(())
-        });
-        self.fed = fed;
-        put.map_err(StoreError::index)?;
-        Ok(found)
+        self.fed.clear();
+        index.feed.take(self.position, store.log.confirmed(), FED_AT_ONCE, &mut self.fed);
+        let Some(end) = self.fed.last().map(|last| last.end) else { return Ok(false) };
+        // After an error they are read from the log, and the index knows those that it has.
+        index.put_fed(&self.fed, now).map_err(StoreError::index)?;
+        self.advance(end);
+        Ok(true)
     }
 
     /// Syncs index files that have been finished, for the checkpoint to say so; run it beside the dispatcher, after

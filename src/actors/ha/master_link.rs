@@ -25,6 +25,8 @@ pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;
 const FIRST_BYTES_MS: u64 = 15_000;
 /// Bytes read at once.
 const READ_BYTES: usize = 256 << 10;
+/// A slave that catches up at full speed reports after so many bytes.
+const CATCH_UP_REPORT_BYTES: u64 = 4 << 20;
 
 /// The connection to a master.
 pub(super) struct MasterLink<'a> {
@@ -36,6 +38,10 @@ pub(super) struct MasterLink<'a> {
     seen: u64,
     /// Bytes of the log that came and are not appended.
     log: PartBuffer,
+    /// The last read ended before the bytes did.
+    more_waits: bool,
+    /// What the master last called confirmed.
+    confirmed: u64,
     protocol: Protocol,
     alarm: Alarm,
 }
@@ -51,8 +57,8 @@ impl<'a> MasterLink<'a> {
         let slave = SlaveHandshake { sync_from_last_file: false, async_learner: learner, broker_id: task.broker_id };
         let mut out = Vec::new();
         let follower = Follower::new(protocol, slave, task.now(), &mut out);
-        let (log, alarm) = Default::default();
-        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, protocol, alarm })
+        let (log, more_waits, confirmed, alarm) = Default::default();
+        Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, more_waits, confirmed, protocol, alarm })
     }
 
     /// Whether the master's log has other bytes than these at `at`; `false` if it has expired there. Nothing is appended.
@@ -109,6 +115,7 @@ impl<'a> MasterLink<'a> {
         let segment_size = store.options().segment_size;
         self.follower.begin(end, task.ha.epochs().last(), segment_size, now, &mut self.out);
         task.tell(FollowState::Following);
+        let mut reported = end;
         while !task.is_stopped() {
             self.append().await?;
             let waits_for_first = store.end() == store.min() && !may_be_silent;
@@ -124,7 +131,12 @@ impl<'a> MasterLink<'a> {
                 FlushMode::Sync => store.end(),
                 FlushMode::Async => store.end(),
             };
-            self.follower.on_held(held.0, task.now(), &mut self.out);
+            // A report costs both sides as much as 30 KB of log, and no send waits for what lies below the confirmed position.
+            let catches_up = held.0 < self.confirmed && self.more_waits;
+            if !catches_up || held.0 >= reported + CATCH_UP_REPORT_BYTES {
+                self.follower.on_held(held.0, task.now(), &mut self.out);
+                reported = held.0;
+            }
             self.turn().await?;
         }
         Ok(())
@@ -151,6 +163,7 @@ impl<'a> MasterLink<'a> {
             let confirmed = taken.confirmed.map(PhysicalOffset);
             if let Some(confirmed) = confirmed {
                 task.ha.set_master_confirmed(confirmed.0);
+                self.confirmed = confirmed.0;
             }
             if task.is_stopped() {
                 return Err(End::Stopped);
@@ -229,6 +242,7 @@ impl<'a> MasterLink<'a> {
                 Poll::Pending => break,
             }
         }
+        self.more_waits = came >= GATHERED_BYTES;
         let mut ready = came > 0;
         // A sync that has ended is news for the master.
         ready |= self.task.ha.signal().poll_changed(&mut self.seen, cx).is_ready();

@@ -6,16 +6,33 @@ pub fn java_hash(text: &str) -> i32 {
 }
 
 /// The hash of the text hashed so far with `text` behind it: `java_hash("ab") == extend(java_hash("a"), "b")`.
-pub fn extend(hash: i32, text: &str) -> i32 {
-    if text.is_ascii() {
-        // Four at a time: their products do not wait for each other.
-        let (fours, rest) = text.as_bytes().as_chunks::<4>();
-        let hash = fours.iter().fold(hash, |hash, four| {
-            let [a, b, c, d] = four.map(i32::from);
-            hash.wrapping_mul(31 * 31 * 31 * 31).wrapping_add(a * (31 * 31 * 31) + b * (31 * 31) + c * 31 + d)
-        });
-        return rest.iter().fold(hash, |hash, byte| step(hash, u16::from(*byte)));
+/// Bytes that are not UTF-8 count as U+FFFD.
+#[inline]
+pub fn extend(hash: i32, text: impl AsRef<[u8]>) -> i32 {
+    const BYTES: u64 = 0x00FF_00FF_00FF_00FF;
+    const PAIRS: u64 = 0x0000_FFFF_0000_FFFF;
+    // As if it were ASCII, eight bytes at a time: neighbours are joined to pairs, those to fours, side by side in one word.
+    let (words, rest) = text.as_ref().as_chunks::<8>();
+    let (mut of_ascii, mut bits) = (hash, 0);
+    for word in words.iter().copied().map(u64::from_be_bytes) {
+        let pairs = (word >> 8 & BYTES) * 31 + (word & BYTES);
+        let fours = (pairs >> 16 & PAIRS) * 31_u64.pow(2) + (pairs & PAIRS);
+        let eight = (fours >> 32) * 31_u64.pow(4) + (fours & 0xFFFF_FFFF);
+        of_ascii = of_ascii.wrapping_mul(const { 31_i32.wrapping_pow(8) }).wrapping_add(eight as i32);
+        bits |= word;
     }
+    for byte in rest {
+        of_ascii = step(of_ascii, u16::from(*byte));
+        bits |= u64::from(*byte);
+    }
+    match bits & 0x8080_8080_8080_8080 {
+        0 => of_ascii,
+        _ => by_units(hash, &String::from_utf8_lossy(text.as_ref())),
+    }
+}
+
+#[cold]
+fn by_units(hash: i32, text: &str) -> i32 {
     text.encode_utf16().fold(hash, step)
 }
 
@@ -44,6 +61,13 @@ mod tests {
         assert_eq!(java_hash("TagA"), 2_598_919);
         assert_eq!(java_hash("🚀tag"), 1_280_754_391, "a surrogate pair is two units");
         assert_eq!(tags_code("polygenelubricants"), -2_147_483_648);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn words_hash_as_units_do(hash: i32, text in "[\\x00-\\x7F]{0,40}.?[ -~]{0,9}") {
+            assert_eq!(extend(hash, &text), by_units(hash, &text));
+        }
     }
 
     /// IDX-4: a key whose hash is the smallest 32-bit number crashed the indexer.

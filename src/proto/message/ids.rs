@@ -25,8 +25,18 @@ pub fn offset_message_id(host: SocketAddr, at: PhysicalOffset) -> String {
     id
 }
 
-/// Appends an offset message id; those of a batch are joined by `,`.
-pub fn push_offset_message_id(out: &mut String, host: SocketAddr, at: PhysicalOffset) {
+/// Adds an id to those of a batch, which are all of one broker and joined by `,`.
+pub fn push_next_offset_message_id(ids: &mut String, host: SocketAddr, at: PhysicalOffset) {
+    let len = if host.is_ipv4() { OFFSET_ID_V4_LEN } else { OFFSET_ID_V6_LEN };
+    if ids.len() < len {
+        return push_offset_message_id(ids, host, at);
+    }
+    ids.push(',');
+    ids.extend_from_within(..len - 16);
+    push_hex(ids, at.0, 16);
+}
+
+fn push_offset_message_id(out: &mut String, host: SocketAddr, at: PhysicalOffset) {
     push_address(out, host.ip());
     push_hex(out, u64::from(host.port()), 8);
     push_hex(out, at.0, 16);
@@ -45,6 +55,7 @@ pub(super) fn push_address(out: &mut String, address: IpAddr) {
 
 /// Appends the last `digits` digits of a number in upper-case hex, 16 at most, without the formatting machinery and in one
 /// piece: one or two ids are made per message.
+#[inline]
 pub(super) fn push_hex(out: &mut String, value: u64, digits: usize) {
     const DIGITS: [u8; 16] = *b"0123456789ABCDEF";
     let text: [u8; 16] = std::array::from_fn(|at| DIGITS[(value >> (60 - 4 * at)) as usize & 0xF]);
@@ -82,6 +93,9 @@ mod tests {
         for (host, at, id) in [v4, v6] {
             let (host, at) = (host.parse().unwrap(), PhysicalOffset(at));
             assert_eq!(offset_message_id(host, at), id);
+            let mut batch = String::new();
+            (0..2).for_each(|_| push_next_offset_message_id(&mut batch, host, at));
+            assert_eq!(batch, format!("{id},{id}"));
             assert_eq!(parse_offset_message_id(id), Ok((host, at)));
             assert_eq!(parse_offset_message_id(&id.to_lowercase()), Ok((host, at)));
         }

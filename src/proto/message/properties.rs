@@ -116,7 +116,7 @@ impl<'a> Iterator for Segments<'a> {
     #[inline]
     fn next(&mut self) -> Option<&'a str> {
         let rest = self.rest?;
-        let end = position(VALUE_END, rest);
+        let end = position(VALUE_END, rest.as_bytes());
         let (segment, behind) = end.map_or((rest, None), |end| (&rest[..end], Some(&rest[end + 1..])));
         self.rest = behind;
         Some(segment)
@@ -136,6 +136,27 @@ impl DoubleEndedIterator for Segments<'_> {
 /// The value of `name`; of repeated ones the last. Allocates nothing.
 pub fn find<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     iterate(text).rev().find(|(found, _)| *found == name).map(|(_, value)| value)
+}
+
+/// [`find`] for several names in one pass, over bytes that need not be text.
+#[inline]
+pub fn find_each<'a, const N: usize>(mut bytes: &'a [u8], names: [&str; N]) -> [Option<&'a [u8]>; N] {
+    let mut values = [None; N];
+    while !bytes.is_empty() {
+        let (segment, rest) = bytes.split_at(position(VALUE_END, bytes).unwrap_or(bytes.len()));
+        for (name, value) in names.iter().zip(&mut values) {
+            *value = value_in(segment, name).or(*value);
+        }
+        bytes = rest.get(1..).unwrap_or_default();
+    }
+    values
+}
+
+/// The value in a segment, if it is that of `name`.
+#[inline]
+fn value_in<'a>(segment: &'a [u8], name: &str) -> Option<&'a [u8]> {
+    let value = segment.get(name.len() + 1..).filter(|value| !value.is_empty())?;
+    (segment[name.len()] == NAME_END as u8 && segment.starts_with(name.as_bytes())).then_some(value)
 }
 
 /// The value of `name` as a number; absent if it is none.
@@ -268,15 +289,15 @@ pub fn edited(text: &str, edits: &[Edit<'_>]) -> String {
 /// Where a separator first stands. Names and values are short and many, so eight bytes are looked at in place: the call of a
 /// search made for long texts costs more than that.
 #[inline]
-fn position(separator: char, text: &str) -> Option<usize> {
-    const LOW_BITS: u64 = 0x7F7F_7F7F_7F7F_7F7F;
-    let (words, rest) = text.as_bytes().as_chunks::<8>();
+fn position(separator: char, bytes: &[u8]) -> Option<usize> {
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    let (words, rest) = bytes.as_chunks::<8>();
     for (index, word) in words.iter().enumerate() {
-        let others = u64::from_be_bytes(*word) ^ u64::from_be_bytes([separator as u8; 8]);
-        // The highest bit of each byte that is zero.
-        let found = !(((others & LOW_BITS) + LOW_BITS) | others | LOW_BITS);
+        // The first byte lowest: a borrow then spoils only what lies behind a separator.
+        let others = u64::from_be_bytes(*word).swap_bytes() ^ (ONES * separator as u64);
+        let found = others.wrapping_sub(ONES) & !others & (ONES << 7);
         if found != 0 {
-            return Some(index * 8 + found.leading_zeros() as usize / 8);
+            return Some(index * 8 + found.trailing_zeros() as usize / 8);
         }
     }
     rest.iter().position(|byte| *byte == separator as u8).map(|at| words.len() * 8 + at)
@@ -284,7 +305,7 @@ fn position(separator: char, text: &str) -> Option<usize> {
 
 #[inline]
 fn pair(segment: &str) -> Option<(&str, &str)> {
-    let end = position(NAME_END, segment)?;
+    let end = position(NAME_END, segment.as_bytes())?;
     let (name, value) = (&segment[..end], &segment[end + 1..]);
     (!name.is_empty() && !value.is_empty()).then_some((name, value))
 }
@@ -292,6 +313,17 @@ fn pair(segment: &str) -> Option<(&str, &str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn several_names_are_found_as_each_alone(text in "(A|AB|ä|\u{0}|\u{1}|\u{2}|\u{3}|\u{2}A\u{1}){0,30}") {
+            let pairs: Vec<_> = text.split(VALUE_END).filter_map(|segment| segment.split_once(NAME_END)).collect();
+            let plainly = |name| pairs.iter().rfind(|pair| pair.0 == name && !pair.1.is_empty()).map(|pair| pair.1);
+            let expected = ["A", "AB"].map(plainly);
+            assert_eq!(["A", "AB"].map(|name| find(&text, name)), expected);
+            assert_eq!(find_each(text.as_bytes(), ["A", "AB"]), expected.map(|value| value.map(str::as_bytes)));
+        }
+    }
 
     const TEXT: &str = "KEYS\u{1}a b\u{2}TAGS\u{1}TagA\u{2}";
 

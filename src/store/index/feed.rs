@@ -50,18 +50,14 @@ impl Feed {
             row.pop_front();
         }
         let mut next = from;
-        while out.len() < max {
-            if !row.front().is_some_and(|first| first.at == next && first.end <= limit) {
-                break;
-            }
-            let Some(fed) = row.pop_front() else { break };
-            next = fed.end;
-            out.push(fed);
-        }
-        if row.is_empty() {
-            // An idle store needs no row.
-            *row = VecDeque::new();
-        }
+        let follows = |fed: &&Fed| std::mem::replace(&mut next, fed.end) == fed.at && fed.end <= limit;
+        let count = row.iter().take(max).take_while(follows).count();
+        out.extend(row.drain(..count));
+    }
+
+    /// Gives back the memory that no record takes.
+    pub(crate) fn rest(&self) {
+        self.lock().shrink_to_fit();
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<Fed>> {

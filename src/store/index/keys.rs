@@ -73,10 +73,17 @@ pub type KeyHashes = SmallVec<[u32; 4]>;
 
 /// Hashes of the keys of a message that goes to `topic` with these values of UNIQ_KEY and KEYS: what the index will hold
 /// of it.
-pub fn key_hashes(topic: &str, unique_key: Option<&str>, keys: Option<&str>) -> KeyHashes {
+#[inline]
+pub fn key_hashes<T: AsRef<[u8]>>(topic: &str, unique_key: Option<T>, keys: Option<T>) -> KeyHashes {
     let (hasher, mut hashes) = (KeyHasher::new(topic), KeyHashes::new());
-    each_key(unique_key, keys).for_each(|key| hashes.push(hasher.hash(key)));
-    remove_repeats(&mut hashes);
+    if let Some(key) = unique_key.filter(|key| !key.as_ref().is_empty()) {
+        hashes.push(hasher.hash(key));
+    }
+    if let Some(keys) = keys {
+        let keys = keys.as_ref().split(|byte| *byte == b' ').filter(|key| !key.is_empty());
+        hashes.extend(keys.map(|key| hasher.hash(key)));
+        remove_repeats(&mut hashes);
+    }
     hashes
 }
 
@@ -100,7 +107,7 @@ impl KeyHasher {
     }
 
     /// Never negative: the one hash whose negative is itself counts as 0 (IDX-4).
-    fn hash(&self, key: &str) -> u32 {
+    fn hash(&self, key: impl AsRef<[u8]>) -> u32 {
         hash::extend(self.prefix, key).checked_abs().unwrap_or(0) as u32
     }
 }

@@ -258,9 +258,12 @@ impl IndexService {
         }
     }
 
-    /// [`IndexService::put`] for a record whose keys have been hashed, by [`key_hashes`](super::key_hashes).
-    pub(crate) fn put_fed(&self, record: &Fed, now: Millis) -> Result<(), IndexError> {
-        self.put_hashes(&mut self.lock(), &record.hashes, PhysicalOffset(record.at), record.stored, now)
+    /// [`IndexService::put_all`] for records whose keys have been hashed, by [`key_hashes`](super::key_hashes).
+    pub(crate) fn put_fed(&self, records: &[Fed], now: Millis) -> Result<(), IndexError> {
+        let mut state = self.lock();
+        records
+            .iter()
+            .try_for_each(|fed| self.put_hashes(&mut state, &fed.hashes, PhysicalOffset(fed.at), fed.stored, now))
     }
 
     fn put_record(&self, state: &mut State, record: &IndexRecord<'_>, now: Millis) -> Result<(), IndexError> {
@@ -287,7 +290,10 @@ impl IndexService {
             if may_be_there && self.contains(state, *hash, at)? {
                 continue;
             }
-            let file = self.file_with_room(state, now)?;
+            let file = match state.current.as_mut().filter(|current| !current.file.is_full()) {
+                Some(current) => &mut current.file,
+                None => self.next_file(state, now)?,
+            };
             // The file has room, so this cannot be refused.
             let _ = file.put(*hash, at, stored);
             state.waiting_since.get_or_insert(now);
@@ -295,18 +301,15 @@ impl IndexService {
         Ok(())
     }
 
-    fn file_with_room<'a>(&self, state: &'a mut State, now: Millis) -> Result<&'a mut IndexFile, IndexError> {
-        if state.current.as_ref().is_some_and(|current| current.file.is_full()) {
-            self.write_current(state)?;
-            if let Some(CurrentFile { name, file }) = state.current.take() {
-                state.unsynced.push((file.file().clone(), file.header().end_timestamp));
-                state.finished.push(Arc::new(FinishedFile { name, header: *file.header() }));
-            }
+    /// Finishes the current file, if there is one, and makes another.
+    #[cold]
+    fn next_file<'a>(&self, state: &'a mut State, now: Millis) -> Result<&'a mut IndexFile, IndexError> {
+        self.write_current(state)?;
+        if let Some(CurrentFile { name, file }) = state.current.take() {
+            state.unsynced.push((file.file().clone(), file.header().end_timestamp));
+            state.finished.push(Arc::new(FinishedFile { name, header: *file.header() }));
         }
-        let current = match state.current.take() {
-            Some(current) => current,
-            None => self.make_file(state, now).map_err(|error| self.failed("make a file", error))?,
-        };
+        let current = self.make_file(state, now).map_err(|error| self.failed("make a file", error))?;
         Ok(&mut state.current.insert(current).file)
     }
 

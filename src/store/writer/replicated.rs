@@ -2,6 +2,7 @@
 //!
 //! Only whole records are appended, so the log ends at a record here as it does everywhere else.
 
+use std::borrow::Cow;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
@@ -168,10 +169,13 @@ impl LogWriter {
         // Each record's entry by itself: a master that lost something may take any of them back.
         self.joinable = usize::MAX;
         let (mut keys, mut queue) = (Vec::with_capacity(records.len()), None);
+        let mut topic = Cow::Borrowed("");
         for record in records {
             let (physical, stored) = (record.physical_offset().0, record.store_timestamp());
             (self.last_record, self.last_store_time) = (physical, stored.max(self.last_store_time));
-            let topic = record.topic();
+            if record.topic_bytes() != topic.as_bytes() {
+                (topic, queue) = (record.topic(), None);
+            }
             let (code, hashes) = derive::tags_code_and_keys(record, &topic, &self.store.options.delay_levels);
             keys.push(Fed { at: physical, end: physical + u64::from(record.total_size()), stored, hashes });
             let (true, Ok(id)) = (derive::has_entry(record.sys_flag()), u32::try_from(record.queue_id())) else {
@@ -179,9 +183,7 @@ impl LogWriter {
             };
             let (number, at) = (record.queue_offset().0, PhysicalOffset(physical));
             // Mostly a record is the next one of the last one's queue.
-            let goes_on = |last: &Arc<ConsumeQueue>| {
-                last.id() == id && last.next() == number && **last.topic() == *topic && !last.is_deleted()
-            };
+            let goes_on = |last: &Arc<ConsumeQueue>| last.id() == id && last.next() == number && !last.is_deleted();
             if !queue.as_ref().is_some_and(goes_on) {
                 queue = self.queue_for(&topic, id, number, at).await?;
             }

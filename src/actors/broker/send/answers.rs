@@ -69,10 +69,7 @@ fn write_stored(
     for result in results {
         let stored = result.as_ref().map_err(store_failure)?;
         first.get_or_insert((stored.queue_offset, stored.repeated));
-        if !message_ids.is_empty() {
-            message_ids.push(',');
-        }
-        ids::push_offset_message_id(message_ids, shared.advertised, stored.physical);
+        ids::push_next_offset_message_id(message_ids, shared.advertised, stored.physical);
     }
     let Some((first, repeated)) = first else {
         let what = "the log writer has stopped: the message may or may not be stored".to_owned();
