@@ -173,7 +173,13 @@ pub trait Mapping: Send + Sync + 'static {
     /// mapping or the file it was made from, stays.
     fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()>;
 
-    /// Says that a range will not be written for a while, off the calling thread. Its bytes stay as they are; a sync
+    /// Brings a range into memory for reading, off the calling thread.
+    ///
+    /// # Errors
+    /// If the device cannot read it, or the system cannot tell (Linux before 5.14).
+    fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>>;
+
+    /// Says that a range will not be used for a while, off the calling thread. Its bytes stay as they are; a sync
     /// that follows is cheaper, for it need not make each page read-only for this process.
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()>;
 }

@@ -1,10 +1,12 @@
 //! Old records are read from the file, several at once where they lie close together: a read costs more than the bytes
-//! between two messages of a queue.
+//! between two messages of a queue. What has been loaded for them (`preload`) needs no read.
 
 use std::io;
 
-use super::commit_log::{CommitLog, Segments};
+use super::commit_log::Segments;
 use super::consume_queue::QueueEntry;
+use super::handle::Store;
+use super::preload::STRETCH_BYTES;
 
 /// Bytes that are read at once, at most, unless one record is longer.
 const SPAN_MAX: u64 = 64 << 10;
@@ -17,6 +19,8 @@ const GAP_MAX: u64 = 2 << 10;
 pub(super) struct Ahead {
     at: u64,
     bytes: Vec<u8>,
+    /// The stretch of the last record, and whether it is loaded.
+    stretch: Option<(u64, bool)>,
 }
 
 impl Ahead {
@@ -27,13 +31,16 @@ impl Ahead {
     /// If the record cannot be read. That others behind it cannot be is no error.
     pub(super) fn read(
         &mut self,
-        log: &CommitLog,
+        store: &Store,
         segments: &Segments,
         entry: &QueueEntry,
         behind: impl Iterator<Item = QueueEntry>,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        let (at, size) = (entry.physical.0, entry.size as usize);
+        let (log, at, size) = (&store.log, entry.physical.0, entry.size as usize);
+        if self.is_loaded(store, entry) {
+            return log.read_loaded(segments, at, size, out);
+        }
         if self.give(at, size, out) {
             return Ok(true);
         }
@@ -47,6 +54,18 @@ impl Ahead {
             self.bytes.clear();
         }
         log.read(segments, at, size, out)
+    }
+
+    /// The stretch of the last record.
+    pub(super) fn stretch(&self) -> Option<u64> {
+        self.stretch.map(|(stretch, _)| stretch)
+    }
+
+    fn is_loaded(&mut self, store: &Store, entry: &QueueEntry) -> bool {
+        let stretch = entry.physical.0 / STRETCH_BYTES;
+        self.stretch.take_if(|(last, _)| *last != stretch);
+        let ask = || (stretch, store.preload().is_loaded(stretch, store.env.clock.monotonic()));
+        self.stretch.get_or_insert_with(ask).1 && entry.end().0 / STRETCH_BYTES == stretch
     }
 
     /// Appends the `size` bytes at `at` to `out`, if they are here.
@@ -100,7 +119,7 @@ mod tests {
 
     #[test]
     fn bytes_that_are_here_are_given() {
-        let ahead = Ahead { at: 1_000, bytes: (0..100).collect() };
+        let ahead = Ahead { at: 1_000, bytes: (0..100).collect(), stretch: None };
         let mut out = vec![7];
         assert!(ahead.give(1_010, 3, &mut out));
         assert_eq!(out, [7, 10, 11, 12]);

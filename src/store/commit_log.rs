@@ -119,29 +119,37 @@ impl CommitLog {
         len: usize,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        let Some(segment) = segments.find(at) else { return Ok(false) };
-        let Some(end) = at.checked_add(len as u64) else { return Ok(false) };
-        if end > segment.end() || end > limit {
-            return Ok(false);
-        }
-        if self.is_recent(at) {
-            if let Ok(mapping) = segment.mapping() {
-                mapping.append_to((at - segment.base()) as usize, len, out);
-                return Ok(true);
-            }
-        }
-        // A bad sector is an error here and would be the end of the process in a mapping.
-        let start = out.len();
-        out.resize(start + len, 0);
-        let read = segment.read_file(at, &mut out[start..]);
-        if read.is_err() {
-            out.truncate(start);
-        }
-        read.map(|()| true)
+        segments.holding(at, len, limit).map_or(Ok(false), |segment| copy(segment, self.is_recent(at), at, len, out))
+    }
+
+    /// [`CommitLog::read`] of bytes that are known to be in memory.
+    pub(crate) fn read_loaded(&self, segments: &Segments, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<bool> {
+        segments.holding(at, len, self.confirmed()).map_or(Ok(false), |segment| copy(segment, true, at, len, out))
     }
 }
 
+fn copy(segment: &Segment, in_memory: bool, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<bool> {
+    if let Some(Ok(mapping)) = in_memory.then(|| segment.mapping()) {
+        mapping.append_to((at - segment.base()) as usize, len, out);
+        return Ok(true);
+    }
+    // A bad sector is an error here and would be the end of the process in a mapping.
+    let start = out.len();
+    out.resize(start + len, 0);
+    let read = segment.read_file(at, &mut out[start..]);
+    if read.is_err() {
+        out.truncate(start);
+    }
+    read.map(|()| true)
+}
+
 impl Segments {
+    /// The segment that holds all `len` bytes at `at`, if they lie below `limit`.
+    fn holding(&self, at: u64, len: usize, limit: u64) -> Option<&Arc<Segment>> {
+        let end = at.checked_add(len as u64)?;
+        self.find(at).filter(|segment| end <= segment.end().min(limit))
+    }
+
     pub(crate) fn first(&self) -> Option<&Arc<Segment>> {
         self.list.front()
     }

@@ -12,6 +12,7 @@ use super::deleted_topics::DeletedTopics;
 use super::error::{Refusal, StoreError};
 use super::index::IndexService;
 use super::options::{FlushMode, StoreOptions};
+use super::preload::Preload;
 use super::queues::Queues;
 use super::seldom::Seldom;
 use super::state::WriteState;
@@ -49,6 +50,7 @@ pub struct Store {
     pub(crate) written_from: u64,
     /// For the lines about messages that are damaged.
     pub(crate) damage_told: Seldom,
+    pub(crate) preload: Mutex<Preload>,
     pub(crate) state: WriteState,
     pub(crate) counters: Counters,
     pub(crate) lock: Mutex<Option<Box<dyn FileLock>>>,

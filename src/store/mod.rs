@@ -31,6 +31,7 @@ pub mod index;
 mod options;
 pub mod parked;
 pub(crate) mod paths;
+mod preload;
 mod query;
 mod queue_table;
 mod queues;

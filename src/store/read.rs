@@ -174,7 +174,11 @@ impl Store {
             _ => scan.next,
         };
         self.counters.messages_read.fetch_add(records as u64, Ordering::Relaxed);
-        self.counters.bytes_read.fetch_add((scan.out.len() - scan.start) as u64, Ordering::Relaxed);
+        let bytes = (scan.out.len() - scan.start) as u64;
+        self.counters.bytes_read.fetch_add(bytes, Ordering::Relaxed);
+        if let Some(stretch) = scan.ahead.stretch() {
+            self.preload().on_read(stretch, bytes);
+        }
         Ok(ReadOutcome { records: records as u32, cold, ..outcome(status, QueueOffset(next)) })
     }
 
@@ -396,7 +400,7 @@ impl<'a> Scan<'a> {
         let before = self.out.len();
         let wanted = self.limits.records.min(self.limits.cold.records) as usize;
         let behind = behind.take(wanted.saturating_sub(self.records + 1));
-        let read = self.ahead.read(&self.store.log, segments, entry, behind, self.out);
+        let read = self.ahead.read(self.store, segments, entry, behind, self.out);
         if !read.map_err(StoreError::io("read the commit log"))? {
             return Ok(false);
         }

@@ -413,6 +413,10 @@ impl Mapping for MemMapping {
         Box::pin(async {})
     }
 
+    fn load(&self, _at: usize, _len: usize) -> BoxFuture<'static, io::Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
     fn release(&self, _at: usize, _len: usize) -> BoxFuture<'static, ()> {
         Box::pin(async {})
     }

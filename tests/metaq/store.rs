@@ -12,4 +12,5 @@ mod expire;
 mod mini_store;
 mod parked;
 mod power_cuts;
+mod preload;
 mod recovery;

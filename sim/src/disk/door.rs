@@ -340,6 +340,11 @@ impl Mapping for SimMapping {
         Box::pin(std::future::ready(()))
     }
 
+    fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
+        self.check(at, len);
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
         self.check(at, len);
         Box::pin(std::future::ready(()))

@@ -173,6 +173,9 @@ impl Puller {
             .store
             .read(queue, QueueOffset(from), &self.limits, &mut matches, records)
             .map_err(|error| store_failure(&error))?;
+        if let Some(job) = outcome.cold.then(|| self.shared.store.preload_job()).flatten() {
+            ractor::concurrency::spawn(job);
+        }
         let broker = &self.shared.statistics.broker;
         if outcome.records > 0 {
             broker.found.add(1);

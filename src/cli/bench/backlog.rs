@@ -139,6 +139,8 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
     let pull = |target: &Target, starts| bench.consume_from(target, starts, round());
     let ends = many.ends(&bench.clock)?;
     let of_few = || pull(&few, vec![0; ends.len()]);
+    // The sends may have pushed them out of memory.
+    bench.consume_from(&few, vec![0; ends.len()], extent(5.0, None))?;
     let newest = ends.iter().map(|end| end.saturating_sub(NEW_MESSAGES / ends.len() as u64));
     let newest: Vec<u64> = newest.collect();
     done(Beside::measure("pull the newest", rounds, |_| of_few(), |_| pull(&many, newest.clone()))?);

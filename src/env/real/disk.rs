@@ -196,7 +196,9 @@ fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
 }
 
 /// Runs `work` where it may wait for the device.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+pub(super) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result,
         Err(stopped) => Err(io::Error::other(stopped)),

@@ -28,14 +28,11 @@ impl Front {
         Front { at: AtomicU64::new(u64::MAX), moving: Mutex::new(()) }
     }
 
-    /// Zeros may be written from `at` on: nothing is there yet. The writer's own thread says so. Returns whether it is said
-    /// for the first time.
-    pub(super) fn begin(&self, at: u64) -> bool {
+    /// Zeros may be written from `at` on: nothing is there yet. The writer's own thread says so.
+    pub(super) fn begin(&self, at: u64) {
         let _moving = self.moving();
         let front = self.at.load(Ordering::Relaxed);
-        let first = front == u64::MAX;
-        self.at.store(if first { at } else { front.max(at) }, Ordering::Release);
-        first
+        self.at.store(if front == u64::MAX { at } else { front.max(at) }, Ordering::Release);
     }
 
     /// Does what writes everything below `end`, without zeros coming upon it.
@@ -82,7 +79,7 @@ mod tests {
         let write = |at: u64| front.write(at + 16, || file.write_all_at(&[7; 16], at).unwrap());
         // Before zeros are asked for nothing is in their way.
         write(0);
-        let _ = front.begin(16);
+        front.begin(16);
         std::thread::scope(|scope| {
             scope.spawn(|| while front.zero_some(&file, len).transpose().unwrap().is_some() {});
             for at in (16..len).step_by(16) {
@@ -99,9 +96,9 @@ mod tests {
         let file = tempfile::tempfile().unwrap();
         let front = Front::new();
         assert!(front.zero_some(&file, 4096).is_none(), "zeros that nobody asked for");
-        assert!(front.begin(100));
+        front.begin(100);
         front.write(300, || ());
-        assert!(!front.begin(200));
+        front.begin(200);
         assert_eq!(front.zero_some(&file, 400).unwrap().unwrap(), (300, 400));
         assert!(front.zero_some(&file, 400).is_none());
     }

@@ -2,10 +2,12 @@
 
 use std::fs::File;
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
-use memmap2::{MmapOptions, MmapRaw};
+use memmap2::{Advice, MmapOptions, MmapRaw};
 
+use super::disk::blocking;
 use super::front::Front;
 use crate::env::{BoxFuture, Mapping};
 
@@ -68,11 +70,10 @@ impl Mapping for SharedMapping {
     fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
         self.range(at, len);
         let (raw, file, front) = (Arc::clone(&self.raw), Arc::clone(&self.file), Arc::clone(&self.front));
-        if front.begin(at as u64) {
-            expect_no_reads(&raw, at);
-        }
+        front.begin(at as u64);
         Box::pin(async move {
             let zero = move || {
+                expect_no_reads(&raw, at, len);
                 // A failure only means that the pages fault in later.
                 while let Some(Ok((from, to))) = front.zero_some(&file, (at + len) as u64) {
                     populate(&raw, from as usize, to as usize);
@@ -80,6 +81,19 @@ impl Mapping for SharedMapping {
             };
             let _ = tokio::task::spawn_blocking(zero).await;
         })
+    }
+
+    fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
+        self.range(at, len);
+        let (raw, file) = (Arc::clone(&self.raw), Arc::clone(&self.file));
+        Box::pin(blocking(move || {
+            // Reads of the file first: they are ahead of the device in large pieces, faults are not.
+            let mut piece = [0; 128 << 10];
+            for at in (at..at + len).step_by(piece.len()) {
+                file.read_at(&mut piece, at as u64)?;
+            }
+            raw.advise_range(Advice::PopulateRead, at, len)
+        }))
     }
 
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
@@ -102,13 +116,13 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
     }
 }
 
-/// Has the kernel read nothing ahead from `at` on: what is written there is in memory as long as it is read here. A touch
-/// of a page that is missing would read ahead as much as the device is set to, and hold up its thread for as long: 18 ms
-/// where that is 8 MiB.
-fn expect_no_reads(raw: &MmapRaw, at: usize) {
-    let first = at.next_multiple_of(PAGE).min(raw.len());
-    // SAFETY: the range is mapped for as long as `raw` lives, and this advice changes no byte. A failure is only slow.
-    let _ = unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), raw.len() - first, libc::MADV_RANDOM) };
+/// Has the kernel read nothing ahead around the writer: a touch of a page there would read as much as the device is set to,
+/// and hold up its thread for as long, 18 ms where that is 8 MiB. Further back it does again, or whoever reads pages that
+/// have left memory would wait for each by itself. A failure is only slow.
+fn expect_no_reads(raw: &MmapRaw, at: usize, len: usize) {
+    const AROUND: usize = 4 << 20;
+    let _ = raw.advise_range(Advice::Random, at, len);
+    let _ = raw.advise_range(Advice::Normal, 0, at.saturating_sub(AROUND));
 }
 
 /// Maps pages of the file that are in memory for writing, by a system call where the kernel has one for it (5.14); else

@@ -111,6 +111,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         damage: Damage::default(),
         written_from: log_end,
         damage_told: Seldom::default(),
+        preload: Mutex::default(),
         state: WriteState::default(),
         counters: Counters::default(),
         lock: Mutex::new(Some(lock)),

@@ -1,0 +1,138 @@
+//! Old parts of the log, brought into memory ahead of consumers that work off a backlog.
+//!
+//! A read from the file waits for the device, and every connection waits with it. So where much of a stretch of the log is
+//! read, a job loads the next ones, and for a while those are read through the mapping like the newest. A stretch that the
+//! device refuses stays with reads from the file, for which a bad sector is an error and not the end of the process.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use super::handle::Store;
+use crate::env::{BoxFuture, Mapping};
+
+/// Bytes of a stretch; number `n` begins at `n` times as many. One that lies in two files is never loaded.
+pub(super) const STRETCH_BYTES: u64 = 4 << 20;
+/// So many bytes that are read of a stretch make the next ones worth loading.
+const DENSE_BYTES: u64 = STRETCH_BYTES / 8;
+/// Stretches that are loaded ahead: some 40 ms of a reader at full speed.
+const AHEAD: u64 = 4;
+/// Stretches of which something is known: enough for a dozen readers at different places.
+const KNOWN_MAX: usize = 64;
+/// How long pages are trusted to stay in memory.
+const STAYS: Duration = Duration::from_secs(5);
+
+/// What is read and what is loaded. Times are monotonic.
+#[derive(Default)]
+pub(crate) struct Preload {
+    /// Stretches and the bytes read of each, the youngest last.
+    read: VecDeque<(u64, u64)>,
+    /// Stretches and since when they are loaded, the youngest last.
+    loaded: VecDeque<(u64, Duration)>,
+    /// The stretch behind which loading is due.
+    due: Option<u64>,
+    under_way: bool,
+}
+
+impl Preload {
+    /// So many bytes of old records were read of a stretch.
+    pub(super) fn on_read(&mut self, stretch: u64, bytes: u64) {
+        let known = self.read.iter().rposition(|(known, _)| *known == stretch);
+        let bytes = bytes + known.and_then(|place| self.read.remove(place)).map_or(0, |(_, before)| before);
+        if bytes >= DENSE_BYTES {
+            self.due = Some(stretch);
+            return;
+        }
+        if self.read.len() == KNOWN_MAX {
+            self.read.pop_front();
+        }
+        self.read.push_back((stretch, bytes));
+    }
+
+    pub(super) fn is_loaded(&self, stretch: u64, now: Duration) -> bool {
+        self.loaded.iter().rev().any(|(known, since)| *known == stretch && now < *since + STAYS)
+    }
+
+    /// What a job is to load now; nothing while another one is under way.
+    fn begin(&mut self, now: Duration) -> Vec<u64> {
+        let Some(due) = self.due.take_if(|_| !self.under_way) else { return Vec::new() };
+        let missing: Vec<u64> = (due + 1..=due + AHEAD).filter(|stretch| !self.is_loaded(*stretch, now)).collect();
+        self.under_way = !missing.is_empty();
+        missing
+    }
+
+    /// Returns the stretch that is forgotten for this one.
+    fn on_loaded(&mut self, stretch: u64, now: Duration) -> Option<u64> {
+        self.loaded.retain(|(known, _)| *known != stretch);
+        self.loaded.push_back((stretch, now));
+        (self.loaded.len() > KNOWN_MAX).then(|| self.loaded.pop_front())?.map(|(oldest, _)| oldest)
+    }
+}
+
+impl Store {
+    /// The job that loads what readers of old records will want next, if one is due. Ask after a read that was cold, and
+    /// run the job to its end beside the readers; without it they are only slower.
+    pub fn preload_job(self: &Arc<Self>) -> Option<BoxFuture<'static, ()>> {
+        let stretches = self.preload().begin(self.env.clock.monotonic());
+        if stretches.is_empty() {
+            return None;
+        }
+        let store = Arc::clone(self);
+        Some(Box::pin(async move {
+            for stretch in stretches {
+                store.load(stretch).await;
+            }
+            store.preload().under_way = false;
+        }))
+    }
+
+    async fn load(&self, stretch: u64) {
+        let Some((mapping, at)) = self.mapping_of(stretch) else { return };
+        if mapping.load(at, STRETCH_BYTES as usize).await.is_err() {
+            return;
+        }
+        let forgotten = self.preload().on_loaded(stretch, self.env.clock.monotonic());
+        // Else the process's page tables would grow with the backlog.
+        if let Some((mapping, at)) = forgotten.and_then(|stretch| self.mapping_of(stretch)) {
+            mapping.release(at, STRETCH_BYTES as usize).await;
+        }
+    }
+
+    /// Where a stretch is mapped, if all of it is written.
+    fn mapping_of(&self, stretch: u64) -> Option<(Arc<dyn Mapping>, usize)> {
+        let (at, segments) = (stretch * STRETCH_BYTES, self.log.segments());
+        let segment = segments.find(at).filter(|segment| at + STRETCH_BYTES <= segment.end().min(self.log.end()))?;
+        Some((Arc::clone(segment.mapping().ok()?), (at - segment.base()) as usize))
+    }
+
+    pub(super) fn preload(&self) -> MutexGuard<'_, Preload> {
+        self.preload.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Duration = Duration::ZERO;
+
+    #[test]
+    fn only_dense_reading_loads_and_only_what_is_missing() {
+        let mut preload = Preload::default();
+        (0..1_000).for_each(|stretch| preload.on_read(stretch, DENSE_BYTES - 1));
+        assert!(preload.begin(NOW).is_empty() && preload.read.len() == KNOWN_MAX);
+        preload.on_loaded(1_001, NOW);
+        preload.on_read(999, 1);
+        assert_eq!(preload.begin(NOW), [1_000, 1_002, 1_003]);
+        preload.on_read(0, DENSE_BYTES);
+        assert!(preload.begin(NOW).is_empty(), "one job at a time");
+    }
+
+    #[test]
+    fn what_is_loaded_is_forgotten_in_time_and_for_others() {
+        let mut preload = Preload::default();
+        assert!((0..KNOWN_MAX as u64).all(|stretch| preload.on_loaded(stretch, NOW).is_none()));
+        assert_eq!(preload.on_loaded(100, NOW), Some(0));
+        assert!(preload.is_loaded(1, NOW) && !preload.is_loaded(1, STAYS) && !preload.is_loaded(0, NOW));
+    }
+}

@@ -1,0 +1,40 @@
+//! Consumers that work off a backlog.
+
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::Ordering;
+
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::QueueOffset;
+use metaq::store::{FlushMode, ReadLimits};
+
+use super::support::World;
+
+/// Reads of the file fail here, so whatever is read came through the mapping.
+#[tokio::test]
+async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
+    let mut world = World::new(FlushMode::Async);
+    (world.options.segment_size, world.options.memory_window) = (16 << 20, 0);
+    let mut running = world.open().await;
+    let mut places = Vec::new();
+    for n in 0..100 {
+        places.push(running.send("T", 0, &[n; 100_000]).await.unwrap().physical.0);
+    }
+    let log = std::fs::File::options().write(true).open(world.path("commitlog/00000000000000000000")).unwrap();
+    log.write_all_at(&[0], places[61] + 500).unwrap();
+    let (store, queue) = (&running.store, running.store.queue("T", 0).unwrap());
+    let read = |from: u64| {
+        let mut out = Vec::new();
+        store.read(&queue, QueueOffset(from), &ReadLimits::new(2, 1 << 20), &mut |_: &_| true, &mut out).ok()?;
+        Some(iterate(&out, BodyCrc::Verify).map(|record| record.unwrap().body()[0]).collect::<Vec<_>>())
+    };
+
+    assert_eq!(read(0), Some(vec![0, 1]));
+    assert!(store.preload_job().is_none(), "a look at a few messages loads nothing");
+    assert!(read(2).is_some() && read(4).is_some());
+    world.disk.faults.log_reads_fail.store(true, Ordering::SeqCst);
+    assert_eq!(read(50), None);
+    store.preload_job().expect("a reader goes through the log").await;
+    assert_eq!(read(50), Some(vec![50, 51]));
+    assert_eq!(read(60), Some(vec![60, 62]), "nobody gets a damaged record");
+    assert_eq!(read(83), None, "it reaches beyond what is loaded");
+}
