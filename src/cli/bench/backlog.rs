@@ -148,6 +148,7 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
     let oldest = |round: usize| ends.iter().map(|end| end / 2 * round as u64 / rounds as u64).collect();
     done(Beside::measure("pull the oldest", rounds, |_| of_few(), |round| pull(&many, oldest(round)))?);
     let memory = [&small, large].map(|broker| process::anonymous_memory(broker.process()));
+    done(from_disk(bench, ground, (small, large), rounds)?);
     let [few, many] = [memory[0].as_ref(), memory[1].as_ref()].map(|bytes| bytes.copied().unwrap_or_default());
     if !args.json {
         say!("{:<24} {:>11.1} MB {:>11.1} MB", "anonymous memory", few as f64 / 1e6, many as f64 / 1e6);
@@ -156,6 +157,24 @@ fn compare(bench: &Bench, ground: &Ground, large: &PrivateBroker, args: &Backlog
         json!({ "fewAnonymousBytes": few, "backlogAnonymousBytes": many, "messages": ends.iter().sum::<u64>() });
     rows.push(memory);
     Ok(Value::Array(rows))
+}
+
+/// Pulls of old messages where the small broker has to read them from disk as well: what the backlog's size costs, apart
+/// from what the disk does.
+fn from_disk(
+    bench: &Bench,
+    ground: &Ground,
+    (small, large): (PrivateBroker, &PrivateBroker),
+    rounds: usize,
+) -> Result<Beside> {
+    let small = small.restart(ground, &["accessMessageInMemoryMaxRatio=0".to_owned()])?;
+    let ends = small.target(&bench.clock, TOPIC)?.ends(&bench.clock)?;
+    let pull = |broker: &PrivateBroker, round: usize| {
+        broker.evict()?;
+        let starts = ends.iter().map(|end| end * round as u64 / rounds as u64).collect();
+        bench.consume_from(&broker.target(&bench.clock, TOPIC)?, starts, extent(1.0, None))
+    };
+    Beside::measure("the same, both from disk", rounds, |round| pull(&small, round), |round| pull(large, round))
 }
 
 /// The sends that make the backlog.

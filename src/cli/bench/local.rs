@@ -165,6 +165,18 @@ impl PrivateBroker {
         self.running.folder.path.join("commitlog")
     }
 
+    /// Has it read its files from the disk again.
+    pub fn evict(&self) -> Result<()> {
+        process::evict(&self.running.folder.path).context("cannot take the broker's files out of memory")
+    }
+
+    /// Stops it and starts it again.
+    pub fn restart(self, ground: &Ground, settings: &[String]) -> Result<PrivateBroker> {
+        let folder = Arc::clone(&self.running.folder);
+        drop(self);
+        PrivateBroker::start_in(ground, &folder, settings)
+    }
+
     /// Ends it as a crash of its process would.
     pub fn kill(mut self) -> Result<()> {
         self.running.child.kill().context("cannot kill the broker")

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -36,6 +37,20 @@ pub fn open_files(process: u32) -> io::Result<usize> {
 pub fn free_memory() -> io::Result<u64> {
     let text = fs::read_to_string("/proc/meminfo")?;
     bytes_of(&text, "MemFree:")
+}
+
+/// Takes the pages of all files below `folder` out of memory, but for those that are mapped or still to be written.
+pub fn evict(folder: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            evict(&entry.path())?;
+        } else if let Ok(file) = fs::File::open(entry.path()) {
+            // SAFETY: the descriptor is open for the whole call; no memory is passed.
+            unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
+        }
+    }
+    Ok(())
 }
 
 /// Memory of this machine in bytes.

@@ -330,7 +330,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn separators_are_found_wherever_they_stand(text in "[a-k\u{0}-\u{3}\u{82}]{0,40}") {
-            proptest::prop_assert_eq!(position(VALUE_END, &text), text.find(VALUE_END));
+            proptest::prop_assert_eq!(position(VALUE_END, text.as_bytes()), text.find(VALUE_END));
         }
     }
 
