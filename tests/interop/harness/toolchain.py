@@ -44,12 +44,11 @@ def apache():
     return java(HERE / "apache", APACHE_VERSION)
 
 
-def rust(server):
-    """Compiles the Rust driver the way the tested server was; returns the binary."""
-    release = server.parent.name == "release"
-    _run(["cargo", "build", "-p", "metaq", "--example", "interop"] + (["--release"] if release else []), REPOSITORY)
+def rust():
+    """Compiles the Rust driver; returns the binary. An optimized one would compile the whole library once more, for minutes."""
+    _run(["cargo", "build", "-p", "metaq", "--example", "interop"], REPOSITORY)
     target = Path(os.environ.get("CARGO_TARGET_DIR") or REPOSITORY / "target")
-    return target / ("release" if release else "debug") / "examples" / "interop"
+    return target / "debug" / "examples" / "interop"
 
 
 def go():
