@@ -187,8 +187,16 @@ pub struct Hunt {
 }
 
 impl Planted {
-    /// Runs seed after seed with the bug on until one fails, [`SEEDS_MAX`] at most. `binary` is the simulator.
-    pub fn hunt(&self, binary: &Path) -> Hunt {
+    /// The seed that found it, by an earlier [`table`].
+    fn seed_in(&self, table: &str) -> Option<u64> {
+        let name = format!("{:?}", self.canary);
+        let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+        let row = rows.find(|row| row.starts_with(&[&name, self.scenario]))?;
+        row.get(2)?.parse::<u64>().ok()?.checked_sub(1)
+    }
+
+    /// Runs the seeds below [`SEEDS_MAX`] with the bug on, from `first` round, until one fails. `binary` is the simulator.
+    pub fn hunt(&self, binary: &Path, first: u64) -> Hunt {
         let on = BTreeSet::from([self.canary]);
         let mut hunt = Hunt {
             canary: format!("{:?}", self.canary),
@@ -198,7 +206,7 @@ impl Planted {
             cpu_ms: 0,
             by: "nobody".to_owned(),
         };
-        for seed in 0..SEEDS_MAX {
+        for seed in (0..SEEDS_MAX).map(|tried| (first + tried) % SEEDS_MAX) {
             let run = child(binary, self.scenario, seed, &on);
             hunt.seeds += 1;
             hunt.cpu_ms += run.report.cpu_ms;
@@ -224,12 +232,12 @@ fn reported(run: &ChildRun) -> Option<String> {
 }
 
 /// Hunts all planted bugs, or those whose names contain `only`, `jobs` at a time. `tell` hears of each as it ends; they
-/// are returned in the order of [`ALL`].
-pub fn hunt_all(binary: &Path, only: &str, jobs: usize, tell: &(dyn Fn(&Hunt) + Sync)) -> Vec<Hunt> {
+/// are returned in the order of [`ALL`]. A hunt begins with the seed that an `earlier` [`table`] names, else with 0.
+pub fn hunt_all(binary: &Path, only: &str, earlier: &str, jobs: usize, tell: &(dyn Fn(&Hunt) + Sync)) -> Vec<Hunt> {
     let wanted: Vec<&Planted> = ALL.iter().filter(|planted| format!("{:?}", planted.canary).contains(only)).collect();
     let hunts = Mutex::new(vec![None; wanted.len()]);
     in_parallel(jobs, wanted.len(), &|index| {
-        let hunt = wanted[index].hunt(binary);
+        let hunt = wanted[index].hunt(binary, wanted[index].seed_in(earlier).unwrap_or(0));
         tell(&hunt);
         hunts.lock().unwrap_or_else(std::sync::PoisonError::into_inner)[index] = Some(hunt);
         true

@@ -223,7 +223,7 @@ fn play(which: &Which, watch: Watch, json: bool) -> anyhow::Result<ExitCode> {
 /// Hunts planted bugs and prints the table.
 fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool) -> anyhow::Result<ExitCode> {
     let (binary, small) = (std::env::current_exe()?, Mutex::new(Vec::new()));
-    let hunts = canaries::hunt_all(&binary, only, jobs, &|hunt| {
+    let hunts = canaries::hunt_all(&binary, only, "", jobs, &|hunt| {
         let state = if hunt.found { "found" } else { "NOT FOUND" };
         eprintln!("{state} {} in {} after {} seeds", hunt.canary, hunt.scenario, hunt.seeds);
         if let Some(made) = shrink.then(|| canaries::make_small(&binary, hunt)).flatten() {

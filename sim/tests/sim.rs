@@ -55,9 +55,10 @@ fn an_unknown_scenario_is_refused() {
     assert!(scenarios::find("no such story").is_none());
 }
 
+/// A table that is out of date only makes this slower: `cargo run -p sim -- canaries > sim/canaries.txt`.
 #[test]
 fn planted_bugs_are_found() {
-    let hunts = canaries::hunt_all(binary(), "", JOBS, &|_| {});
+    let hunts = canaries::hunt_all(binary(), "", include_str!("../canaries.txt"), JOBS, &|_| {});
     assert!(hunts.iter().all(|hunt| hunt.found), "{}", canaries::table(&hunts));
 }
 
@@ -121,8 +122,9 @@ fn kept_plans_end_as_they_say() {
 #[test]
 fn a_plan_and_its_seed_are_the_same_run() {
     let seed = 3;
-    // Every third: what they share makes plans.
-    for scenario in scenarios::ALL.iter().step_by(3) {
+    // That each scenario's plans survive their text form is a test of `plan`.
+    for name in ["ping", "store_power_cut", "swarm", "replication"] {
+        let scenario = scenarios::find(name).expect("a scenario");
         let (run, replayed) = (
             child(binary(), scenario.name, seed, &BTreeSet::new()),
             child_of_plan(binary(), &scenario.plan(seed), None),

@@ -152,7 +152,10 @@ impl<'a> Scanner<'a> {
         if same && self.bytes_at(at).len() >= len.min(left) {
             return Ok(());
         }
-        self.buffer.resize(len.max(CHUNK).min(left), 0);
+        match len.max(CHUNK).min(left) {
+            len if len > self.buffer.len() => self.buffer = vec![0; len],
+            len => self.buffer.truncate(len),
+        }
         self.buffered_at = at;
         segment.read_file(at, &mut self.buffer).map_err(Unreadable::at(segment.path(), at - segment.base()))
     }
