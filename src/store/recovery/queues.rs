@@ -244,7 +244,10 @@ impl QueueReplay {
         if self.extent.last_end > log_end {
             self.cut_to_log(files, log_end)?;
         }
-        if !self.known && self.extent.next < self.floor {
+        // A power cut took its records and the names of its first files, and a later file says where it begins. The next
+        // recovery would take a record with that number for damaged.
+        let is_baseless = self.extent.min == self.extent.next && self.extent.next > log_end / OVERHEAD_V1 as u64;
+        if !self.known && (self.extent.next < self.floor || is_baseless) {
             // Neither its records nor the files that tell of them are there any more.
             for base in self.bases.drain(..) {
                 files.remove(&self.queue, base)?;

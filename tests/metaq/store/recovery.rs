@@ -47,6 +47,24 @@ async fn a_clean_exit_leaves_nothing_to_do() {
     assert_eq!(running.firsts("T", 0), bodies(0..110));
 }
 
+#[tokio::test]
+async fn a_queue_of_which_only_a_later_file_is_left_begins_anew() {
+    let world = World::new(FlushMode::Sync);
+    let mut running = world.open().await;
+    send(&mut running, 0, 0..9).await;
+    running.maintain(START).await;
+    kill(running);
+    // Nothing was synced, and a power cut takes all but the queue's second file.
+    overwrite(&world, "commitlog/00000000000000000000", 0, &[0; SEGMENT as usize]);
+    std::fs::remove_file(world.path("consumequeue/T/0/00000000000000000000")).unwrap();
+    let mut running = world.open().await;
+    assert_eq!(running.range("T", 0), (0, 0));
+    send(&mut running, 0, 9..10).await;
+    running.sync().await.unwrap();
+    kill(running);
+    assert_eq!(world.open().await.firsts("T", 0), [9]);
+}
+
 /// STO-2: after an unclean stop one message existed in the log but was never consumable.
 #[tokio::test]
 async fn sto_2_what_was_not_in_the_queues_is_after_a_kill() {
