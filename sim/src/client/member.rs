@@ -60,8 +60,9 @@ impl Member {
         self.remote.connections()
     }
 
-    /// Lets go of the connection; the next request makes a new one.
+    /// Lets go of the connection, and so leaves the group until its next heartbeat; the next request makes a new one.
     pub fn disconnect(&mut self) {
+        self.note(Event::Left(self.group.clone(), self.client.clone()));
         self.remote.disconnect();
     }
 
@@ -97,7 +98,7 @@ impl Member {
         });
         self.note(Event::Left(self.group.clone(), self.client.clone()));
         self.ask(request).await;
-        self.disconnect();
+        self.remote.disconnect();
     }
 
     /// Asks who is in the group.
