@@ -17,6 +17,8 @@ struct Progress {
     committed: Vec<(Duration, u64)>,
     /// What must be there at least.
     floor: Option<u64>,
+    /// The broker's process ended since the last commit began: its answer may be one of that process's last words.
+    interrupted: bool,
 }
 
 /// For groups whose members commit growing offsets: the offset is never one that nobody committed, and never falls below
@@ -28,11 +30,14 @@ pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<()
             Event::Committing(group, (queue, offset)) => {
                 let progress = groups.entry((group, queue)).or_default();
                 progress.tried = progress.tried.max(Some(*offset));
+                progress.interrupted = false;
             }
             Event::Committed(group, (queue, offset)) => {
                 let progress = groups.entry((group, queue)).or_default();
-                progress.committed.push((*at, *offset));
-                progress.floor = progress.floor.max(Some(*offset));
+                if !progress.interrupted {
+                    progress.committed.push((*at, *offset));
+                    progress.floor = progress.floor.max(Some(*offset));
+                }
             }
             Event::Down(broker) => {
                 for (_, progress) in groups.iter_mut().filter(|((_, queue), _)| queue.broker == *broker) {
@@ -40,6 +45,7 @@ pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<()
                     progress.floor = progress.committed.iter().filter(saved).map(|(_, offset)| *offset).max();
                     let floor = progress.floor;
                     progress.committed.retain(|(_, offset)| Some(*offset) <= floor);
+                    progress.interrupted = true;
                 }
             }
             Event::Offset(group, queue, told) => {
@@ -99,6 +105,7 @@ mod tests {
                 ("committing g q0:5, offset g q0 -", "not acknowledged and not done"),
                 ("committing g q0:5, committed g q0:5, at 5, down broker, offset g q0 -", "not saved yet"),
                 ("committing g q0:5, committed g q0:5, at 20, down broker, offset g q0 5", "saved"),
+                ("committing g q0:5, down broker, committed g q0:5, offset g q0 -", "its answer was on the way"),
                 ("offset g q0 0, committing h q0:5, committed h q0:5, offset h q1 -", "other groups and queues"),
                 (
                     "committing g q0:5, committed g q0:5, at 11, committing g q0:7, committed g q0:7, at 12, \
