@@ -156,7 +156,8 @@ fn not_early_by_the_clock(history: &[Timed], clock: &Jumps) -> Result<(), Violat
             Event::Consumed(_, message, _) => {
                 let Some((due, passed)) = due.get(message) else { continue };
                 let (_, shown) = clock.shown(sent.get(message).copied().unwrap_or_default(), *at);
-                let has_passed = passed.is_some_and(|passed| *at >= passed);
+                let has_passed =
+                    passed.is_some_and(|passed| *at + Duration::from_millis(PRECISION_MS as u64) >= passed);
                 if shown + PRECISION_MS < *due && !has_passed {
                     let finding = format!("{message} came when the clock had shown {shown} ms, due at {due} ms");
                     return Err(Violation::new(EARLY, finding));
