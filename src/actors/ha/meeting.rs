@@ -42,6 +42,8 @@ impl Following {
             },
             // All of it has expired on the master, and its oldest file comes behind: it begins anew there.
             Parting::Before(start) if end < start => Ok(()),
+            // The master's first epoch may begin long before its oldest file, as where this log ends.
+            Parting::Before(_) if self.extent().await.is_some_and(|(oldest, _)| end.0 < oldest) => Ok(()),
             Parting::Before(start) => Err(End::Refused(format!(
                 "this log ends at {}, and the master has nothing before {}: move this slave's store away to have it copy \
                  the master anew",
@@ -101,7 +103,7 @@ impl Following {
         Ok(())
     }
 
-    /// Where the log of an Apache master begins and ends, if it answers.
+    /// Where the master's log begins and ends, if it answers.
     async fn extent(&self) -> Option<(u64, u64)> {
         let (env, address) = (self.ha.env(), self.master.address.as_ref()?);
         let connection = connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await.ok()?;
