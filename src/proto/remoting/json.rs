@@ -14,12 +14,13 @@ pub(super) const MAX_DEPTH: u32 = 64;
 pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), HeadError> {
     let text = std::str::from_utf8(header).map_err(|_| HeadError::NotUtf8)?;
     let mut scanner = Scanner { text, at: 0, depth: 0 };
+    let (mut code, mut opaque, mut flag) = (None, None, None);
     scanner.skip_blanks();
     scanner.object(|scanner, name| {
         match &*name.str() {
-            "code" => head.code = number("code", scanner.value()?)?,
-            "opaque" => head.opaque = number("opaque", scanner.value()?)?,
-            "flag" => head.flag = number("flag", scanner.value()?)?,
+            "code" => code = scanner.value()?,
+            "opaque" => opaque = scanner.value()?,
+            "flag" => flag = scanner.value()?,
             // Neither decides how to answer, so whatever a client says here is fine.
             "version" => head.version = number("version", scanner.value()?).unwrap_or_default(),
             "language" => head.language = language(scanner.value()?),
@@ -29,6 +30,7 @@ pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), Head
         }
         Ok(())
     })?;
+    (head.code, head.opaque, head.flag) = (number("code", code)?, number("opaque", opaque)?, number("flag", flag)?);
     scanner.skip_blanks();
     match scanner.peek() {
         None => Ok(()),
@@ -382,6 +384,7 @@ mod tests {
             assert_eq!(refused(&format!(r#"{{"opaque":{value}}}"#)), HeadError::NotANumber("opaque"));
         }
         assert_eq!(parse(br#"{"code":"105"}"#).unwrap().code, 105);
+        assert_eq!(parse(br#"{"code":1e0,"code":7}"#).unwrap().code, 7, "the last one counts");
     }
 
     #[test]
