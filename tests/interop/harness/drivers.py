@@ -108,7 +108,13 @@ def go_argv():
 
 
 def rust_argv():
-    return [str(toolchain.rust())]
+    return [str(toolchain.rust(Rust.server))]
+
+
+class Rust:
+    """Our own client is built like the server under test, so that Cargo has most of it already."""
+
+    server = toolchain.REPOSITORY / "target/release/metaq"
 
 
 def python_argv():

@@ -44,11 +44,12 @@ def apache():
     return java(HERE / "apache", APACHE_VERSION)
 
 
-def rust():
-    """Compiles the Rust driver; returns the binary. An optimized one would compile the whole library once more, for minutes."""
-    _run(["cargo", "build", "-p", "metaq", "--example", "interop"], REPOSITORY)
+def rust(server):
+    """Compiles the Rust driver the way the tested server was; returns the binary."""
+    release = server.parent.name == "release"
+    _run(["cargo", "build", "-p", "metaq", "--example", "interop"] + (["--release"] if release else []), REPOSITORY)
     target = Path(os.environ.get("CARGO_TARGET_DIR") or REPOSITORY / "target")
-    return target / "debug" / "examples" / "interop"
+    return target / ("release" if release else "debug") / "examples" / "interop"
 
 
 def go():
