@@ -65,14 +65,12 @@ fn sends(criterion: &mut Criterion) {
                 black_box(&SendHeader::decode(head.code, &head.ext).expect("a send"));
             });
         });
-        let mut properties = Vec::with_capacity(1024);
+        let mut properties = String::with_capacity(1024);
         group.bench_function("properties", |bencher| {
             head.read(serialization, header).expect("a header");
             let send = SendHeader::decode(head.code, &head.ext).expect("a send");
             bencher.iter(|| {
-                properties.clear();
-                black_box(send.properties).append_to(&mut properties);
-                black_box(&properties);
+                black_box(black_box(send.properties).str_in(&mut properties));
             });
         });
         if serialization == Serialization::Json {

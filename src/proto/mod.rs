@@ -7,5 +7,6 @@ pub mod message;
 pub mod pages;
 pub mod remoting;
 mod units;
+mod words;
 
 pub use units::{PhysicalOffset, QueueOffset};

@@ -211,7 +211,7 @@ impl SendRules {
 
     /// Whether properties may be stored: recovery takes zeros in them for a part of a record that was never written.
     pub fn check_properties(&self, properties: &str) -> Result<(), BrokerError> {
-        match properties.as_bytes().contains(&0) {
+        match memchr::memchr(0, properties.as_bytes()).is_some() {
             true => Err(self.illegal()),
             false => Ok(()),
         }

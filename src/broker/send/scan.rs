@@ -28,11 +28,13 @@ pub(super) struct Found<'a> {
 }
 
 impl<'a> Found<'a> {
+    #[inline]
     pub(super) fn scan(text: &'a str) -> Found<'a> {
         Found::scan_for(&[], text)
     }
 
     /// Looks for the names in `shared` too, 32 at most.
+    #[inline(always)]
     pub(super) fn scan_for(shared: &[(&str, &str)], text: &'a str) -> Found<'a> {
         let mut found = Found {
             unique_key: None,

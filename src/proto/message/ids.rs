@@ -55,11 +55,22 @@ pub(super) fn push_address(out: &mut String, address: IpAddr) {
 
 /// Appends the last `digits` digits of a number in upper-case hex, 16 at most, without the formatting machinery and in one
 /// piece: one or two ids are made per message.
-#[inline]
+#[inline(always)]
 pub(super) fn push_hex(out: &mut String, value: u64, digits: usize) {
-    const DIGITS: [u8; 16] = *b"0123456789ABCDEF";
-    let text: [u8; 16] = std::array::from_fn(|at| DIGITS[(value >> (60 - 4 * at)) as usize & 0xF]);
-    out.push_str(std::str::from_utf8(&text[16 - digits.min(16)..]).unwrap_or_default());
+    let text =
+        (u128::from(hex_digits((value >> 32) as u32)) << 64 | u128::from(hex_digits(value as u32))).to_be_bytes();
+    out.push_str(&std::str::from_utf8(&text).expect("digits are text")[16 - digits.min(16)..16]);
+}
+
+/// The eight digits of a number, a byte each, all made at once.
+#[inline(always)]
+fn hex_digits(value: u32) -> u64 {
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    let halves = (u64::from(value) << 16 | u64::from(value)) & 0x0000_FFFF_0000_FFFF;
+    let bytes = (halves << 8 | halves) & 0x00FF_00FF_00FF_00FF;
+    let nibbles = (bytes << 4 | bytes) & (ONES * 0xF);
+    let letters = (nibbles + ONES * 6) >> 4 & ONES;
+    nibbles + ONES * u64::from(b'0') + letters * u64::from(b'A' - b'9' - 1)
 }
 
 /// Takes an offset message id apart. Digits may be of either case.

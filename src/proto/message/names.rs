@@ -93,12 +93,9 @@ pub fn validate_group(group: &str) -> Result<(), NameError> {
 }
 
 fn validate(name: &str, longest: usize) -> Result<(), NameFault> {
-    if name.trim().is_empty() {
-        return Err(NameFault::Blank);
-    }
     let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'%' | b'|' | b'_' | b'-');
-    if !name.bytes().all(legal) {
-        return Err(NameFault::Characters);
+    if name.is_empty() || !name.bytes().all(legal) {
+        return Err(if name.trim().is_empty() { NameFault::Blank } else { NameFault::Characters });
     }
     // All characters are single bytes here.
     if name.len() > longest {

@@ -5,6 +5,8 @@
 //! no escaping, and the order carries no meaning. A stored text is never parsed and printed again: what the broker
 //! changes, it changes by [`Edit`], and all other bytes stay as the producer sent them.
 
+use crate::proto::words;
+
 /// Between a name and its value.
 pub const NAME_END: char = '\u{1}';
 /// Behind a value.
@@ -102,34 +104,41 @@ pub const CRC32: &str = "__CRC32#";
 
 /// The pairs of a text in order, repeated names included.
 pub fn iterate(text: &str) -> impl DoubleEndedIterator<Item = (&str, &str)> {
-    Segments { rest: Some(text) }.filter_map(pair)
+    Pairs { rest: text }
 }
 
-/// The pieces between [`VALUE_END`]s.
-struct Segments<'a> {
-    rest: Option<&'a str>,
+struct Pairs<'a> {
+    rest: &'a str,
 }
 
-impl<'a> Iterator for Segments<'a> {
-    type Item = &'a str;
+impl<'a> Iterator for Pairs<'a> {
+    type Item = (&'a str, &'a str);
 
-    #[inline]
-    fn next(&mut self) -> Option<&'a str> {
-        let rest = self.rest?;
-        let end = position(VALUE_END, rest.as_bytes());
-        let (segment, behind) = end.map_or((rest, None), |end| (&rest[..end], Some(&rest[end + 1..])));
-        self.rest = behind;
-        Some(segment)
+    #[inline(always)]
+    fn next(&mut self) -> Option<Self::Item> {
+        while !self.rest.is_empty() {
+            let (segment, behind) =
+                self.rest.split_at(position(VALUE_END, self.rest.as_bytes()).unwrap_or(self.rest.len()));
+            self.rest = behind.strip_prefix(VALUE_END).unwrap_or(behind);
+            if let Some(pair) = pair(segment) {
+                return Some(pair);
+            }
+        }
+        None
     }
 }
 
-impl DoubleEndedIterator for Segments<'_> {
+impl DoubleEndedIterator for Pairs<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        let rest = self.rest?;
-        let start = memchr::memrchr(VALUE_END as u8, rest.as_bytes());
-        let (segment, before) = start.map_or((rest, None), |start| (&rest[start + 1..], Some(&rest[..start])));
-        self.rest = before;
-        Some(segment)
+        while !self.rest.is_empty() {
+            let (before, segment) =
+                self.rest.split_at(memchr::memrchr(VALUE_END as u8, self.rest.as_bytes()).unwrap_or(0));
+            self.rest = before;
+            if let Some(pair) = pair(segment.strip_prefix(VALUE_END).unwrap_or(segment)) {
+                return Some(pair);
+            }
+        }
+        None
     }
 }
 
@@ -286,24 +295,13 @@ pub fn edited(text: &str, edits: &[Edit<'_>]) -> String {
     String::from_utf8(out).unwrap_or_default()
 }
 
-/// Where a separator first stands. Names and values are short and many, so eight bytes are looked at in place: the call of a
-/// search made for long texts costs more than that.
-#[inline]
+/// Where a separator first stands.
+#[inline(always)]
 fn position(separator: char, bytes: &[u8]) -> Option<usize> {
-    const ONES: u64 = 0x0101_0101_0101_0101;
-    let (words, rest) = bytes.as_chunks::<8>();
-    for (index, word) in words.iter().enumerate() {
-        // The first byte lowest: a borrow then spoils only what lies behind a separator.
-        let others = u64::from_be_bytes(*word).swap_bytes() ^ (ONES * separator as u64);
-        let found = others.wrapping_sub(ONES) & !others & (ONES << 7);
-        if found != 0 {
-            return Some(index * 8 + found.trailing_zeros() as usize / 8);
-        }
-    }
-    rest.iter().position(|byte| *byte == separator as u8).map(|at| words.len() * 8 + at)
+    words::position(bytes, [separator as u8])
 }
 
-#[inline]
+#[inline(always)]
 fn pair(segment: &str) -> Option<(&str, &str)> {
     let end = position(NAME_END, segment.as_bytes())?;
     let (name, value) = (&segment[..end], &segment[end + 1..]);
@@ -351,9 +349,9 @@ mod tests {
     #[test]
     fn pairs_are_the_same_from_both_ends() {
         for text in ["", "\u{2}", TEXT, "A\u{1}1", "\u{2}\u{2}A\u{1}1\u{2}B", "标\u{1}签\u{2}é\u{1}\u{1}"] {
-            let expected: Vec<_> = text.split(VALUE_END).collect();
-            assert_eq!(Segments { rest: Some(text) }.collect::<Vec<_>>(), expected);
-            let mut backwards: Vec<_> = Segments { rest: Some(text) }.rev().collect();
+            let expected: Vec<_> = text.split(VALUE_END).filter_map(pair).collect();
+            assert_eq!(iterate(text).collect::<Vec<_>>(), expected);
+            let mut backwards: Vec<_> = iterate(text).rev().collect();
             backwards.reverse();
             assert_eq!(backwards, expected);
         }

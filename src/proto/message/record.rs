@@ -160,6 +160,7 @@ impl RecordError {
 ///
 /// The checks and their order are those of the reference broker's recovery, so the two agree on where a damaged log
 /// ends. Whether physicalOffset is the place where the bytes were found is the caller's to compare.
+#[inline]
 pub fn parse(bytes: &[u8], crc: BodyCrc) -> Result<Parsed<'_>, RecordError> {
     if bytes.len() < BLANK_SIZE {
         return Err(RecordError::TooShort { have: bytes.len() });
@@ -180,6 +181,7 @@ pub fn parse(bytes: &[u8], crc: BodyCrc) -> Result<Parsed<'_>, RecordError> {
 }
 
 /// Takes a record of exactly these bytes apart.
+#[inline]
 fn fields(bytes: &[u8], total_size: i32, magic: u32, crc: BodyCrc) -> Result<RecordView<'_>, RecordError> {
     if bytes.len() < SYS_FLAG_AT + 4 {
         return Err(RecordError::Length { field: "head" });
@@ -253,6 +255,7 @@ struct Rest<'a> {
 }
 
 impl<'a> Rest<'a> {
+    #[inline]
     fn take(&mut self, count: usize, field: &'static str) -> Result<&'a [u8], RecordError> {
         let end = self.at.checked_add(count).filter(|end| *end <= self.bytes.len());
         let end = end.ok_or(RecordError::Length { field })?;
@@ -262,6 +265,7 @@ impl<'a> Rest<'a> {
     }
 
     /// A signed length of `width` bytes: 1, 2 or 4.
+    #[inline]
     fn length(&mut self, width: usize, field: &'static str) -> Result<usize, RecordError> {
         let length = match *self.take(width, field)? {
             [a] => i32::from(a as i8),

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use super::head::HeadError;
 use super::text::Text;
-use super::writer::Decimal;
 
 /// Fields held without an allocation. The longest header that clients usually send is a signed send: 14 fields and the
 /// two or three of the signature.
@@ -50,21 +49,25 @@ impl<'a> ExtFields<'a> {
     }
 
     /// Adds a field.
-    #[inline]
+    #[inline(always)]
     pub(super) fn push(&mut self, name: Text<'a>, value: Option<Text<'a>>) -> Result<(), HeadError> {
-        let field = ExtField { name, value };
-        if let Some(place) = self.inline.get_mut(self.count) {
-            *place = field;
-        } else if self.count < MAX_EXT_FIELDS {
-            if self.spilled.is_empty() {
-                self.spilled.extend_from_slice(&self.inline);
-            }
-            self.spilled.push(field);
-        } else {
-            return Err(HeadError::TooManyFields);
-        }
+        let place = if self.count < INLINE { &mut self.inline[self.count] } else { self.spill()? };
+        *place = ExtField { name, value };
         self.count += 1;
         Ok(())
+    }
+
+    /// The place for a field that `inline` has none for.
+    #[cold]
+    fn spill(&mut self) -> Result<&mut ExtField<'a>, HeadError> {
+        if self.count == MAX_EXT_FIELDS {
+            return Err(HeadError::TooManyFields);
+        }
+        if self.spilled.is_empty() {
+            self.spilled.extend_from_slice(&self.inline);
+        }
+        self.spilled.push(ExtField::default());
+        Ok(&mut self.spilled[self.count])
     }
 
     /// Forgets all fields.
@@ -135,7 +138,7 @@ pub trait ExtSink {
 
     /// Adds a field that holds a number.
     fn put_i64(&mut self, name: &'static str, value: i64) {
-        self.put_str(name, Decimal::new(value).as_str());
+        self.put_str(name, itoa::Buffer::new().format(value));
     }
 
     /// Adds a field that holds a truth.
@@ -156,30 +159,29 @@ pub trait ToExt {
     fn encode(&self, sink: &mut impl ExtSink);
 }
 
-/// Reads an integer. Java's parser takes a leading `+` and no blanks, as Rust's does; the empty text, which a binary
-/// header cannot tell from an absent field, is absent.
-#[inline]
-pub(super) fn integer<T: std::str::FromStr>(
+/// Reads an integer. The empty text, which a binary header cannot tell from an absent field, is absent.
+#[inline(always)]
+pub(super) fn integer<T: TryFrom<i64>>(
     name: &'static str,
     text: Option<Text<'_>>,
     wanted: &'static str,
 ) -> Result<Option<T>, FieldError> {
     let Some(text) = text.filter(|text| !text.is_empty()) else { return Ok(None) };
-    let text = text.str();
-    match text.parse() {
-        Ok(number) => Ok(Some(number)),
-        Err(_) => Err(not_a_number(name, wanted, &text)),
+    match text.integer() {
+        Some(number) => Ok(Some(number)),
+        None => Err(FieldError::NotANumber { name, wanted, value: text.with(beginning) }),
     }
 }
 
 #[cold]
-fn not_a_number(name: &'static str, wanted: &'static str, text: &str) -> FieldError {
-    FieldError::NotANumber { name, wanted, value: text.chars().take(SHOWN_CHARS).collect() }
+fn beginning(text: &str) -> String {
+    text.chars().take(SHOWN_CHARS).collect()
 }
 
 /// Reads a boolean the way Java does. C++ clients send `0` and `1`, and Java takes both for false.
+#[inline]
 pub(super) fn truth(text: Text<'_>) -> bool {
-    text.str().eq_ignore_ascii_case("true")
+    text.with(|text| text.eq_ignore_ascii_case("true"))
 }
 
 /// How much of a value that is no number an error repeats.

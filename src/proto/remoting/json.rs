@@ -3,7 +3,8 @@
 use super::ext::ExtFields;
 use super::head::{Head, HeadError};
 use super::language::Language;
-use super::text::Text;
+use super::text::{separator, Text};
+use crate::proto::words;
 
 /// How deep objects and arrays may sit in each other. The protocol knows two levels; members it does not know may have
 /// more.
@@ -13,237 +14,287 @@ pub(super) const MAX_DEPTH: u32 = 64;
 /// skipped, of repeated ones the last counts, and blanks may follow.
 pub(super) fn read<'a>(header: &'a [u8], head: &mut Head<'a>) -> Result<(), HeadError> {
     let text = std::str::from_utf8(header).map_err(|_| HeadError::NotUtf8)?;
-    let mut scanner = Scanner { text, at: 0, depth: 0 };
-    let (mut code, mut opaque, mut flag) = (None, None, None);
-    scanner.skip_blanks();
-    scanner.object(|scanner, name| {
-        match &*name.str() {
-            "code" => code = scanner.value()?,
-            "opaque" => opaque = scanner.value()?,
-            "flag" => flag = scanner.value()?,
-            // Neither decides how to answer, so whatever a client says here is fine.
-            "version" => head.version = number("version", scanner.value()?).unwrap_or_default(),
-            "language" => head.language = language(scanner.value()?),
-            "remark" => head.remark = scanner.value()?,
-            "extFields" => ext_fields(scanner, &mut head.ext)?,
-            _ => _ = scanner.value()?,
+    let mut scanner = Scanner { rest: text, len: text.len() };
+    let (mut code, mut opaque, mut flag) = (Some(0), Some(0), Some(0));
+    let mut more = scanner.open(OBJECT)?;
+    while more {
+        let member = scanner.member()?;
+        if member == Member::ExtFields {
+            ext_fields(&mut scanner, &mut head.ext)?;
+        } else {
+            let value = scanner.value(0)?;
+            match member {
+                Member::Code => code = number(value),
+                Member::Opaque => opaque = number(value),
+                Member::Flag => flag = number(value),
+                // Neither decides how to answer, so whatever a client says here is fine.
+                Member::Version => head.version = number(value).unwrap_or_default(),
+                Member::Language => head.language = value.map_or(Language::Java, |text| text.with(Language::from_text)),
+                Member::Remark => head.remark = value,
+                Member::ExtFields | Member::Other => {}
+            }
         }
-        Ok(())
-    })?;
-    (head.code, head.opaque, head.flag) = (number("code", code)?, number("opaque", opaque)?, number("flag", flag)?);
-    scanner.skip_blanks();
+        more = scanner.goes_on(OBJECT)?;
+    }
+    head.code = code.ok_or(HeadError::NotANumber("code"))?;
+    head.opaque = opaque.ok_or(HeadError::NotANumber("opaque"))?;
+    head.flag = flag.ok_or(HeadError::NotANumber("flag"))?;
     match scanner.peek() {
         None => Ok(()),
         Some(_) => Err(scanner.expected("the end")),
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Member {
+    Code,
+    Opaque,
+    Flag,
+    Version,
+    Language,
+    Remark,
+    ExtFields,
+    Other,
+}
+
+/// The names that clients send.
+const MEMBERS: [(&str, Member); 8] = [
+    ("code", Member::Code),
+    ("extFields", Member::ExtFields),
+    ("flag", Member::Flag),
+    ("language", Member::Language),
+    ("opaque", Member::Opaque),
+    ("remark", Member::Remark),
+    ("serializeTypeCurrentRPC", Member::Other),
+    ("version", Member::Version),
+];
+
+#[inline(always)]
 fn ext_fields<'a>(scanner: &mut Scanner<'a>, fields: &mut ExtFields<'a>) -> Result<(), HeadError> {
     fields.clear();
     if scanner.peek() == Some(b'n') {
-        return scanner.value().map(drop);
+        return scanner.word("null");
     }
-    scanner.object(|scanner, name| {
-        let value = scanner.value()?;
-        fields.push(name, value)
-    })
+    let mut more = scanner.open(OBJECT)?;
+    while more {
+        fields.push(scanner.name()?, scanner.value(0)?)?;
+        more = scanner.goes_on(OBJECT)?;
+    }
+    Ok(())
 }
 
-fn number(name: &'static str, value: Option<Text<'_>>) -> Result<i32, HeadError> {
-    value.map_or(Ok(0), |text| text.str().parse().map_err(|_| HeadError::NotANumber(name)))
+/// `None` if it is no 32-bit integer; a null is 0.
+#[inline(always)]
+fn number(value: Option<Text<'_>>) -> Option<i32> {
+    value.map_or(Some(0), Text::integer)
 }
 
-fn language(value: Option<Text<'_>>) -> Language {
-    value.map(|text| Language::from_text(&text.str())).unwrap_or_default()
-}
+/// What opens and closes a list.
+type Brackets = (u8, u8);
+const OBJECT: Brackets = (b'{', b'}');
+const ARRAY: Brackets = (b'[', b']');
 
-/// A position in JSON text.
+/// A position in JSON text. Methods that borrow it are inlined and the others take a copy, so that it stays in registers.
+#[derive(Clone, Copy)]
 struct Scanner<'a> {
-    text: &'a str,
-    at: usize,
-    depth: u32,
+    rest: &'a str,
+    /// Of the whole text.
+    len: usize,
 }
 
 impl<'a> Scanner<'a> {
-    /// Reads an object and hands each member's name to `member`, which reads the value. Must stand at the brace.
-    #[inline]
-    fn object(
-        &mut self,
-        mut member: impl FnMut(&mut Self, Text<'a>) -> Result<(), HeadError>,
-    ) -> Result<(), HeadError> {
-        self.list(b'{', b'}', "an object", |scanner| {
-            let name = scanner.string()?;
-            scanner.skip_blanks();
-            scanner.byte(b':', "a colon")?;
-            scanner.skip_blanks();
-            member(scanner, name)
-        })
+    /// Reads the beginning of a list; `false` if that was all of it.
+    #[inline(always)]
+    fn open(&mut self, (open, close): Brackets) -> Result<bool, HeadError> {
+        self.expect(open, "an object")?;
+        Ok(!self.token(close))
     }
 
-    /// Reads `open`, items with commas between them, and `close`.
-    #[inline]
-    fn list(
-        &mut self,
-        open: u8,
-        close: u8,
-        what: &'static str,
-        mut item: impl FnMut(&mut Self) -> Result<(), HeadError>,
-    ) -> Result<(), HeadError> {
-        self.byte(open, what)?;
-        self.skip_blanks();
-        if self.peek() == Some(close) {
-            self.at += 1;
-            return Ok(());
+    /// Reads what follows an item of a list; `false` if that is its end.
+    #[inline(always)]
+    fn goes_on(&mut self, (_, close): Brackets) -> Result<bool, HeadError> {
+        if self.token(b',') {
+            return Ok(true);
         }
-        loop {
-            item(self)?;
-            self.skip_blanks();
-            if self.peek() == Some(close) {
-                self.at += 1;
-                return Ok(());
+        self.expect(close, "a comma or the end of the list").map(|()| false)
+    }
+
+    /// Reads a member's name and the colon.
+    #[inline(always)]
+    fn name(&mut self) -> Result<Text<'a>, HeadError> {
+        self.expect(b'"', "a string")?;
+        let name = self.string()?;
+        self.expect(b':', "a colon")?;
+        Ok(name)
+    }
+
+    /// The same at the top of a header, where to compare with each known name is quicker than to search for the quote.
+    #[inline(always)]
+    fn member(&mut self) -> Result<Member, HeadError> {
+        for (name, member) in &MEMBERS {
+            if let Some(rest) = self.behind_name(name) {
+                self.rest = rest;
+                return Ok(*member);
             }
-            self.byte(b',', "a comma or the end of the list")?;
-            self.skip_blanks();
+        }
+        let name = self.name()?.str();
+        Ok(MEMBERS.iter().find(|(known, _)| *known == name).map_or(Member::Other, |(_, member)| *member))
+    }
+
+    #[inline(always)]
+    fn behind_name(self, name: &str) -> Option<&'a str> {
+        match self.rest.as_bytes().get(..name.len() + 3)? {
+            [b'"', inside @ .., b'"', b':'] if inside == name.as_bytes() => self.rest.get(name.len() + 3..),
+            _ => None,
         }
     }
 
     /// Reads any value: `None` for null, a string's inside, and the source text of everything else.
     #[inline(always)]
-    fn value(&mut self) -> Result<Option<Text<'a>>, HeadError> {
-        match self.peek() {
-            Some(b'"') => self.string().map(Some),
-            _ => self.other_value(),
+    fn value(&mut self, depth: u32) -> Result<Option<Text<'a>>, HeadError> {
+        if self.token(b'"') {
+            return self.string().map(Some);
         }
+        let from = self.rest;
+        match from.as_bytes() {
+            [b'-' | b'0'..=b'9', ..] => self.number()?,
+            _ => *self = self.behind_rare_value(depth)?,
+        }
+        Ok(Some(&from[..from.len() - self.rest.len()]).filter(|text| *text != "null").map(Text::plain))
     }
 
-    fn other_value(&mut self) -> Result<Option<Text<'a>>, HeadError> {
-        match self.peek() {
-            Some(b'n') => self.word("null").map(|_| None),
-            Some(b't') => self.word("true").map(Some),
-            Some(b'f') => self.word("false").map(Some),
-            Some(b'-' | b'0'..=b'9') => self.number().map(Some),
-            Some(b'{' | b'[') => self.nested().map(Some),
-            _ => Err(self.expected("a value")),
-        }
-    }
-
-    /// Reads a string, checks its escapes and leaves them as they are.
+    /// Reads a string behind its first quote, checks its escapes and leaves them as they are.
     #[inline(always)]
     fn string(&mut self) -> Result<Text<'a>, HeadError> {
-        self.byte(b'"', "a string")?;
-        let bytes = self.text.as_bytes();
-        let start = self.at;
-        let mut end = start;
-        let mut escapes = 0;
-        // Byte by byte is as quick as eight at a time: strings are short, and where the next one begins is guessed
-        // ahead by the processor instead of computed.
+        let bytes = self.rest.as_bytes();
+        // Half of all strings of a send have one character.
+        if matches!(bytes, [one, b'"', ..] if !matches!(one, b'"' | b'\\')) {
+            return Ok(Text::plain(self.up_to_quote(1)));
+        }
+        let (mut end, mut escapes) = (0, 0);
         loop {
-            match bytes.get(end) {
-                Some(b'"') => break,
-                Some(b'\\') => {
-                    end += escape_len(&bytes[end..]).ok_or(HeadError::NotJson { at: end, expected: "an escape" })?;
-                    escapes += 1;
-                }
-                Some(_) => end += 1,
-                None => return Err(HeadError::NotJson { at: end, expected: "a closing quote" }),
+            let unclosed = HeadError::NotJson { at: self.len, expected: "a closing quote" };
+            end += words::position(&bytes[end..], [b'"', b'\\']).ok_or(unclosed)?;
+            if bytes[end] == b'"' {
+                return Ok(Text::json(self.up_to_quote(end), escapes));
             }
+            let at = self.len - bytes.len() + end;
+            end += escape_len(&bytes[end..]).ok_or(HeadError::NotJson { at, expected: "an escape" })?;
+            escapes += 1;
         }
-        self.at = end + 1;
-        Ok(Text::json(&self.text[start..end], escapes))
     }
 
-    fn word(&mut self, word: &'static str) -> Result<Text<'a>, HeadError> {
-        if !self.text[self.at..].starts_with(word) {
-            return Err(self.expected(word));
-        }
-        self.at += word.len();
-        Ok(Text::plain(word))
+    #[inline(always)]
+    fn up_to_quote(&mut self, quote: usize) -> &'a str {
+        let inside;
+        (inside, self.rest) = self.rest.split_at(quote);
+        self.byte(b'"');
+        inside
     }
 
-    fn number(&mut self) -> Result<Text<'a>, HeadError> {
-        let start = self.at;
-        self.skip_if(|byte| byte == b'-');
+    #[inline(always)]
+    fn number(&mut self) -> Result<(), HeadError> {
+        self.byte(b'-');
         // JSON has no leading zeros.
-        if !self.skip_if(|byte| byte == b'0') {
+        if !self.byte(b'0') {
             self.digits()?;
         }
-        if self.skip_if(|byte| byte == b'.') {
+        if self.byte(b'.') {
             self.digits()?;
         }
-        if self.skip_if(|byte| matches!(byte, b'e' | b'E')) {
-            self.skip_if(|byte| matches!(byte, b'+' | b'-'));
+        if self.byte(b'e') || self.byte(b'E') {
+            let _ = self.byte(b'+') || self.byte(b'-');
             self.digits()?;
         }
-        Ok(Text::plain(&self.text[start..self.at]))
+        Ok(())
     }
 
+    #[inline(always)]
     fn digits(&mut self) -> Result<(), HeadError> {
-        if !self.skip_if(|byte| byte.is_ascii_digit()) {
-            return Err(self.expected("a digit"));
+        match self.rest.bytes().take_while(u8::is_ascii_digit).count() {
+            0 => return Err(self.expected("a digit")),
+            digits => self.rest = &self.rest[digits..],
         }
-        while self.skip_if(|byte| byte.is_ascii_digit()) {}
         Ok(())
     }
 
-    /// Reads an object or array and returns its source text.
     #[cold]
-    fn nested(&mut self) -> Result<Text<'a>, HeadError> {
-        let start = self.at;
-        self.depth += 1;
-        if self.depth > MAX_DEPTH {
-            return Err(HeadError::TooDeep);
-        }
-        if self.peek() == Some(b'{') {
-            self.object(|scanner, _| scanner.value().map(drop))?;
-        } else {
-            self.list(b'[', b']', "an array", |scanner| scanner.value().map(drop))?;
-        }
-        self.depth -= 1;
-        Ok(Text::plain(&self.text[start..self.at]))
-    }
-
-    #[inline]
-    fn skip_blanks(&mut self) {
-        while let Some(b' ' | b'\n' | b'\r' | b'\t') = self.peek() {
-            self.at += 1;
-        }
-    }
-
-    #[inline]
-    fn skip_if(&mut self, wanted: impl Fn(u8) -> bool) -> bool {
-        match self.peek() {
-            Some(byte) if wanted(byte) => {
-                self.at += 1;
-                true
+    fn behind_rare_value(mut self, depth: u32) -> Result<Self, HeadError> {
+        let brackets = match self.peek() {
+            Some(b'n') => return self.word("null").map(|()| self),
+            Some(b't') => return self.word("true").map(|()| self),
+            Some(b'f') => return self.word("false").map(|()| self),
+            Some(b'{' | b'[') if depth == MAX_DEPTH => return Err(HeadError::TooDeep),
+            Some(b'{') => OBJECT,
+            Some(b'[') => ARRAY,
+            _ => return Err(self.expected("a value")),
+        };
+        let mut more = self.open(brackets)?;
+        while more {
+            if brackets == OBJECT {
+                self.name()?;
             }
-            _ => false,
+            self.value(depth + 1)?;
+            more = self.goes_on(brackets)?;
         }
+        Ok(self)
     }
 
-    #[inline]
-    fn byte(&mut self, byte: u8, what: &'static str) -> Result<(), HeadError> {
-        if self.peek() != Some(byte) {
-            return Err(self.expected(what));
-        }
-        self.at += 1;
+    #[inline(always)]
+    fn word(&mut self, word: &'static str) -> Result<(), HeadError> {
+        self.rest = self.rest.strip_prefix(word).ok_or(self.expected(word))?;
         Ok(())
     }
 
-    #[inline]
-    fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.at).copied()
+    #[inline(always)]
+    fn expect(&mut self, token: u8, what: &'static str) -> Result<(), HeadError> {
+        match self.token(token) {
+            true => Ok(()),
+            false => Err(self.expected(what)),
+        }
     }
 
-    #[cold]
-    fn expected(&self, expected: &'static str) -> HeadError {
-        HeadError::NotJson { at: self.at, expected }
+    /// Reads blanks, and then `token` if it stands there. No client sends blanks, so they are looked for second.
+    #[inline(always)]
+    fn token(&mut self, token: u8) -> bool {
+        self.byte(token) || self.peek() == Some(token) && self.byte(token)
+    }
+
+    /// Reads a character of ASCII if it stands here.
+    #[inline(always)]
+    fn byte(&mut self, byte: u8) -> bool {
+        let is_here = matches!(self.rest.as_bytes(), [first, ..] if *first == byte);
+        if is_here {
+            self.rest = &self.rest[1..];
+        }
+        is_here
+    }
+
+    /// Reads blanks and tells what follows them.
+    #[inline(always)]
+    fn peek(&mut self) -> Option<u8> {
+        if let [..=b' ', ..] = self.rest.as_bytes() {
+            self.rest = behind_blanks(self.rest);
+        }
+        self.rest.bytes().next()
+    }
+
+    #[inline(always)]
+    fn expected(self, expected: &'static str) -> HeadError {
+        HeadError::NotJson { at: self.len - self.rest.len(), expected }
     }
 }
 
+#[cold]
+fn behind_blanks(text: &str) -> &str {
+    text.trim_start_matches([' ', '\n', '\r', '\t'])
+}
+
 /// How many bytes the escape at the start of `bytes` takes.
-#[inline]
+#[inline(always)]
 fn escape_len(bytes: &[u8]) -> Option<usize> {
     match bytes {
+        _ if separator(bytes).is_some() => Some(6),
         [_, b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => Some(2),
         [_, b'u', digits @ ..] if digits.len() >= 4 && digits[..4].iter().all(u8::is_ascii_hexdigit) => Some(6),
         _ => None,

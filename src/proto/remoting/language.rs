@@ -70,7 +70,9 @@ impl Language {
 
     /// From the text in a JSON header, which is a name or, from some clients, the number.
     pub fn from_text(text: &str) -> Self {
-        if let Some((language, _)) = NAMES.iter().find(|(_, name)| *name == text) {
+        if let Some((language, _)) =
+            NAMES.iter().find(|(_, name)| name.len() == text.len() && name.bytes().eq(text.bytes()))
+        {
             return *language;
         }
         text.parse().map_or(Self::Other, Self::from_byte)

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use crate::proto::words;
+
 /// Text out of a header, still as it stood there. Reading a header copies nothing; a value that holds JSON escapes is
 /// unescaped when it is asked for.
 #[derive(Clone, Copy, Default)]
@@ -24,20 +26,35 @@ impl<'a> Text<'a> {
     }
 
     /// The text, borrowed from the header unless it holds escapes.
-    #[inline]
+    #[inline(always)]
     pub fn str(self) -> Cow<'a, str> {
         if self.escapes == 0 {
             Cow::Borrowed(self.raw)
         } else {
-            Cow::Owned(self.unescaped())
+            Cow::Owned(unescaped(self.raw))
         }
     }
 
-    #[cold]
-    fn unescaped(self) -> String {
-        let mut out = String::with_capacity(self.raw.len());
-        self.for_each_piece(|piece| out.push_str(piece));
-        out
+    /// What `look` makes of the text. Quicker than [`Text::str`], whose result goes through memory.
+    #[inline(always)]
+    pub(super) fn with<T>(self, look: impl FnOnce(&str) -> T) -> T {
+        let owned;
+        look(if self.escapes == 0 {
+            self.raw
+        } else {
+            owned = unescaped(self.raw);
+            &owned
+        })
+    }
+
+    /// The whole number that it spells, if `T` holds that. As in Java it may have a `+`, and no blanks.
+    #[inline(always)]
+    pub(super) fn integer<T: TryFrom<i64>>(self) -> Option<T> {
+        let number = match self.raw.as_bytes() {
+            [digit @ b'0'..=b'9'] => i64::from(digit - b'0'),
+            _ => self.with(|text| text.parse().ok())?,
+        };
+        number.try_into().ok()
     }
 
     /// The text, borrowed from the header or, if it holds escapes, from `buffer`, whose content it replaces. For paths
@@ -50,39 +67,46 @@ impl<'a> Text<'a> {
             return self.raw;
         }
         buffer.clear();
-        self.for_each_piece(|piece| buffer.push_str(piece));
+        push_unescaped(buffer, self.raw);
         buffer
-    }
-
-    /// Appends the text to `out`, without a copy in between.
-    pub fn append_to(self, out: &mut Vec<u8>) {
-        self.for_each_piece(|piece| out.extend_from_slice(piece.as_bytes()));
     }
 
     /// Whether there is nothing in it.
     pub const fn is_empty(self) -> bool {
         self.raw.is_empty()
     }
+}
 
-    fn for_each_piece(self, mut emit: impl FnMut(&str)) {
-        let mut rest = self.raw;
-        while let Some(at) = rest.bytes().position(|byte| byte == b'\\').filter(|_| self.escapes > 0) {
-            emit(&rest[..at]);
-            let (character, used) = unescape(&rest[at..]);
-            emit(character.encode_utf8(&mut [0; 4]));
-            rest = &rest[at + used..];
-        }
-        emit(rest);
+#[cold]
+fn unescaped(raw: &str) -> String {
+    let mut out = String::with_capacity(raw.len());
+    push_unescaped(&mut out, raw);
+    out
+}
+
+fn push_unescaped(out: &mut String, mut raw: &str) {
+    while let Some(at) = words::position(raw.as_bytes(), [b'\\']) {
+        let (before, escape) = raw.split_at(at);
+        out.push_str(before);
+        let (character, used) = separator(escape.as_bytes()).map_or_else(|| unescape(escape), |found| (found, 6));
+        out.push(character);
+        raw = &escape[used..];
     }
+    out.push_str(raw);
+}
+
+/// The separator of message properties that the escape at the start of `bytes` stands for. Nearly all escapes are such.
+#[inline(always)]
+pub(super) fn separator(bytes: &[u8]) -> Option<char> {
+    let [_, zeros @ .., digit] = bytes.first_chunk::<6>()?;
+    (zeros == b"u000" && matches!(digit, b'1' | b'2')).then(|| char::from(digit - b'0'))
 }
 
 /// The character that the escape at the start of `text` stands for, and how many bytes the escape takes. Half of a
 /// surrogate pair, which no UTF-8 can hold, becomes U+FFFD.
-#[inline]
+#[cold]
 fn unescape(text: &str) -> (char, usize) {
     match text.as_bytes() {
-        // The separators of message properties, which is what nearly all escapes are.
-        [_, b'u', b'0', b'0', b'0', digit @ b'0'..=b'9', ..] => (char::from(digit - b'0'), 6),
         [_, b'u', ..] => unescape_unicode(text),
         [_, b'b', ..] => ('\u{8}', 2),
         [_, b'f', ..] => ('\u{c}', 2),
@@ -143,9 +167,6 @@ mod tests {
         let text = Text::json(raw, escapes);
         assert_eq!(text.str(), expected);
         assert_eq!(text.str_in(&mut "before".to_owned()), expected);
-        let mut out = Vec::new();
-        text.append_to(&mut out);
-        assert_eq!(out, expected.as_bytes());
     }
 
     #[test]
@@ -171,8 +192,5 @@ mod tests {
     #[test]
     fn plain_text_may_hold_backslashes() {
         assert_eq!(Text::plain(r"a\nb").str(), r"a\nb");
-        let mut out = Vec::new();
-        Text::plain(r"a\nb").append_to(&mut out);
-        assert_eq!(out, br"a\nb");
     }
 }

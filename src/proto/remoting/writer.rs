@@ -3,6 +3,7 @@
 use super::ext::ExtSink;
 use super::frame::{Serialization, MAX_FRAME_LEN};
 use super::language::Language;
+use crate::proto::words;
 
 /// The members of a header but for the ext fields.
 #[derive(Clone, Copy, Debug)]
@@ -17,6 +18,7 @@ pub(super) struct Members<'a> {
 
 /// Begins a frame at the end of `out`: its prefix, with the length still open, and its header with the fields that
 /// `ext` puts in. The body follows, then [`close_frame`].
+#[inline]
 pub(super) fn open_frame(
     out: &mut Vec<u8>,
     serialization: Serialization,
@@ -54,6 +56,7 @@ const PREFIX_LEN: usize = 8;
 
 /// Members in alphabetical order and without nulls, as a Java peer writes them. `extFields` is there even if empty,
 /// because clients look into it unasked, and `serializeTypeCurrentRPC` because strict readers miss it.
+#[inline]
 fn json_header(out: &mut Vec<u8>, members: Members<'_>, ext: impl FnOnce(&mut ExtWriter<'_>)) {
     out.extend_from_slice(b"{\"code\":");
     push_number(out, members.code);
@@ -129,74 +132,76 @@ impl ExtWriter<'_> {
             }
         }
     }
+
+    /// Writes a field of ours; `push` writes its value into a JSON string.
+    #[inline(always)]
+    fn put_with(&mut self, name: &'static str, value: &str, push: fn(&mut Vec<u8>, &str)) {
+        if self.serialization != Serialization::Json || first_to_escape(name.as_bytes()).is_some() {
+            return self.put(name, value);
+        }
+        match std::mem::take(&mut self.first) {
+            true => self.out.push(b'"'),
+            false => push_plain(self.out, ",\""),
+        }
+        push_plain(self.out, name);
+        push_plain(self.out, "\":\"");
+        push(self.out, value);
+        self.out.push(b'"');
+    }
 }
 
+/// Inlined, so that what is known of a name or value when compiling is not looked at for each answer.
 impl ExtSink for ExtWriter<'_> {
+    #[inline(always)]
     fn put_str(&mut self, name: &'static str, value: &str) {
-        self.put(name, value);
+        self.put_with(name, value, push_escaped);
+    }
+
+    #[inline(always)]
+    fn put_i64(&mut self, name: &'static str, value: i64) {
+        self.put_with(name, itoa::Buffer::new().format(value), push_plain);
+    }
+
+    #[inline(always)]
+    fn put_bool(&mut self, name: &'static str, value: bool) {
+        self.put_with(name, if value { "true" } else { "false" }, push_plain);
     }
 }
 
+#[inline(always)]
 fn push_number(out: &mut Vec<u8>, number: i32) {
-    out.extend_from_slice(Decimal::new(i64::from(number)).as_bytes());
-}
-
-/// A whole number in decimal, written without an allocation.
-pub(super) struct Decimal {
-    digits: [u8; 20],
-    start: usize,
-}
-
-impl Decimal {
-    pub fn new(number: i64) -> Self {
-        let mut decimal = Self { digits: [0; 20], start: 20 };
-        let mut rest = number.unsigned_abs();
-        loop {
-            decimal.push_front(b'0' + (rest % 10) as u8);
-            rest /= 10;
-            if rest == 0 {
-                break;
-            }
-        }
-        if number < 0 {
-            decimal.push_front(b'-');
-        }
-        decimal
-    }
-
-    fn push_front(&mut self, byte: u8) {
-        self.start -= 1;
-        self.digits[self.start] = byte;
-    }
-
-    pub fn as_bytes(&self) -> &[u8] {
-        &self.digits[self.start..]
-    }
-
-    pub fn as_str(&self) -> &str {
-        std::str::from_utf8(self.as_bytes()).expect("digits are text")
+    match number {
+        0..=9 => out.push(b'0' + number as u8),
+        _ => push_plain(out, itoa::Buffer::new().format(number)),
     }
 }
 
-/// Writes `text` as a JSON string. Message properties are full of U+0001 and U+0002, so control characters are not
-/// rare here.
+#[inline(always)]
+fn push_plain(out: &mut Vec<u8>, text: &str) {
+    out.extend_from_slice(text.as_bytes());
+}
+
 fn push_json_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
-    let mut rest = text.as_bytes();
-    // Most texts need no escape, and looking at all of one without stopping goes many bytes at a time.
-    if rest.iter().fold(false, |found, byte| found | needs_escape(*byte)) {
-        while let Some(at) = rest.iter().position(|byte| needs_escape(*byte)) {
-            out.extend_from_slice(&rest[..at]);
-            push_escape(out, rest[at]);
-            rest = &rest[at + 1..];
-        }
-    }
-    out.extend_from_slice(rest);
+    push_escaped(out, text);
     out.push(b'"');
 }
 
-fn needs_escape(byte: u8) -> bool {
-    matches!(byte, b'"' | b'\\' | 0..0x20)
+/// Writes the inside of a JSON string. Message properties are full of U+0001 and U+0002, so control characters are not
+/// rare here.
+fn push_escaped(out: &mut Vec<u8>, text: &str) {
+    let mut rest = text.as_bytes();
+    while let Some(at) = first_to_escape(rest) {
+        out.extend_from_slice(&rest[..at]);
+        push_escape(out, rest[at]);
+        rest = &rest[at + 1..];
+    }
+    out.extend_from_slice(rest);
+}
+
+#[inline(always)]
+fn first_to_escape(bytes: &[u8]) -> Option<usize> {
+    words::position_or_below(bytes, [b'"', b'\\'], b' ')
 }
 
 fn push_escape(out: &mut Vec<u8>, byte: u8) {
@@ -217,13 +222,6 @@ fn push_escape(out: &mut Vec<u8>, byte: u8) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn decimals_are_right_at_the_ends() {
-        for number in [0, 7, -7, 10, i64::from(i32::MIN), i64::MAX, i64::MIN] {
-            assert_eq!(Decimal::new(number).as_str(), number.to_string());
-        }
-    }
 
     #[test]
     fn strings_are_escaped_as_json_wants() {

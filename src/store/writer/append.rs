@@ -14,7 +14,7 @@ use crate::store::batch::{AppendBatch, AppendItem, AppendResult, Stored};
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::derive;
 use crate::store::error::{Refusal, StoreError};
-use crate::store::index::Fed;
+use crate::store::index::{Fed, KeyHashes};
 
 /// A queue writes its entries to its files when it has this many in memory, if the clock did not make it before.
 const UNWRITTEN_MAX: usize = 4096;
@@ -195,7 +195,7 @@ impl LogWriter {
         index.feed.put(items.iter().zip(results).filter_map(|(item, result)| {
             let (Ok(stored), Some(hashes)) = (result, &item.keys) else { return None };
             let (at, end) = (stored.physical.0, stored.end.0);
-            Some(Fed { at, end, stored: stored.store_time, hashes: hashes.clone() })
+            Some(Fed { at, end, stored: stored.store_time, hashes: KeyHashes::from_slice(hashes) })
         }));
     }
 

@@ -84,7 +84,7 @@ pub(super) trait FieldValue<'a>: Sized {
 }
 
 impl<'a> FieldValue<'a> for Cow<'a, str> {
-    #[inline]
+    #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'a>>) -> Result<Self, FieldError> {
         text.map(Text::str).ok_or(FieldError::Missing(name))
     }
@@ -95,7 +95,7 @@ impl<'a> FieldValue<'a> for Cow<'a, str> {
 }
 
 impl FieldValue<'_> for i32 {
-    #[inline]
+    #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'_>>) -> Result<Self, FieldError> {
         integer(name, text, "a 32-bit integer")?.ok_or(FieldError::Missing(name))
     }
@@ -106,7 +106,7 @@ impl FieldValue<'_> for i32 {
 }
 
 impl FieldValue<'_> for i64 {
-    #[inline]
+    #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'_>>) -> Result<Self, FieldError> {
         integer(name, text, "a 64-bit integer")?.ok_or(FieldError::Missing(name))
     }
@@ -117,7 +117,7 @@ impl FieldValue<'_> for i64 {
 }
 
 impl FieldValue<'_> for bool {
-    #[inline]
+    #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'_>>) -> Result<Self, FieldError> {
         text.map(truth).ok_or(FieldError::Missing(name))
     }
@@ -128,7 +128,7 @@ impl FieldValue<'_> for bool {
 }
 
 impl<'a, T: FieldValue<'a>> FieldValue<'a> for Option<T> {
-    #[inline]
+    #[inline(always)]
     fn read(name: &'static str, text: Option<Text<'a>>) -> Result<Self, FieldError> {
         match T::read(name, text.filter(|text| !text.is_empty())) {
             Ok(value) => Ok(Some(value)),

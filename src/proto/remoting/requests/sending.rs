@@ -67,6 +67,7 @@ impl SendNames {
     }
 
     /// Which of the fields has this name.
+    #[inline(always)]
     fn position(self, name: &str) -> Option<usize> {
         match (self, name.as_bytes()) {
             // A letter is its field's position: most sends come here, fourteen times each.
@@ -104,7 +105,7 @@ impl<'a> SendHeader<'a> {
         let names = SendNames::of(code);
         let mut fields = Fields { names: names.list(), values: [None; FIELDS] };
         for field in ext {
-            if let Some(position) = names.position(&field.name.str()) {
+            if let Some(position) = field.name.with(|name| names.position(name)) {
                 fields.values[position] = field.value;
             }
         }
@@ -159,12 +160,12 @@ struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    #[inline]
+    #[inline(always)]
     fn read<T: FieldValue<'a>>(&self, position: usize) -> Result<T, FieldError> {
         T::read(self.names[position], self.values[position])
     }
 
-    #[inline]
+    #[inline(always)]
     fn read_or_default<T: FieldValue<'a> + Default>(&self, position: usize) -> Result<T, FieldError> {
         Ok(self.read::<Option<T>>(position)?.unwrap_or_default())
     }

@@ -1,0 +1,63 @@
+//! Searching short texts eight bytes at a time. Headers and properties are many pieces of a few dozen bytes, for which the
+//! call of a search made for long texts costs more than the search.
+//!
+//! The arithmetic is that of Warren, *Hacker's Delight*, section 6-1.
+
+const ONES: u64 = 0x0101_0101_0101_0101;
+
+/// Where the first byte stands that is one of `wanted`.
+#[inline(always)]
+pub(super) fn position<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> Option<usize> {
+    position_or_below(bytes, wanted, 0)
+}
+
+/// Where the first byte stands that is one of `wanted` or less than `limit`, which is at most 128.
+#[inline(always)]
+pub(super) fn position_or_below<const N: usize>(bytes: &[u8], wanted: [u8; N], limit: u8) -> Option<usize> {
+    let in_word = |word: &[u8; 8]| {
+        // The first byte lowest: a borrow then spoils only what lies behind a byte that was found.
+        let word = u64::from_be_bytes(*word).swap_bytes();
+        let found = wanted.iter().fold(below(word, limit), |found, byte| found | below(word ^ each(*byte), 1));
+        (found != 0).then_some(found.trailing_zeros() as usize / 8)
+    };
+    let Some(last) = bytes.last_chunk() else {
+        return bytes.iter().position(|byte| wanted.iter().fold(*byte < limit, |found, one| found | (one == byte)));
+    };
+    let mut rest = bytes;
+    while let Some((word, behind)) = rest.split_first_chunk() {
+        if let Some(at) = in_word(word) {
+            return Some(bytes.len() - rest.len() + at);
+        }
+        rest = behind;
+    }
+    in_word(last).map(|at| bytes.len() - 8 + at)
+}
+
+#[inline(always)]
+fn each(byte: u8) -> u64 {
+    ONES * u64::from(byte)
+}
+
+/// Sets the top bit of the lowest byte that is less than `limit`, and no bit below it.
+#[inline(always)]
+fn below(word: u64, limit: u8) -> u64 {
+    word.wrapping_sub(each(limit)) & !word & each(0x80)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn as_byte_by_byte(bytes in prop::collection::vec(any::<u8>(), 0..40), other: u8, limit in 0..=32u8) {
+            for wanted in (0..=u8::MAX).map(|byte| [byte, other]) {
+                let first = |limit| bytes.iter().position(|byte| wanted.contains(byte) || *byte < limit);
+                prop_assert_eq!(position(&bytes, wanted), first(0));
+                prop_assert_eq!(position_or_below(&bytes, wanted, limit), first(limit));
+            }
+        }
+    }
+}
