@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use futures::future::LocalBoxFuture;
 
 use super::console::tell;
 use super::fail::Failure;
@@ -56,6 +57,13 @@ where
     F: FnOnce(Cluster) -> W,
     W: Future<Output = Result<ExitCode>>,
 {
+    run_boxed(args, Box::new(|cluster| Box::pin(work(cluster))))
+}
+
+type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<ExitCode>> + 'a>;
+
+/// One runtime for all commands: a copy for each makes the binary a tenth larger.
+fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
     start_logging();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {

@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use futures::future::LocalBoxFuture;
 
 use super::console::{say, tell};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
@@ -293,6 +294,8 @@ fn print_broker(broker: &BrokerHandle, data: &Path) {
 }
 
 fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
+    // Boxed, so that the runtime's code is there once.
+    let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
     start_logging();
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
