@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::commit_log::Segments;
+use super::commit_log::{CommitLog, Segments};
 use super::consume_queue::QueueEntry;
 use super::handle::Store;
 use super::preload::STRETCH_BYTES;
@@ -29,6 +29,7 @@ impl Ahead {
     ///
     /// # Errors
     /// If the record cannot be read. That others behind it cannot be is no error.
+    #[inline]
     pub(super) fn read(
         &mut self,
         store: &Store,
@@ -37,10 +38,21 @@ impl Ahead {
         behind: impl Iterator<Item = QueueEntry>,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        let (log, at, size) = (&store.log, entry.physical.0, entry.size as usize);
-        if self.is_loaded(store, entry) {
-            return log.read_loaded(segments, at, size, out);
+        match self.is_loaded(store, entry) {
+            true => store.log.read_loaded(segments, entry.physical.0, entry.size as usize, out),
+            false => self.read_file(&store.log, segments, entry, behind, out),
         }
+    }
+
+    fn read_file(
+        &mut self,
+        log: &CommitLog,
+        segments: &Segments,
+        entry: &QueueEntry,
+        behind: impl Iterator<Item = QueueEntry>,
+        out: &mut Vec<u8>,
+    ) -> io::Result<bool> {
+        let (at, size) = (entry.physical.0, entry.size as usize);
         if self.give(at, size, out) {
             return Ok(true);
         }
@@ -61,6 +73,7 @@ impl Ahead {
         self.stretch.map(|(stretch, _)| stretch)
     }
 
+    #[inline]
     fn is_loaded(&mut self, store: &Store, entry: &QueueEntry) -> bool {
         let stretch = entry.physical.0 / STRETCH_BYTES;
         self.stretch.take_if(|(last, _)| *last != stretch);

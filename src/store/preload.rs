@@ -3,11 +3,16 @@
 //! A read from the file waits for the device, and every connection waits with it. So where much of a stretch of the log is
 //! read, a job loads the next ones, and for a while those are read through the mapping like the newest. A stretch that the
 //! device refuses stays with reads from the file, for which a bad sector is an error and not the end of the process.
+//! The entries of a queue are loaded ahead of its reader too.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::FutureExt;
+
+use super::consume_queue::ConsumeQueue;
 use super::handle::Store;
 use crate::env::{BoxFuture, Mapping};
 
@@ -21,17 +26,29 @@ const AHEAD: u64 = 4;
 const KNOWN_MAX: usize = 64;
 /// How long pages are trusted to stay in memory.
 const STAYS: Duration = Duration::from_secs(5);
+/// How long a stretch that could not be loaded is left alone: a device may take seconds over each try at a bad sector.
+const SHUNNED: Duration = Duration::from_secs(600);
+/// Whoever reads past a multiple of so many entries gets twice as many loaded.
+const ENTRIES_STEP: u64 = 1 << 15;
 
 /// What is read and what is loaded. Times are monotonic.
 #[derive(Default)]
 pub(crate) struct Preload {
     /// Stretches and the bytes read of each, the youngest last.
     read: VecDeque<(u64, u64)>,
-    /// Stretches and since when they are loaded, the youngest last.
-    loaded: VecDeque<(u64, Duration)>,
+    /// The youngest last.
+    tried: VecDeque<Tried>,
     /// The stretch behind which loading is due.
     due: Option<u64>,
     under_way: bool,
+}
+
+/// A stretch that a job was at.
+struct Tried {
+    stretch: u64,
+    loaded: bool,
+    /// When that means nothing any more.
+    until: Duration,
 }
 
 impl Preload {
@@ -50,29 +67,39 @@ impl Preload {
     }
 
     pub(super) fn is_loaded(&self, stretch: u64, now: Duration) -> bool {
-        self.loaded.iter().rev().any(|(known, since)| *known == stretch && now < *since + STAYS)
+        self.outcome(stretch, now) == Some(true)
+    }
+
+    fn outcome(&self, stretch: u64, now: Duration) -> Option<bool> {
+        self.tried.iter().rev().find(|tried| tried.stretch == stretch && now < tried.until).map(|tried| tried.loaded)
     }
 
     /// What a job is to load now; nothing while another one is under way.
     fn begin(&mut self, now: Duration) -> Vec<u64> {
         let Some(due) = self.due.take_if(|_| !self.under_way) else { return Vec::new() };
-        let missing: Vec<u64> = (due + 1..=due + AHEAD).filter(|stretch| !self.is_loaded(*stretch, now)).collect();
+        let missing: Vec<u64> =
+            (due + 1..=due + AHEAD).filter(|stretch| self.outcome(*stretch, now).is_none()).collect();
         self.under_way = !missing.is_empty();
         missing
     }
 
     /// Returns the stretch that is forgotten for this one.
-    fn on_loaded(&mut self, stretch: u64, now: Duration) -> Option<u64> {
-        self.loaded.retain(|(known, _)| *known != stretch);
-        self.loaded.push_back((stretch, now));
-        (self.loaded.len() > KNOWN_MAX).then(|| self.loaded.pop_front())?.map(|(oldest, _)| oldest)
+    fn on_tried(&mut self, stretch: u64, loaded: bool, now: Duration) -> Option<u64> {
+        self.tried.retain(|tried| tried.stretch != stretch);
+        self.tried.push_back(Tried { stretch, loaded, until: now + if loaded { STAYS } else { SHUNNED } });
+        (self.tried.len() > KNOWN_MAX).then(|| self.tried.pop_front())?.map(|oldest| oldest.stretch)
     }
 }
 
 impl Store {
-    /// The job that loads what readers of old records will want next, if one is due. Ask after a read that was cold, and
-    /// run the job to its end beside the readers; without it they are only slower.
-    pub fn preload_job(self: &Arc<Self>) -> Option<BoxFuture<'static, ()>> {
+    /// The job that loads what readers of old records will want next, if one is due. Ask after a read of these entries of
+    /// `queue` that was cold, and run the job to its end beside the readers; without it they are only slower.
+    pub fn preload_job(self: &Arc<Self>, queue: &ConsumeQueue, read: Range<u64>) -> Option<BoxFuture<'static, ()>> {
+        if read.start / ENTRIES_STEP < read.end / ENTRIES_STEP {
+            // Whoever reads them hears of what is wrong with them.
+            let load = self.files.load_ahead(queue, read.end, ENTRIES_STEP)?;
+            return Some(Box::pin(load.map(drop)));
+        }
         let stretches = self.preload().begin(self.env.clock.monotonic());
         if stretches.is_empty() {
             return None;
@@ -88,10 +115,8 @@ impl Store {
 
     async fn load(&self, stretch: u64) {
         let Some((mapping, at)) = self.mapping_of(stretch) else { return };
-        if mapping.load(at, STRETCH_BYTES as usize).await.is_err() {
-            return;
-        }
-        let forgotten = self.preload().on_loaded(stretch, self.env.clock.monotonic());
+        let loaded = mapping.load(at, STRETCH_BYTES as usize).await.is_ok();
+        let forgotten = self.preload().on_tried(stretch, loaded, self.env.clock.monotonic());
         // Else the process's page tables would grow with the backlog.
         if let Some((mapping, at)) = forgotten.and_then(|stretch| self.mapping_of(stretch)) {
             mapping.release(at, STRETCH_BYTES as usize).await;
@@ -121,7 +146,7 @@ mod tests {
         let mut preload = Preload::default();
         (0..1_000).for_each(|stretch| preload.on_read(stretch, DENSE_BYTES - 1));
         assert!(preload.begin(NOW).is_empty() && preload.read.len() == KNOWN_MAX);
-        preload.on_loaded(1_001, NOW);
+        preload.on_tried(1_001, true, NOW);
         preload.on_read(999, 1);
         assert_eq!(preload.begin(NOW), [1_000, 1_002, 1_003]);
         preload.on_read(0, DENSE_BYTES);
@@ -129,10 +154,21 @@ mod tests {
     }
 
     #[test]
+    fn what_the_device_refused_is_not_asked_for_again_soon() {
+        for (now, wanted) in [(STAYS, &[1, 3, 4][..]), (SHUNNED, &[1, 2, 3, 4])] {
+            let mut preload = Preload::default();
+            preload.on_tried(2, false, NOW);
+            assert!(!preload.is_loaded(2, NOW));
+            preload.on_read(0, DENSE_BYTES);
+            assert_eq!(preload.begin(now), wanted);
+        }
+    }
+
+    #[test]
     fn what_is_loaded_is_forgotten_in_time_and_for_others() {
         let mut preload = Preload::default();
-        assert!((0..KNOWN_MAX as u64).all(|stretch| preload.on_loaded(stretch, NOW).is_none()));
-        assert_eq!(preload.on_loaded(100, NOW), Some(0));
+        assert!((0..KNOWN_MAX as u64).all(|stretch| preload.on_tried(stretch, true, NOW).is_none()));
+        assert_eq!(preload.on_tried(100, true, NOW), Some(0));
         assert!(preload.is_loaded(1, NOW) && !preload.is_loaded(1, STAYS) && !preload.is_loaded(0, NOW));
     }
 }

@@ -342,7 +342,8 @@ impl Mapping for SimMapping {
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         self.check(at, len);
-        Box::pin(std::future::ready(Ok(())))
+        let id = lock(&self.inode).id;
+        Box::pin(std::future::ready(self.drive.check_sectors(id, at as u64, len)))
     }
 
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {

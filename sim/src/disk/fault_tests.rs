@@ -174,6 +174,8 @@ fn a_bad_sector_is_good_again_once_it_is_written() {
         file.read_at(0, &mut into).unwrap();
         assert!(file.read_at(100, &mut into).is_err());
         file.read_at(1024, &mut into).unwrap();
+        let mapping = file.map(2048).unwrap();
+        assert!(mapping.load(0, 512).await.is_ok() && mapping.load(0, 1024).await.is_err());
         file.write_at(512, &[8; 512]).unwrap();
         file.read_at(512, &mut into).unwrap();
     });

@@ -173,7 +173,7 @@ impl Puller {
             .store
             .read(queue, QueueOffset(from), &self.limits, &mut matches, records)
             .map_err(|error| store_failure(&error))?;
-        if let Some(job) = outcome.cold.then(|| self.shared.store.preload_job()).flatten() {
+        if let Some(job) = outcome.cold.then(|| self.shared.store.preload_job(queue, from..outcome.next.0)).flatten() {
             ractor::concurrency::spawn(job);
         }
         let broker = &self.shared.statistics.broker;

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use memmap2::{Advice, MmapOptions, MmapRaw};
@@ -85,13 +84,12 @@ impl Mapping for SharedMapping {
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         self.range(at, len);
-        let (raw, file) = (Arc::clone(&self.raw), Arc::clone(&self.file));
+        let raw = Arc::clone(&self.raw);
         Box::pin(blocking(move || {
-            // Reads of the file first: they are ahead of the device in large pieces, faults are not.
-            let mut piece = [0; 128 << 10];
-            for at in (at..at + len).step_by(piece.len()) {
-                file.read_at(&mut piece, at as u64)?;
-            }
+            // Where the file system has huge pages they cost a tenth of the processor time, else reading ahead still halves
+            // it. From the beginning on, since each range with advice of its own counts against `vm.max_map_count`.
+            let _ = raw.advise_range(Advice::HugePage, 0, at + len);
+            let _ = raw.advise_range(Advice::Sequential, 0, at + len);
             raw.advise_range(Advice::PopulateRead, at, len)
         }))
     }

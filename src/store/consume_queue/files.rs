@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
-use crate::env::{Disk, File, OpenMode};
+use crate::env::{BoxFuture, Disk, File, OpenMode};
 use crate::store::error::Unreadable;
 use crate::store::paths;
 
@@ -112,6 +112,21 @@ impl QueueFiles {
         let bytes = &mut block.bytes[..wanted * CQ_UNIT_SIZE];
         block.len = self.read(queue, from * CQ_UNIT_SIZE as u64, bytes)? / CQ_UNIT_SIZE;
         Ok(())
+    }
+
+    /// Loads the `2 × step` entries from number `from` on, as far as they lie in the file of the middle one: a reader who asks
+    /// at every step finds them all in memory. `None` if that file is still being written, or cannot be mapped.
+    pub(crate) fn load_ahead(
+        &self,
+        queue: &ConsumeQueue,
+        from: u64,
+        step: u64,
+    ) -> Option<BoxFuture<'static, io::Result<()>>> {
+        let byte = |number: u64| number * CQ_UNIT_SIZE as u64;
+        let base = Some(self.base(byte(from + step))).filter(|base| base + self.file_size <= byte(queue.max().0))?;
+        let (start, end) = (byte(from).saturating_sub(base), (byte(from + 2 * step) - base).min(self.file_size));
+        let mapping = self.open(queue, base, false).ok()?.map(self.file_size).ok()?;
+        Some(mapping.load(start as usize, (end - start) as usize))
     }
 
     /// Writes from the byte `at` on, making files as needed.

@@ -5,9 +5,9 @@ use std::sync::atomic::Ordering;
 
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::QueueOffset;
-use metaq::store::{FlushMode, ReadLimits};
+use metaq::store::{AppendBatch, FlushMode, ReadLimits};
 
-use super::support::World;
+use super::support::{message, World};
 
 /// Reads of the file fail here, so whatever is read came through the mapping.
 #[tokio::test]
@@ -29,12 +29,26 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     };
 
     assert_eq!(read(0), Some(vec![0, 1]));
-    assert!(store.preload_job().is_none(), "a look at a few messages loads nothing");
+    assert!(store.preload_job(&queue, 0..2).is_none(), "a look at a few messages loads nothing");
     assert!(read(2).is_some() && read(4).is_some());
     world.disk.faults.log_reads_fail.store(true, Ordering::SeqCst);
     assert_eq!(read(50), None);
-    store.preload_job().expect("a reader goes through the log").await;
+    store.preload_job(&queue, 4..6).expect("a reader goes through the log").await;
     assert_eq!(read(50), Some(vec![50, 51]));
     assert_eq!(read(60), Some(vec![60, 62]), "nobody gets a damaged record");
     assert_eq!(read(83), None, "it reaches beyond what is loaded");
+}
+
+#[tokio::test]
+async fn entries_are_loaded_at_each_step_but_not_from_the_file_in_work() {
+    const STEP: u64 = 1 << 15;
+    let mut world = World::new(FlushMode::Async);
+    (world.options.segment_size, world.options.queue_file_size) = (16 << 20, 20 * 70_000);
+    let (mut running, mut batch) = (world.open().await, AppendBatch::default());
+    (0..70_001).for_each(|_| running.add(&mut batch, &message("T", 0, b"x", "")));
+    running.append(&mut batch).await;
+    let queue = running.store.queue("T", 0).unwrap();
+    let job = |from: u64| running.store.preload_job(&queue, from..from + 32);
+    assert!(job(STEP - 33).is_none() && job(STEP).is_none() && job(2 * STEP - 1).is_none());
+    job(STEP - 1).expect("up to the end of the first file").await;
 }
