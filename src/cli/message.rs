@@ -1,4 +1,4 @@
-//! `metaq message`: single messages, looked up and sent again.
+//! `metaq message`: single messages, looked up, sent again and taken back.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -18,6 +18,7 @@ use crate::client::{Error, Message, Received};
 use crate::env::Millis;
 use crate::proto::body::client::ConsumeResult;
 use crate::proto::message::ids::parse_offset_message_id;
+use crate::proto::message::RecallHandle;
 
 /// Arguments of `metaq message`.
 #[derive(Debug, Args)]
@@ -34,6 +35,7 @@ enum MessageCommand {
     Find(FindMessages),
     Trace(TraceMessage),
     Resend(ResendMessage),
+    Recall(RecallMessage),
 }
 
 /// Arguments of `metaq message show`.
@@ -102,6 +104,21 @@ pub struct ResendMessage {
     list: ListArgs,
 }
 
+/// Take back a message that waits for its time
+///
+/// The broker needs `recallMessageEnable=true`. Messages that wait in a delay
+/// level have no handle.
+#[derive(Debug, Args)]
+#[command(verbatim_doc_comment)]
+pub struct RecallMessage {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    /// The `recallHandle` of its send, as `metaq send --at TIME --json` tells it
+    handle: String,
+    #[command(flatten)]
+    json: JsonArg,
+}
+
 /// Runs `metaq message`.
 pub fn run(args: MessageArgs) -> Result<ExitCode> {
     match args.command {
@@ -109,7 +126,22 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
         MessageCommand::Find(args) => run_on(&args.cluster.clone(), |cluster| find(cluster, args)),
         MessageCommand::Trace(args) => run_on(&args.cluster.clone(), |cluster| trace(cluster, args)),
         MessageCommand::Resend(args) => run_on(&args.cluster.clone(), |cluster| resend(cluster, args)),
+        MessageCommand::Recall(args) => run_on(&args.cluster.clone(), |cluster| recall(cluster, args)),
     }
+}
+
+async fn recall(cluster: Cluster, args: RecallMessage) -> Result<ExitCode> {
+    let Some(RecallHandle { topic, .. }) = RecallHandle::decode(&args.handle) else {
+        let failure = Failure::usage(format!("`{}` is no recall handle", args.handle));
+        return Err(failure.hint("`metaq send TOPIC BODY --at TIME --json` tells it as `recallHandle`").into());
+    };
+    cluster.route(&topic).await?;
+    let id = cluster.client.producer("metaq-recall").start()?.recall(&topic, &args.handle).await?;
+    match args.json.json {
+        true => say!("{}", serde_json::json!({ "topic": topic, "id": id })),
+        false => say!("{id} is taken back and will not come to {topic}"),
+    }
+    Ok(ExitCode::SUCCESS)
 }
 
 /// A message by either id; the newest if it was sent repeatedly.

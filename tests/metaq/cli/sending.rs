@@ -156,6 +156,16 @@ fn delayed_messages_come_later() {
     assert!(came.out.contains("at once") && !came.out.contains("tomorrow"), "{came:?}");
 }
 
+#[test]
+fn a_message_that_waits_is_taken_back() {
+    let server = Server::with(&["--set", "recallMessageEnable=true"]);
+    server.done(&["topic", "create", "Later"]);
+    let waits = server.json(&["send", "Later", "--delay", "36h", "tomorrow"]);
+    let taken = server.json(&["message", "recall", waits["recallHandle"].as_str().unwrap()]);
+    assert_eq!(taken["id"], waits["id"]);
+    server.fails(&["message", "recall", waits["id"].as_str().unwrap()], 2, &["is no recall handle", "--json"]);
+}
+
 fn follow(server: &Server, args: &[&str]) -> Process {
     Process::start(&[args, &["-n", server.nameserver()]].concat())
 }
