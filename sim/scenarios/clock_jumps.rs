@@ -45,7 +45,8 @@ const PRECISION_MS: i64 = 1;
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let (bounds, mut random) = (Bounds::of(&plan), world.random("jumps"));
-    let habits = Habits { count: 30, pace_ms: 400, never: 50, silent: 300, twice: 100, contradict: 100 };
+    let habits =
+        Habits { count: 30, pace_ms: 400, never: 50, silent: 300, twice: 100, contradict: 100, library: false };
     let database = Database::default();
     let seller = Seller::new(&cluster, "seller", &database, habits);
     seller.run(habits.count);

@@ -8,14 +8,14 @@ use crate::scenarios::Scenario;
 /// What the simulator's own speed is measured with: a thousand messages a second for ten seconds.
 pub const BUSY: Scenario =
     Scenario::new("busy", "three brokers, two NameServers, eight clients, a thousand messages a second", |d| {
-        d.nameservers(2..=2).brokers(3..=3).flush(&[AsyncFlush]);
+        d.usual().nameservers(2..=2).brokers(3..=3).flush(&[AsyncFlush]);
         d.consumer(GROUP, 0).producers(7..=7, 10_000..=10_000, &[12]);
     });
 
 /// What must cost nothing: nobody does anything.
 pub const IDLE: Scenario =
     Scenario::new("idle", "three brokers and two NameServers for fifty minutes without clients", |d| {
-        d.nameservers(2..=2).brokers(3..=3).flush(&[SyncFlush, AsyncFlush]).rest(3_000_000);
+        d.usual().nameservers(2..=2).brokers(3..=3).flush(&[SyncFlush, AsyncFlush]).rest(3_000_000);
     });
 
 /// Scenario 29: more than the broker takes. It refuses, and what it took is safe.

@@ -81,6 +81,7 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
         silent: *random.pick(&[50, 300]),
         twice: 200,
         contradict: *random.pick(&[0, 200]),
+        library: false,
     };
     let database = Database::default();
     let sellers: Vec<Seller> =

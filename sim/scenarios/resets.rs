@@ -66,6 +66,9 @@ async fn late(world: World, plan: Arc<Plan>) -> Verdict {
         race.reset(target).await?;
         for _ in 0..race.random.between(1, 4) {
             race.trouble().await;
+            if race.random.chance(300) {
+                old.pull(&race.queue, race.end).await;
+            }
             race.commit_late(old).await;
             race.expect(new, target, "before anybody went there").await?;
         }

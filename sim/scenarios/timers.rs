@@ -60,6 +60,17 @@ pub const FULL: Scenario = Scenario::new(
     },
 );
 
+/// Messages wait long enough to leave memory.
+pub const UNREADABLE: Scenario = Scenario::new(
+    "timers_unreadable",
+    "all is read from the disk, which fails at that now and then: what is due meanwhile comes afterwards",
+    |d| {
+        d.set("accessMessageInMemoryMaxRatio", 0).set("recallMessageEnable", true);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]).delayed(300).timed(600, 500..=5_000).recalled(100);
+        d.faults(4..=10, &["read_errors"]);
+    },
+);
+
 /// What waits is put again before retention takes it.
 pub const RETENTION: Scenario = Scenario {
     name: "timers_retention",

@@ -25,8 +25,8 @@ use crate::world::{NodeId, World};
 /// The producer group.
 pub const PRODUCERS: &str = "sellers";
 const GIVEN_UP: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
-const COMMIT: i32 = 8;
-const ROLLBACK: i32 = 12;
+pub const COMMIT: i32 = 8;
+pub const ROLLBACK: i32 = 12;
 const UNKNOWN: i32 = 0;
 /// How long an answer is waited for.
 const LIMIT: Duration = Duration::from_secs(3);
@@ -36,7 +36,7 @@ const HEARTBEAT: Duration = Duration::from_secs(5);
 
 /// What the database of the producers says about a local transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Local {
+pub enum Local {
     /// It runs in this process of this machine.
     Runs(NodeId, u64),
     /// It is committed, or rolled back.
@@ -104,17 +104,20 @@ pub struct Habits {
     pub twice: u64,
     /// They say the opposite too, sooner or later.
     pub contradict: u64,
+    /// They use the client library, which always decides, and says it once at most.
+    pub library: bool,
 }
 
 /// A producer's machine.
 #[derive(Clone)]
 pub struct Seller {
-    world: World,
+    pub world: World,
     pub node: NodeId,
+    pub nameservers: String,
     /// Addresses, which change with the master.
     brokers: Arc<Mutex<Vec<String>>>,
     database: Database,
-    habits: Habits,
+    pub habits: Habits,
 }
 
 /// A half message that is stored.
@@ -129,8 +132,14 @@ impl Seller {
     /// A machine of its own; nothing runs on it yet.
     pub fn new(cluster: &Cluster, name: &str, database: &Database, habits: Habits) -> Seller {
         let world = cluster.world.clone();
-        let seller =
-            Seller { node: world.add_node(name), world, brokers: Arc::default(), database: database.clone(), habits };
+        let seller = Seller {
+            node: world.add_node(name),
+            world,
+            nameservers: cluster.nameserver_addresses().join(";"),
+            brokers: Arc::default(),
+            database: database.clone(),
+            habits,
+        };
         seller.find_brokers(cluster);
         seller
     }
@@ -147,6 +156,10 @@ impl Seller {
 
     /// Starts its process: it answers questions, and sends `count` messages.
     pub fn run(&self, count: u64) {
+        if self.habits.library {
+            self.world.spawn(self.node, self.clone().sell_by_library(count));
+            return;
+        }
         let brokers = self.brokers.lock().expect("no holder panics").len();
         let connections: Vec<Connection> = (0..brokers).map(|_| Connection::default()).collect();
         for (broker, connection) in connections.iter().enumerate() {
@@ -191,10 +204,7 @@ impl Seller {
             self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms))).await;
             let broker = random.below(connections.len() as u64) as usize;
             let Some(handle) = connections[broker].get() else { continue };
-            let message = self.world.next_message();
-            let process = Local::Runs(self.node, self.world.incarnation(self.node));
-            self.database.set(message, process);
-            self.world.history().add(self.node, Event::Sending(message));
+            let message = self.begin();
             let queue = random.below(u64::from(QUEUES)) as i32;
             let sent = handle.call(&*env.clock, half(message, queue, &mut random), LIMIT).await;
             let Some(prepared) = sent.ok().and_then(|answer| prepared(message, &answer)) else {
@@ -210,8 +220,26 @@ impl Seller {
         }
     }
 
+    /// Begins a local transaction; gives the number of its message.
+    pub fn begin(&self) -> u64 {
+        let message = self.world.next_message();
+        let process = Local::Runs(self.node, self.world.incarnation(self.node));
+        self.database.set(message, process);
+        self.world.history().add(self.node, Event::Sending(message));
+        message
+    }
+
+    /// What it says when a broker asks.
+    pub fn answer(&self, message: u64) -> i32 {
+        let decision = self.database.look(&self.world, message);
+        if decision != UNKNOWN {
+            self.world.history().add(self.node, Event::Deciding(message, decision == COMMIT));
+        }
+        decision
+    }
+
     /// Tells the history before the database: whoever is asked afterwards may say it.
-    fn decide(&self, message: u64, commit: bool) -> Local {
+    pub fn decide(&self, message: u64, commit: bool) -> Local {
         self.world.history().add(self.node, Event::Deciding(message, commit));
         self.database.set(message, Local::Done(commit))
     }
@@ -331,15 +359,11 @@ struct Answers {
 
 impl Answers {
     fn answer(&self, question: &Command) -> Option<Command> {
-        let Seller { world, node, database, .. } = &self.seller;
         let ext = question.ext_fields().ok()?;
         let header = CheckTransactionState::decode(&ext).ok()?;
         let half = iterate(&question.body, BodyCrc::Verify).next()?.ok()?;
         let message = message_of(&half).ok()?;
-        let decision = database.look(world, message);
-        if decision != UNKNOWN {
-            world.history().add(*node, Event::Deciding(message, decision == COMMIT));
-        }
+        let decision = self.seller.answer(message);
         let place = (header.tran_state_table_offset, header.commit_log_offset);
         Some(end(message, place, decision, true))
     }

@@ -42,6 +42,14 @@ pub const ASYNC: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// The same faults for our own producer.
+pub const LIBRARY: Scenario = Scenario {
+    name: "client_transactions",
+    story: "the library's producers decide, or wait to be asked, while they, brokers and links fail; each transaction takes \
+            effect once, as decided",
+    ..TRANSACTIONS
+};
+
 /// Power cuts between a committed message and the op that closes its half message.
 pub const CUT: Scenario = Scenario {
     name: "transactions_cut",
@@ -85,6 +93,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         silent: *random.pick(&[50, 300]),
         twice: 200,
         contradict: *random.pick(&[0, 200]),
+        library: plan.scenario == LIBRARY.name,
     };
     let database = Database::default();
     let sellers: Vec<Seller> =

@@ -173,6 +173,12 @@ impl Cluster {
         self.slaves.push(old);
     }
 
+    /// Starts a dead machine as the master of broker `index`, whatever it is meant to be and will be at its next start.
+    pub fn boot_once_as_master(&self, node: NodeId, index: usize) {
+        self.world.restart(node);
+        run_broker(&self.world, node, self.config_of(index));
+    }
+
     /// Addresses of the NameServers, by name or by number.
     pub fn nameserver_addresses(&self) -> Vec<String> {
         let host = |node: &NodeId| match self.named {

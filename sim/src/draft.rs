@@ -35,6 +35,7 @@ const SETTINGS: &[(&str, &[u64])] = &[
     ("maxTransferBytesOnMessageInMemory", &[256 << 10, 1, 4 << 10]),
     ("maxTransferCountOnMessageInDisk", &[32, 1]),
     ("inFlightBytesPerSession", &[64 << 20, 64 << 10, 16 << 10]),
+    ("accessMessageInMemoryMaxRatio", &[40, 0]),
 ];
 
 /// What brokers are set to unless a plan says otherwise.
@@ -115,6 +116,12 @@ impl Draft {
             FlushDiskType::AsyncFlush => "ASYNC_FLUSH",
         };
         self.set("flushDiskType", mode)
+    }
+
+    /// Takes back the settings that were drawn: intervals are RocketMQ's, and files still small.
+    pub fn usual(&mut self) -> &mut Draft {
+        self.plan.settings.retain(|set, _| SETTINGS.iter().all(|(key, _)| key != set));
+        self
     }
 
     /// A setting of all brokers.

@@ -8,6 +8,7 @@ mod explain;
 mod sweeping;
 
 use std::io::Read;
+use std::io::{ErrorKind, Write};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -183,8 +184,11 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             Ok(ExitCode::SUCCESS)
         }
         Action::Plan(which) => {
-            print!("{}", which.plan()?.text());
-            Ok(ExitCode::SUCCESS)
+            match std::io::stdout().write_all(which.plan()?.text().as_bytes()) {
+                // A plan is long, and who reads may have seen enough.
+                Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
+                _ => Ok(ExitCode::SUCCESS),
+            }
         }
         Action::Canaries { only, jobs, json, shrink } => hunt_canaries(&only, jobs, json, shrink),
         Action::Run { which, json, branch } => play(&which, Watch { print: false, branch }, json),

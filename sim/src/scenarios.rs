@@ -22,6 +22,8 @@ mod client_routes;
 mod client_seek;
 #[path = "../scenarios/client_support.rs"]
 mod client_support;
+#[path = "../scenarios/client_transactions.rs"]
+mod client_transactions;
 #[path = "../scenarios/client_waiting.rs"]
 mod client_waiting;
 #[path = "../scenarios/clients.rs"]
@@ -186,6 +188,8 @@ pub const ALL: &[Scenario] = &[
     replication::SLAVE_CUT,
     lost_masters::CUT,
     superseded::SUPERSEDED,
+    superseded::RETURNS,
+    superseded::CONSUMED,
     succession::REPEATED,
     succession::SURPLUS,
     succession::ROLLED_BACK,
@@ -206,6 +210,7 @@ pub const ALL: &[Scenario] = &[
     timers::POWER_CUT,
     timers::ASYNC_POWER_CUT,
     timers::FULL,
+    timers::UNREADABLE,
     timers::RETENTION,
     client_groups::STORM,
     client_groups::ORDERED,
@@ -222,6 +227,7 @@ pub const ALL: &[Scenario] = &[
     transactions::ASYNC,
     transactions::CUT,
     transactions::GROUP_GONE,
+    transactions::LIBRARY,
     swarm::NETWORK,
     swarm::SYNC,
     swarm::EVERYTHING,

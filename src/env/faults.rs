@@ -67,7 +67,7 @@ pub enum Canary {
     OffsetsNotSaved,
     /// Who asks for a group's offset is told where it began its last pull.
     PullsForCommits,
-    /// After a crash offsets above the end of their queue stay.
+    /// After a crash or a promotion offsets above the end of their queue stay.
     OffsetsAboveEnd,
     /// A new group begins at the end of a young queue.
     NewGroupAtEnd,

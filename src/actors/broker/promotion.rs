@@ -169,6 +169,7 @@ impl PromotionArguments {
                 asked.map_err(|_| "the broker is stopping".to_owned())?;
                 stopped.await.map_err(|_| "the broker is stopping".to_owned())?;
             }
+            Step::LowerOffsets if shared.env.canary(Canary::OffsetsAboveEnd) => {}
             Step::LowerOffsets => return self.lower_offsets().await,
             Step::BeginEpoch => return self.begin_epoch().await,
             Step::LoadTransactions => {
