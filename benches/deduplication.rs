@@ -94,7 +94,7 @@ impl Bench {
             self.next += BATCH;
         }
         if self.writer.wants_upkeep() {
-            for job in self.writer.maintain(clock.now()) {
+            for job in self.writer.maintain(clock.monotonic_ms()) {
                 let done = self.runtime.block_on(job);
                 self.writer.finish_job(done);
             }

@@ -79,7 +79,7 @@ fn append(runtime: &Runtime, writer: &mut LogWriter, batch: &mut AppendBatch) {
 }
 
 fn upkeep(runtime: &Runtime, writer: &mut LogWriter) {
-    for job in writer.maintain(env().clock.now()) {
+    for job in writer.maintain(env().clock.monotonic_ms()) {
         let done = runtime.block_on(job);
         writer.finish_job(done);
     }

@@ -11,7 +11,9 @@ use metaq::proto::body::{
     to_vec, ConsumerOffsetSerializeWrapper, HaRuntimeInfo, SubscriptionGroupConfig, SubscriptionGroupWrapper,
     TopicConfigSerializeWrapper,
 };
-use metaq::proto::remoting::requests::{PromoteBroker, UpdateAndCreateTopic, UpdateConsumerOffset};
+use metaq::proto::remoting::requests::{
+    PromoteBroker, SendHeader, SendNames, UpdateAndCreateTopic, UpdateConsumerOffset,
+};
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
 
@@ -19,7 +21,7 @@ use crate::checkers::{
     acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_in_order, stored_once,
     Violation,
 };
-use crate::client::{Producer, Remote};
+use crate::client::{body_of, Producer, Remote};
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
@@ -317,9 +319,19 @@ pub(super) async fn offsets(cluster: &Cluster, node: NodeId) -> Option<BTreeMap<
 }
 
 pub(super) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Option<Command> {
+    call(cluster, node, command).await.filter(|answer| answer.code == response::SUCCESS)
+}
+
+/// Sends a message that no history knows to a broker, whatever routes say; the code of the answer, if one comes.
+pub(super) async fn send_to(cluster: &Cluster, node: NodeId) -> Option<i32> {
+    let header = SendHeader { topic: TOPIC.into(), ..SendHeader::default() };
+    let send = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(0, 8));
+    call(cluster, node, send).await.map(|answer| answer.code)
+}
+
+async fn call(cluster: &Cluster, node: NodeId, command: Command) -> Option<Command> {
     let address = format!("{}:{BROKER_PORT}", cluster.world.ip(node));
-    let answer = Remote::new(cluster.world.env(cluster.admin), address).call(command, LIMIT).await.ok()?;
-    (answer.code == response::SUCCESS).then_some(answer)
+    Remote::new(cluster.world.env(cluster.admin), address).call(command, LIMIT).await.ok()
 }
 
 /// A slave holds an offset against a lower one of its master for a minute; this is less by the time that a look may take.

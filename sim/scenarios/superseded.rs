@@ -6,14 +6,12 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::response;
 
 use super::lost_masters::started;
-use super::slaves::{ask, begin_in_sync, end_well, promote_newest};
+use super::slaves::{begin_in_sync, end_well, promote_newest, send_to};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, Violation};
-use crate::client::body_of;
-use crate::cluster::{GROUP, HA_PORT, TOPIC};
+use crate::cluster::{GROUP, HA_PORT};
 use crate::history::{Event, Timed};
 use crate::net::{Barred, LinkState};
 use crate::plan::Plan;
@@ -74,9 +72,7 @@ async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
         cluster.boot_once_as_master(master, 0);
     }
     started(&cluster, master).await;
-    let header = SendHeader { topic: TOPIC.into(), ..SendHeader::default() };
-    let send = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(0, 8));
-    if ask(&cluster, master, send).await.is_some() {
+    if send_to(&cluster, master).await == Some(response::SUCCESS) {
         return Err(Violation::new("a broker has one master", "the old one has acknowledged a message"));
     }
     workload.finished().await;

@@ -99,7 +99,7 @@ async fn run(world: &World, node: NodeId, steps: &[Step], odometer: &mut Odomete
                 acknowledged = appended;
             }
             Upkeep => {
-                for job in writer.maintain(env.clock.now()) {
+                for job in writer.maintain(env.clock.monotonic_ms()) {
                     writer.finish_job(job.await);
                 }
             }
@@ -113,7 +113,7 @@ async fn run(world: &World, node: NodeId, steps: &[Step], odometer: &mut Odomete
             Table => {
                 world.sleep(Duration::from_secs(11)).await;
                 for _ in 0..2 {
-                    for job in writer.maintain(env.clock.now()) {
+                    for job in writer.maintain(env.clock.monotonic_ms()) {
                         writer.finish_job(job.await);
                     }
                 }

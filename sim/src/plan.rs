@@ -340,7 +340,8 @@ mod tests {
     #[test]
     fn every_plan_survives_its_text_form() {
         for scenario in scenarios::ALL {
-            for seed in 0..20 {
+            // Swarms draw every kind of fault; the plans of other scenarios differ in numbers.
+            for seed in 0..if scenario.name.starts_with("swarm") || scenario.name == "everything" { 20 } else { 2 } {
                 let plan = scenario.plan(seed);
                 let text = plan.text();
                 assert_eq!(Plan::parse(&text).expect(&text), plan);

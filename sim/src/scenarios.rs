@@ -96,6 +96,8 @@ mod timers;
 mod transaction_support;
 #[path = "../scenarios/transactions.rs"]
 mod transactions;
+#[path = "../scenarios/upkeep.rs"]
+mod upkeep;
 
 /// How a run ends.
 pub type Verdict = Result<(), Violation>;
@@ -179,6 +181,8 @@ pub const ALL: &[Scenario] = &[
     stalls::FAILED_SYNC_CUT,
     stalls::FREED,
     stalls::NEW_GROUP,
+    upkeep::LONG_STALL,
+    upkeep::SET_BACK,
     replication::COPIES,
     replication::LAGGING,
     replication::MASTER_LOST,

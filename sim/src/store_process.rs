@@ -101,7 +101,7 @@ impl StoreProcess {
             }
             if writer.wants_upkeep() || self.env.clock.monotonic() >= upkeep_at {
                 upkeep_at = self.env.clock.monotonic() + UPKEEP;
-                let now = self.env.clock.now();
+                let now = self.env.clock.monotonic_ms();
                 running.extend(writer.maintain(now).into_iter().map(|job| job.map(Done::Job).boxed()));
             }
             let mut pause = self.env.clock.sleep(pause).fuse();

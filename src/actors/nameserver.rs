@@ -84,7 +84,7 @@ impl NameServerHandle {
 
 /// Time-outs of brokers are measured in monotonic time: a corrected wall clock expires nobody.
 fn now(env: &Env) -> Millis {
-    Millis(env.clock.monotonic().as_millis() as i64)
+    env.clock.monotonic_ms()
 }
 
 /// What the NameServer is told.

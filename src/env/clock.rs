@@ -29,6 +29,11 @@ pub trait Clock: Send + Sync + 'static {
     /// Time since an arbitrary start; never goes backwards.
     fn monotonic(&self) -> Duration;
 
+    /// [`Clock::monotonic`] as state machines take it.
+    fn monotonic_ms(&self) -> Millis {
+        Millis(self.monotonic().as_millis() as i64)
+    }
+
     /// What to add to UTC to get this node's local time now, in seconds: retention hours and index file names are local.
     fn local_offset_seconds(&self) -> i32 {
         0

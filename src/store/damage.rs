@@ -174,7 +174,7 @@ impl Store {
     }
 
     fn monotonic(&self) -> Millis {
-        Millis(self.env.clock.monotonic().as_millis() as i64)
+        self.env.clock.monotonic_ms()
     }
 }
 

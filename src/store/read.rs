@@ -413,7 +413,7 @@ impl<'a> Scan<'a> {
             return;
         }
         crate::sometimes!("a pull met a damaged record");
-        let now = Millis(self.store.env.clock.monotonic().as_millis() as i64);
+        let now = self.store.env.clock.monotonic_ms();
         if let Some(left_out) = self.store.damage_told.ask(now) {
             let (topic, id) = (queue.topic(), queue.id());
             tracing::warn!(

@@ -34,7 +34,7 @@ pub struct Consumer {
     routes: Routes,
     queue: Queue,
     group: String,
-    route: Option<TopicRouteData>,
+    route: Option<Arc<TopicRouteData>>,
     /// The next offset to pull; `None` if the broker is to be asked for it.
     next: Option<u64>,
     /// Of 1,000 messages, how many it hands back.
@@ -183,9 +183,9 @@ impl Consumer {
         Ok(())
     }
 
-    async fn route(&mut self) -> Result<TopicRouteData, ClientError> {
+    async fn route(&mut self) -> Result<Arc<TopicRouteData>, ClientError> {
         if self.route.is_none() {
-            self.route = Some(self.routes.route(&self.queue.topic).await?);
+            self.route = Some(Arc::new(self.routes.route(&self.queue.topic).await?));
         }
         self.route.clone().ok_or(ClientError::NoRoute)
     }

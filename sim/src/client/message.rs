@@ -7,8 +7,8 @@ use crate::history::Message;
 
 /// A body of `len` bytes, at least 8, for a message: its number, then bytes that follow from it.
 pub fn body_of(message: Message, len: usize) -> Vec<u8> {
-    let mut body = message.to_be_bytes().to_vec();
-    body.resize(len.max(8), message as u8);
+    let mut body = vec![message as u8; len.max(8)];
+    body[..8].copy_from_slice(&message.to_be_bytes());
     body
 }
 
@@ -19,7 +19,7 @@ pub fn body_of(message: Message, len: usize) -> Vec<u8> {
 pub fn message_of(record: &RecordView<'_>) -> Result<Message, String> {
     let body = record.body();
     let message = body.first_chunk().map(|bytes| u64::from_be_bytes(*bytes)).ok_or("a body without number")?;
-    let intact = body[8..].iter().all(|byte| *byte == message as u8);
+    let intact = body == body_of(message, body.len());
     intact.then_some(message).ok_or_else(|| format!("the body of {message} is damaged"))
 }
 
@@ -27,7 +27,7 @@ pub fn message_of(record: &RecordView<'_>) -> Result<Message, String> {
 pub fn properties_of(message: Message, len: usize) -> String {
     match len {
         0 => String::new(),
-        len => format!("{PAD}\u{1}{}\u{2}", String::from(letter(message)).repeat(len)),
+        len => format!("{PAD}\u{1}{}\u{2}", padding_of(message, len)),
     }
 }
 
@@ -38,12 +38,12 @@ pub fn properties_of(message: Message, len: usize) -> String {
 pub fn check_properties(record: &RecordView<'_>, message: Message) -> Result<(), String> {
     let text = record.properties();
     let padding = properties::find(&text, PAD).unwrap_or_default();
-    let intact = !text.contains('\0') && padding.chars().all(|found| found == letter(message));
+    let intact = !text.contains('\0') && padding == padding_of(message, padding.len());
     intact.then_some(()).ok_or_else(|| format!("the properties of {message} are damaged"))
 }
 
 const PAD: &str = "PAD";
 
-fn letter(message: Message) -> char {
-    char::from(b'a' + (message % 26) as u8)
+fn padding_of(message: Message, len: usize) -> String {
+    String::from(char::from(b'a' + (message % 26) as u8)).repeat(len)
 }

@@ -334,9 +334,9 @@ impl Mapping for SimMapping {
     }
 
     fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
-        let mut bytes = Vec::new();
-        self.append_to(at, len, &mut bytes);
-        assert!(bytes.iter().all(|byte| *byte == 0), "zeros would be written over what is there");
+        let mut bytes = vec![0; len];
+        self.read(at, &mut bytes);
+        assert!(bytes == vec![0; len], "zeros would be written over what is there");
         Box::pin(std::future::ready(()))
     }
 

@@ -513,7 +513,7 @@ impl Shared {
             let deleted_at = self.store.deleted_at(topic).await.max(self.store.pinned().unwrap_or_default());
             return self.drop_queues_below(topic, deleted_at).await;
         }
-        Self::dropped(topic, self.store.delete_topic(topic).await)
+        self.dropped(topic, self.store.delete_topic(topic).await)
     }
 
     /// Removes what a topic has of messages below this position, see [`Store::delete_topic_below`].
@@ -521,10 +521,11 @@ impl Shared {
     /// # Errors
     /// A text that says what could not be removed.
     pub async fn drop_queues_below(&self, topic: &str, deleted_at: PhysicalOffset) -> Result<(), String> {
-        Self::dropped(topic, self.store.delete_topic_below(topic, deleted_at).await)
+        self.dropped(topic, self.store.delete_topic_below(topic, deleted_at).await)
     }
 
-    fn dropped(topic: &str, removed: Result<Vec<Arc<ConsumeQueue>>, StoreError>) -> Result<(), String> {
+    fn dropped(&self, topic: &str, removed: Result<Vec<Arc<ConsumeQueue>>, StoreError>) -> Result<(), String> {
+        self.writer.remind();
         let removed = removed.map_err(|error| format!("the queues of {topic} were not removed: {error}"))?;
         for queue in removed {
             for waiter in queue.take_waiters() {
@@ -584,7 +585,7 @@ impl Shared {
 
 /// Monotonic time, for leases and time-outs.
 pub fn monotonic(env: &Env) -> Millis {
-    Millis(env.clock.monotonic().as_millis() as i64)
+    env.clock.monotonic_ms()
 }
 
 /// Rules stay consistent whatever panics, so a poisoned lock is no reason to stop.

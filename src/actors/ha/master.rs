@@ -267,5 +267,5 @@ async fn accept(
 }
 
 fn now(ha: &HaState) -> Millis {
-    Millis(ha.env().clock.monotonic().as_millis() as i64)
+    ha.env().clock.monotonic_ms()
 }

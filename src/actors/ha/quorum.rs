@@ -163,6 +163,6 @@ impl Quorum {
     }
 
     fn now(&self) -> Millis {
-        Millis(self.0.env.clock.monotonic().as_millis() as i64)
+        self.0.env.clock.monotonic_ms()
     }
 }

@@ -291,6 +291,6 @@ impl Following {
     }
 
     pub(super) fn now(&self) -> Millis {
-        Millis(self.ha.env().clock.monotonic().as_millis() as i64)
+        self.ha.env().clock.monotonic_ms()
     }
 }

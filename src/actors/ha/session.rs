@@ -170,6 +170,6 @@ impl Session {
     }
 
     fn now(&self) -> Millis {
-        Millis(self.ha.env().clock.monotonic().as_millis() as i64)
+        self.ha.env().clock.monotonic_ms()
     }
 }

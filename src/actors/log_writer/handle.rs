@@ -123,6 +123,11 @@ impl LogWriterHandle {
         let _ = self.actor.cast(LogMessage::SetFollowing { following });
     }
 
+    /// Somebody else has changed the store: an idle writer takes up its upkeep, as after any message.
+    pub fn remind(&self) {
+        let _ = self.actor.cast(LogMessage::Commit);
+    }
+
     /// Sends that are in this table are answered with what they got first, from the next one on.
     pub fn set_deduplication(&self, table: Deduplication) {
         // A writer that is gone takes nothing anyway.

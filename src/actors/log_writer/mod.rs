@@ -17,7 +17,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::broker::housekeeper::DispatchSignal;
 use super::ha::{LogSignal, Quorum};
-use crate::env::{BuggifySite, Canary, Env, Millis};
+use crate::env::{BuggifySite, Canary, Env};
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
     SyncDone,
@@ -30,9 +30,6 @@ pub use handle::LogWriterHandle;
 use reply::Reply;
 pub use reply::{Appended, Durability, Inbox, Ticket};
 use waiting::Waiting;
-
-/// How long upkeep goes on after the last append: queue files are synced, and the checkpoint with them, within a minute.
-const UPKEEP_AFTER_APPEND: Duration = Duration::from_secs(70);
 
 /// What the log writer is told.
 pub enum LogMessage {
@@ -133,8 +130,6 @@ struct State {
     commit_queued: bool,
     deadline_armed: bool,
     upkeep_armed: bool,
-    /// Upkeep goes on until then.
-    upkeep_until: Millis,
     /// Jobs of the writer that have not come back.
     jobs: usize,
     closing: Option<RpcReplyPort<Result<(), StoreError>>>,
@@ -177,7 +172,6 @@ impl Actor for LogWriterActor {
             commit_queued: false,
             deadline_armed: false,
             upkeep_armed: true,
-            upkeep_until: Millis(0),
             jobs: 0,
             closing: None,
         })
@@ -224,6 +218,7 @@ impl Actor for LogWriterActor {
         }
         state.operate_if_idle().await;
         state.close_if_idle().await;
+        state.arm_upkeep(&myself);
         Ok(())
     }
 }
@@ -310,8 +305,6 @@ impl State {
         if self.writer.as_ref().is_some_and(LogWriter::wants_upkeep) {
             self.start_jobs(myself);
         }
-        self.upkeep_until = self.env.clock.now().plus(UPKEEP_AFTER_APPEND.as_millis() as i64);
-        self.arm_upkeep(myself);
         Ok(())
     }
 
@@ -352,15 +345,12 @@ impl State {
         if self.options.flush == FlushMode::Sync || !self.env.canary(Canary::NeverSynced) {
             self.start_sync(myself);
         }
-        if self.env.clock.now() < self.upkeep_until {
-            self.arm_upkeep(myself);
-        }
     }
 
     /// Has the writer's work that may wait for the device done beside it.
     fn start_jobs(&mut self, myself: &ActorRef<LogMessage>) {
         let Some(writer) = self.writer.as_mut().filter(|_| self.surgery.is_none()) else { return };
-        for job in writer.maintain(self.env.clock.now()) {
+        for job in writer.maintain(self.env.clock.monotonic_ms()) {
             self.jobs += 1;
             let myself = myself.clone();
             ractor::concurrency::spawn(async move {
@@ -370,9 +360,10 @@ impl State {
         }
     }
 
-    /// Upkeep follows appends; an idle broker has none.
+    /// Upkeep goes on for as long as something is left to do; an idle broker has none.
     fn arm_upkeep(&mut self, myself: &ActorRef<LogMessage>) {
-        if !std::mem::replace(&mut self.upkeep_armed, true) {
+        if !self.upkeep_armed && self.writer.as_ref().is_some_and(|writer| !writer.is_settled()) {
+            self.upkeep_armed = true;
             myself.send_after(self.options.flush_interval, || LogMessage::Maintain);
         }
     }

@@ -116,7 +116,7 @@ impl State {
         appended: Appended,
         reply: Reply,
     ) {
-        let now = self.env.clock.now();
+        let now = self.env.clock.monotonic_ms();
         let after = |wait: Duration| now.plus(wait.as_millis() as i64);
         let slaves = match self.quorum.waits() {
             false => Slaves::None,
@@ -165,7 +165,7 @@ impl State {
     /// Answers batches that have waited too long. Their records stay and are seen once they are as safe as promised.
     pub(super) fn deadline(&mut self, myself: &ActorRef<LogMessage>) {
         self.deadline_armed = false;
-        let now = self.env.clock.now();
+        let now = self.env.clock.monotonic_ms();
         while let Some(batch) = pop_if(&mut self.waiting.for_sync, |batch| batch.sync_until <= now) {
             crate::sometimes!("a send waited for its sync too long");
             match self.env.canary(Canary::AcknowledgeOnTimeOut) {
@@ -183,7 +183,7 @@ impl State {
     fn arm_deadline(&mut self, myself: &ActorRef<LogMessage>) {
         let Some(next) = self.waiting.next_deadline() else { return };
         if !std::mem::replace(&mut self.deadline_armed, true) {
-            let wait = Duration::from_millis(next.since(self.env.clock.now()) + 1);
+            let wait = Duration::from_millis(next.since(self.env.clock.monotonic_ms()) + 1);
             myself.send_after(wait, || LogMessage::Deadline);
         }
     }

@@ -317,7 +317,7 @@ async fn accept(env: Env, mut listener: Box<dyn Listener>, to: ActorRef<Listener
 }
 
 fn now(env: &Env) -> Millis {
-    Millis(env.clock.monotonic().as_millis() as i64)
+    env.clock.monotonic_ms()
 }
 
 fn say_held_back(counts: Vec<(&'static str, u64)>) {

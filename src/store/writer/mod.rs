@@ -79,7 +79,7 @@ impl LogWriter {
     ) -> LogWriter {
         let position = store.log.end();
         let active = store.log.segments().find(position).cloned();
-        let upkeep = Upkeep::new(files, checkpoint, store.env.clock.now());
+        let upkeep = Upkeep::new(files, checkpoint, store.env.clock.monotonic_ms());
         LogWriter {
             store,
             position,

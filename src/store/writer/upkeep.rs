@@ -179,8 +179,8 @@ impl Upkeep {
 
 impl LogWriter {
     /// Does the small things that are due and returns the jobs that may wait for the device, mostly none: run each
-    /// beside the writer and bring its value to [`LogWriter::finish_job`]. To be called every 100 ms to 1 s, and when
-    /// [`LogWriter::wants_upkeep`] says so.
+    /// beside the writer and bring its value to [`LogWriter::finish_job`]. To be called every 100 ms to 1 s until
+    /// [`LogWriter::is_settled`], and when [`LogWriter::wants_upkeep`] says so. `now` is monotonic.
     pub fn maintain(&mut self, now: Millis) -> Vec<BoxFuture<'static, JobDone>> {
         self.write_queues(now);
         self.cool_queues(now);
@@ -195,6 +195,27 @@ impl LogWriter {
     /// Cheap: to be asked after every batch.
     pub fn wants_upkeep(&self) -> bool {
         self.wants_pages() || self.wants_segment()
+    }
+
+    /// Whether log, queues and checkpoint are on disk as they are in memory, so that neither a sync nor
+    /// [`LogWriter::maintain`] has anything left to do.
+    pub fn is_settled(&self) -> bool {
+        let (store, state) = (&self.store, &self.upkeep.checkpoint);
+        store.log.flushed().min(store.queues_synced.load(Ordering::Acquire)) >= self.position
+            && self.dirty.is_empty()
+            && self.upkeep.cooling.is_empty()
+            && !store.queue_deleted.load(Ordering::Acquire)
+            && state.gathering.is_none()
+            && state.saved == self.checkpoint()
+    }
+
+    /// What the checkpoint has to say now.
+    fn checkpoint(&self) -> Checkpoint {
+        Checkpoint {
+            confirm_phy_offset: self.store.log.confirmed().min(self.store.log.flushed()) as i64,
+            index_msg_timestamp: Millis(self.store.index_synced.load(Ordering::Acquire)),
+            ..self.upkeep.checkpoint.current
+        }
     }
 
     /// Takes note of an ended job.
@@ -331,10 +352,8 @@ impl LogWriter {
     fn save_state(&mut self, now: Millis) -> Option<BoxFuture<'static, JobDone>> {
         self.gather(now);
         let flushed = self.store.log.flushed();
-        let confirmed = self.store.log.confirmed().min(flushed);
+        self.upkeep.checkpoint.current = self.checkpoint();
         let state = &mut self.upkeep.checkpoint;
-        state.current.confirm_phy_offset = confirmed as i64;
-        state.current.index_msg_timestamp = Millis(self.store.index_synced.load(Ordering::Acquire));
         let gathered =
             state.gathering.as_ref().is_some_and(|queues| queues.left == 0 && queues.table.log_end <= flushed);
         let due = now.since(state.saved_at) >= CHECKPOINT_MS && state.current != state.saved;
