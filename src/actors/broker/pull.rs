@@ -168,6 +168,7 @@ impl Puller {
         crate::sometimes!(woken, "a waiting pull was woken");
         let forgets = woken && self.shared.env.canary(Canary::WokenUnfiltered);
         let mut matches = Chosen::new(if forgets { &Filter::ALL } else { &self.filter }, &self.shared.modules)?;
+        let before = records.len();
         let outcome = self
             .shared
             .store
@@ -181,7 +182,7 @@ impl Puller {
             broker.found.add(1);
             broker.gets.add(u64::from(outcome.records));
             self.counters.gets.add(u64::from(outcome.records));
-            self.counters.get_bytes.add(records.len() as u64);
+            self.counters.get_bytes.add((records.len() - before) as u64);
         } else {
             broker.missed.add(1);
         }

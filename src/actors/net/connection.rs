@@ -113,7 +113,7 @@ impl ConnectionHandle {
         answer.await.unwrap_or(Err(CallError::Closed))
     }
 
-    /// Ends the connection after what is queued has been written.
+    /// Ends the connection after what is queued has been written, or five seconds later if the peer does not take it.
     pub fn close(&self) {
         self.closed.store(true, Ordering::Release);
         // A full queue means that the peer does not read: the session then notices `closed` when it next wakes.

@@ -8,6 +8,7 @@ use std::future::poll_fn;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures::stream::StreamExt;
 use tokio::sync::mpsc;
@@ -16,7 +17,7 @@ use super::calls::Calls;
 use super::connection::Outbound;
 use super::room::FrameRoom;
 use super::{ConnectionHandle, Output, Service};
-use crate::env::{Clock, Stream};
+use crate::env::{BoxFuture, Clock, Stream};
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
 
@@ -33,6 +34,8 @@ const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
 const WAITING_MAX: usize = 64 * 1024;
 /// Rounds of reading and writing before other tasks get their turn.
 const ROUNDS: usize = 16;
+/// How long a session that is to end waits for its peer to take the last answers.
+const LINGER: Duration = Duration::from_secs(5);
 
 /// The largest buffer for answers that is kept for the next session with something to say.
 const SPARE_BYTES_MAX: usize = 1024 * 1024;
@@ -108,6 +111,7 @@ impl<S: Service> Session<S> {
             next_opaque: 1,
             serialization: Serialization::Json,
             closing: false,
+            linger: None,
             active: false,
         };
         let end = poll_fn(|cx| running.poll(cx)).await;
@@ -132,6 +136,7 @@ struct Running<S: Service> {
     /// What the peer last used: requests to it are written the same way.
     serialization: Serialization,
     closing: bool,
+    linger: Option<BoxFuture<'static, ()>>,
     /// Something was read or written in this turn.
     active: bool,
 }
@@ -168,7 +173,8 @@ impl<S: Service> Running<S> {
             }
             let unwritten = self.output.bytes.len() - self.written;
             if self.closing || self.session.handle.close_requested() {
-                if unwritten == 0 && self.output.pending.is_empty() && self.output.outstanding == 0 {
+                let is_done = unwritten == 0 && self.output.pending.is_empty() && self.output.outstanding == 0;
+                if is_done || unwritten > 0 && self.has_lingered(cx) {
                     return Poll::Ready(End::Requested);
                 }
             } else if unwritten < UNWRITTEN_BYTES_MAX && self.output.waiting() < WAITING_MAX {
@@ -190,6 +196,11 @@ impl<S: Service> Running<S> {
         }
         cx.waker().wake_by_ref();
         Poll::Pending
+    }
+
+    /// Whether [`LINGER`] has passed since this was first asked.
+    fn has_lingered(&mut self, cx: &mut Context<'_>) -> bool {
+        self.linger.get_or_insert_with(|| self.session.clock.sleep(LINGER)).as_mut().poll(cx).is_ready()
     }
 
     /// Encodes requests of ours to the peer.
@@ -245,7 +256,13 @@ impl<S: Service> Running<S> {
                     progress = true;
                 }
                 Poll::Ready(Err(error)) => return Err(End::Broken(error)),
-                Poll::Pending => return Ok(progress),
+                Poll::Pending => {
+                    // The buffer of a peer that is always behind is never empty.
+                    if self.written >= UNWRITTEN_BYTES_MAX {
+                        self.output.bytes.drain(..std::mem::take(&mut self.written));
+                    }
+                    return Ok(progress);
+                }
             }
         }
         if progress {

@@ -1,11 +1,17 @@
 //! What connections leave behind.
 
 use std::future::poll_fn;
-use std::sync::atomic::Ordering;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use metaq::proto::remoting::response;
+use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
+use metaq::env::real;
+use metaq::proto::remoting::{response, Command, Head, RawFrame, Serialization};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::cluster::support::{pull_command, until, Broker};
 
@@ -60,4 +66,56 @@ async fn res_5_waits_that_end_leave_no_waiter() {
     })
     .await;
     until(&client.env, async || (waiting() == (0, 0)).then_some(())).await;
+}
+
+/// Answers each request with a mebibyte, and notes the most that the session held.
+#[derive(Default)]
+struct Lavish(AtomicUsize);
+
+impl Service for Lavish {
+    type Connection = ();
+
+    fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
+
+    fn request(&self, (): &mut (), _: &Head<'_>, _: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
+        output.bytes.extend_from_slice(&vec![0; 1 << 20]);
+        self.0.fetch_max(output.bytes.len(), Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn submit(&self, (): &mut (), _: &mut Output) {}
+
+    fn disconnected(&self, (): ()) {}
+}
+
+/// A session that owes 200 MiB of answers, and its peer.
+async fn owing(service: &Arc<Lavish>) -> (ConnectionHandle, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let session = connect(&real::env(), &address, Arc::clone(service), LONG).await.unwrap();
+    let (mut peer, mut request) = (listener.accept().await.unwrap().0, Vec::new());
+    Command::request(1).encode(Serialization::Json, &mut request).unwrap();
+    peer.write_all(&request.repeat(200)).await.unwrap();
+    peer.read_u8().await.unwrap();
+    (session, peer)
+}
+
+#[tokio::test]
+async fn what_a_slow_reader_has_got_is_not_kept() {
+    let service = Arc::default();
+    let (_session, mut peer) = owing(&service).await;
+    for _ in 0..2_000 {
+        peer.read_exact(&mut [0; 32 << 10]).await.unwrap();
+        tokio::task::yield_now().await;
+    }
+    let held = service.0.load(Ordering::Relaxed);
+    assert!(held < 10 << 20, "{held} bytes");
+}
+
+#[tokio::test]
+async fn a_peer_that_does_not_read_is_closed_all_the_same() {
+    let service = Arc::default();
+    let (session, _peer) = owing(&service).await;
+    session.close();
+    until(&real::env(), async || (Arc::strong_count(&service) == 1).then_some(())).await;
 }
