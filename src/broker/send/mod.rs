@@ -23,7 +23,7 @@ use super::BrokerError;
 
 pub use plan::{stamps, BatchItem, BatchPlan, Edits, EntryCode, SendPlan, Target};
 use plan::{Delay, Half, SHARED_MAX};
-use scan::Found;
+use scan::{Found, RESERVED};
 
 /// What the broker's settings say about sending.
 #[derive(Clone, Debug)]
@@ -136,7 +136,7 @@ impl SendRules {
             half: None,
             dead_letter: dead_letter.is_some(),
             drop_timers: false,
-            drop_pop: found.has_pop,
+            drop_reserved: found.has_reserved,
             stamped: found.stamped,
         };
         if let Some(dead_letters) = dead_letter {
@@ -179,9 +179,9 @@ impl SendRules {
         self.check_body(request.body)?;
         self.check_properties(request.properties)?;
         // What is the batch's own, and what the broker stamps.
-        let own = [properties::UNIQ_KEY, properties::POP_CHECK_POINT, properties::DELAY];
+        let own = [properties::UNIQ_KEY, properties::DELAY];
         let stamped = [properties::MSG_REGION, properties::TRACE_ON, properties::CLUSTER];
-        let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name);
+        let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name) && !RESERVED.contains(&name);
         let shared: Vec<_> = properties::iterate(request.properties).filter(|(name, _)| is_shared(name)).collect();
         if shared.len() > SHARED_MAX {
             return Err(self.illegal());

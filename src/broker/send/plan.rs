@@ -5,9 +5,10 @@ use smallvec::{smallvec, SmallVec};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::DueSecond;
 use crate::proto::message::properties::{self, Edit};
+use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::system;
 
-use super::scan::{Found, TIMERS};
+use super::scan::{Found, RESERVED, TIMERS};
 use super::SendRules;
 
 /// What a consume-queue entry holds besides the position.
@@ -40,7 +41,7 @@ pub struct SendPlan<'a> {
     pub(super) half: Option<Half<'a>>,
     pub(super) dead_letter: bool,
     pub(super) drop_timers: bool,
-    pub(super) drop_pop: bool,
+    pub(super) drop_reserved: bool,
     pub(super) stamped: bool,
 }
 
@@ -92,6 +93,12 @@ pub(super) struct Delay<'a> {
 }
 
 impl Target<'_> {
+    /// The most bytes of properties that a record may have here. Copies of timed and half messages get a few more.
+    pub fn properties_max(&self) -> usize {
+        const ADDED_TO_COPIES: usize = 192;
+        PROPERTIES_MAX - if matches!(self, Target::Half | Target::Timed { .. }) { ADDED_TO_COPIES } else { 0 }
+    }
+
     /// The topic and queue.
     pub fn place(&self) -> (&str, i32) {
         match self {
@@ -117,8 +124,8 @@ impl<'a> SendPlan<'a> {
         if self.unique_key.is_none() {
             edits.push(Edit::Set(properties::UNIQ_KEY, unique_key));
         }
-        if self.drop_pop {
-            edits.push(Edit::Remove(properties::POP_CHECK_POINT));
+        if self.drop_reserved {
+            RESERVED.iter().for_each(|name| edits.push(Edit::Remove(name)));
         }
         if self.dead_letter {
             edits.push(Edit::Set(properties::DELAY, "-1"));
@@ -197,8 +204,8 @@ impl BatchPlan<'_> {
             edits.push(Edit::Set(properties::UNIQ_KEY, made));
             made
         });
-        if found.has_pop {
-            edits.push(Edit::Remove(properties::POP_CHECK_POINT));
+        if found.has_reserved {
+            RESERVED.iter().for_each(|name| edits.push(Edit::Remove(name)));
         }
         BatchItem { entry_code: EntryCode::Tag(found.tags_code), edits, unique_key, has_own_key, keys }
     }

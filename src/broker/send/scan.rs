@@ -7,6 +7,10 @@ use crate::proto::message::{hash, properties};
 pub(super) const TIMERS: [&str; 3] =
     [properties::TIMER_DELIVER_MS, properties::TIMER_DELAY_SEC, properties::TIMER_DELAY_MS];
 
+/// Never stored from a client, which may have them from a message that it passes on: this broker would take them for its own
+/// word about its own records.
+pub(super) const RESERVED: [&str; 2] = [properties::POP_CHECK_POINT, properties::TIMER_QUEUE_OFFSET];
+
 /// What one pass over a property text finds.
 #[derive(Debug)]
 pub(super) struct Found<'a> {
@@ -20,7 +24,7 @@ pub(super) struct Found<'a> {
     pub(super) keys: Option<&'a str>,
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
-    pub(super) has_pop: bool,
+    pub(super) has_reserved: bool,
     /// It holds a property that the broker stamps.
     pub(super) stamped: bool,
     /// Which of the names that were asked for it holds: a bit each.
@@ -46,7 +50,7 @@ impl<'a> Found<'a> {
             keys: None,
             has_timer: false,
             timer: TimerAsk::default(),
-            has_pop: false,
+            has_reserved: false,
             stamped: false,
             shared: 0,
         };
@@ -62,7 +66,7 @@ impl<'a> Found<'a> {
                 properties::TRANSACTION_PREPARED => found.transaction = value.eq_ignore_ascii_case("true"),
                 properties::PRODUCER_GROUP => found.has_group = true,
                 properties::KEYS => found.keys = Some(value),
-                properties::POP_CHECK_POINT => found.has_pop = true,
+                _ if RESERVED.contains(&name) => found.has_reserved = true,
                 properties::MSG_REGION | properties::TRACE_ON | properties::CLUSTER => found.stamped = true,
                 _ if name.starts_with("TIMER_") => found.take_timer(name, value),
                 _ => {}

@@ -334,8 +334,14 @@ impl<L: UnitLog> Timer<L> {
         let next = self.wheel.slots.keys().find(|second| !self.draining.contains_key(second));
         let next = next.map(|second| sleep(DueSecond(*second).begins().0.saturating_sub(now.wall.0)));
         let slots = self.draining.iter().filter_map(|(second, drain)| Some((drain, self.wheel.slots.get(second)?)));
-        let more = slots.into_iter().any(|(drain, slot)| drain.wants_load(slot)).then(|| sleep(0));
+        let more = slots.into_iter().any(|(drain, slot)| drain.wants_load(slot) || !drain.unread_recalls().is_empty());
+        let more = more.then(|| sleep(0));
         self.retry_at.into_iter().chain(next).chain(more).min()
+    }
+
+    /// Whether anything was ever taken in.
+    pub fn is_used(&self) -> bool {
+        self.log.end() > UnitPosition(0)
     }
 
     /// Whether anything is being delivered or put again.
@@ -395,8 +401,7 @@ impl<L: UnitLog> Timer<L> {
         let found = (!self.copied.is_empty()).then_some(self.copied_in.start);
         let scan_from = drains.chain(trim).chain(found).fold(log_end, PhysicalOffset::min);
         let grown = scan_from.0.saturating_sub(self.wheel.mark.scan_from.0);
-        let is_used = self.log.end() > UnitPosition(0);
-        if grown > 0 && something_done || is_used && grown > SCAN_BYTES_MAX {
+        if grown > 0 && something_done || self.is_used() && grown > SCAN_BYTES_MAX {
             self.add(&Unit::Mark(Mark { scan_from, next: self.wheel.mark.next }));
         }
     }

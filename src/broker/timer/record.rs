@@ -76,7 +76,7 @@ pub fn copy_of<'a>(
     add(properties::TIMER_QUEUE_OFFSET, due.number.0 as i64);
     if again {
         let times: i64 = properties::find_number(&text, properties::TIMER_ROLL_TIMES).unwrap_or(0);
-        add(properties::TIMER_ROLL_TIMES, times + 1);
+        add(properties::TIMER_ROLL_TIMES, times.saturating_add(1));
         let tags_code = properties::find(&text, properties::TAGS).map_or(0, hash::tags_code);
         return Ok(DueMessage { topic: Cow::Borrowed(system::TIMER_TOPIC), queue_id: TIMER_QUEUE as i32, tags_code });
     }

@@ -122,15 +122,9 @@ impl TimerLog {
     /// # Errors
     /// The disk's.
     pub async fn sync(&mut self) -> io::Result<()> {
-        for base in std::mem::take(&mut self.unsynced) {
-            let synced = match self.file(base) {
-                Ok(file) => file.sync().await,
-                Err(error) => Err(error),
-            };
-            if synced.is_err() {
-                self.unsynced.insert(base);
-                return synced;
-            }
+        while let Some(base) = self.unsynced.first().copied() {
+            self.file(base)?.sync().await?;
+            self.unsynced.remove(&base);
         }
         if self.names_unsynced {
             self.disk.sync_dir(&self.directory).await?;
@@ -234,26 +228,18 @@ impl UnitLog for TimerLog {
     }
 
     fn write(&mut self) -> io::Result<()> {
-        let mut done = 0;
-        while done < self.tail.len() {
+        while !self.tail.is_empty() {
             let base = self.written - self.written % FILE_SIZE;
-            let room = (base + FILE_SIZE - self.written) as usize;
-            let len = room.min(self.tail.len() - done);
-            let is_new = self.written == base;
+            let len = self.tail.len().min((base + FILE_SIZE - self.written) as usize);
             let file = self.file(base)?;
-            let written = file.write_at(self.written - base, &self.tail[done..done + len]);
-            self.names_unsynced |= is_new;
+            self.names_unsynced |= self.written == base;
             self.unsynced.insert(base);
-            if let Err(error) = written {
-                self.tail.drain(..done);
-                return Err(error);
-            }
+            file.write_at(self.written - base, &self.tail[..len])?;
             self.written += len as u64;
-            done += len;
+            self.tail.drain(..len);
+            // What was read before ended where the file did.
+            self.block.1.clear();
         }
-        self.tail.clear();
-        // What was read before ended where the file did.
-        self.block.1.clear();
         Ok(())
     }
 

@@ -1,7 +1,10 @@
 //! Messages with a time of delivery of their own.
 
+use metaq::env::{real, Env};
 use metaq::proto::remoting::requests::RecallMessage;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::PhysicalOffset;
+use metaq::store::timer::{Mark, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
 
 use super::support::{bodies, send_command, until, Broker};
 
@@ -115,6 +118,80 @@ async fn what_cannot_be_taken_back_is_refused_with_rocketmqs_words() {
         assert_eq!((refused.code, refused.remark.as_deref()), (code, Some(remark)), "{topic} {handle}");
     }
     client.get(recall("Orders", &handle)).await;
+}
+
+/// A consumer that passes a timed message on, with all its properties, says that another broker's record was delivered.
+#[tokio::test]
+async fn no_client_can_say_that_a_timed_message_was_delivered() {
+    let broker = Broker::start("").await;
+    broker.client().await.send("Others", "passed on", &[("TIMER_QUEUE_OFFSET", "0")]).await;
+    broker.client().await.send("Orders", "waits", &[("TIMER_DELAY_MS", "1500")]).await;
+    let broker = broker.restarted().await;
+    assert_eq!(bodies(&broker.client().await.wait_messages("cg", "Orders", 0).await), ["waits"]);
+}
+
+#[tokio::test]
+async fn what_waits_needs_room_for_the_properties_of_its_copy() {
+    let broker = Broker::start("").await;
+    let (client, long) = (broker.client().await, "x".repeat(32_560));
+    let half = [("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "k"), ("P", &long)];
+    for properties in [&[("TIMER_DELAY_MS", "1"), ("P", &long)][..], &half] {
+        assert_eq!(client.ask(send_command("Orders", "a", properties)).await.code, response::MESSAGE_ILLEGAL);
+    }
+    client.send("Orders", "fits", &[("TIMER_DELAY_MS", "1"), ("P", &long[300..])]).await;
+    assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["fits"]);
+}
+
+#[tokio::test]
+async fn seconds_that_are_overdue_come_at_once_though_each_has_a_recall() {
+    let broker = Broker::start("recallMessageEnable=true\ncleanResourceInterval=600000\n").await;
+    let (client, now) = (broker.client().await, broker.env.clock.now());
+    for due in [now.plus(2_000), now.plus(3_000)] {
+        let timed = [("TIMER_DELIVER_MS", &*due.0.to_string())];
+        client.send("Orders", "comes", &timed).await;
+        let sent = client.get(send_command("Orders", "taken back", &timed)).await;
+        client.get(recall("Orders", sent.ext("recallHandle").unwrap())).await;
+    }
+    let overdue = |env: &Env| (env.clock.now() > now.plus(4_000)).then_some(());
+    let broker = broker.restarted_after(async |env, _| until(env, async || overdue(env)).await).await;
+    let client = broker.client().await;
+    client.wait_messages("cg", "Orders", 0).await;
+    assert_eq!(bodies(&client.wait_messages("cg", "Orders", 1).await), ["comes"]);
+}
+
+#[tokio::test]
+async fn a_timer_file_that_cannot_be_made_at_first_moves_no_unit() {
+    let root = tempfile::tempdir().unwrap();
+    let mut log = TimerLog::open(real::env().disk, root.path()).await.unwrap();
+    let unit = |number| Unit::Mark(Mark { scan_from: PhysicalOffset(number), ..Mark::default() });
+    let in_a_file = FILE_SIZE / UNIT_SIZE as u64;
+    (0..in_a_file).for_each(|number| _ = log.append(&unit(number)));
+    let last = log.append(&unit(in_a_file));
+    let obstacle = root.path().join(format!("timer/{FILE_SIZE:020}"));
+    std::fs::create_dir(&obstacle).unwrap();
+    assert!(log.write().is_err());
+    std::fs::remove_dir(&obstacle).unwrap();
+    log.write().unwrap();
+    assert_eq!(log.read(last).unwrap(), Some(unit(in_a_file)));
+}
+
+/// What lies behind the mark is read again after a crash.
+#[tokio::test]
+async fn an_idle_timer_moves_its_mark_with_the_log() {
+    let broker = Broker::start("flushDelayOffsetInterval=100\n").await;
+    let client = broker.client().await;
+    client.send("Others", "first", &[]).await;
+    client.send("Orders", "tomorrow", &[("TIMER_DELAY_SEC", "86400")]).await;
+    let written =
+        || std::fs::metadata(broker.directory().join(format!("timer/{:020}", 0))).map_or(0, |file| file.len());
+    let body = "x".repeat(1 << 20);
+    for _ in 0..2 {
+        let before = until(&broker.env, async || Some(written()).filter(|len| *len > 0)).await;
+        for _ in 0..65 {
+            client.send("Others", &body, &[]).await;
+        }
+        until(&broker.env, async || (written() > before).then_some(())).await;
+    }
 }
 
 fn recall(topic: &str, handle: &str) -> Command {

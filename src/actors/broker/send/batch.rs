@@ -165,7 +165,12 @@ impl SendBatch {
             edits: &plan.edits(&settings.send, made),
         };
         let start = self.records.bytes.len();
-        encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
+        let size = encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
+        // Few records are long enough to be counted exactly.
+        let most = plan.target.properties_max();
+        if size - record.body.len() > most && properties::edited(record.properties, record.edits).len() > most {
+            return Err(settings.send.illegal());
+        }
         let item = self.records.push(start, queue, tags_code(plan.entry_code));
         item.keys = Some(key_hashes(target, Some(made), plan.keys));
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);

@@ -194,7 +194,9 @@ impl State {
         match settled {
             Ok(Settled::Waits) => self.settle_at(myself, now.plus(SETTLE_EVERY_MS)),
             Ok(Settled::Unsynced) => self.settle_at(myself, self.synced.plus(self.sync_every_ms()).max(now.plus(1))),
-            Ok(Settled::All) => {}
+            // Where the search for copies begins after a crash has to follow the log, whatever goes into that.
+            Ok(Settled::All) => self.settle_at(myself, now.plus(self.sync_every_ms())),
+            Ok(Settled::Unused) => {}
             Err(_) => self.settle_at(myself, now.plus(RETRY_MS)),
         }
     }
@@ -216,7 +218,7 @@ impl State {
         let (flushed, end) = (self.shared.store.flushed(), self.shared.store.confirmed());
         let sync_is_due = self.shared.now() >= self.synced.plus(self.sync_every_ms());
         let in_question = self.is_pin_in_question();
-        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::All) };
+        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::Unused) };
         let waits = timer.settle(flushed, end)?;
         let oldest = timer.oldest_record()?;
         // What waits keeps its part of the log at once. What does not any more gives it free when that is safely known,
@@ -235,7 +237,8 @@ impl State {
         Ok(match (waits, timer.log().is_synced()) {
             (true, _) => Settled::Waits,
             (false, false) => Settled::Unsynced,
-            (false, true) => Settled::All,
+            (false, true) if timer.is_used() => Settled::All,
+            (false, true) => Settled::Unused,
         })
     }
 
@@ -260,6 +263,8 @@ enum Settled {
     Waits,
     /// All is written, but not synced.
     Unsynced,
-    /// Nothing.
+    /// Nothing for now.
     All,
+    /// Nothing until the first timed message comes.
+    Unused,
 }

@@ -84,9 +84,10 @@ impl State {
             self.wake_at(myself, now.monotonic);
             return Ok(());
         }
-        let due = self.due(now)?;
+        // What the timer has handed out before an error it does not hand out again.
+        let (mut due, mut again) = (Vec::new(), Vec::new());
+        let found = self.due(now, &mut due).and_then(|()| self.for_retention(now, &mut again));
         let is_full = due.len() >= DELIVER_MAX;
-        let again = self.for_retention(now)?;
         let is_busy = !due.is_empty() || !again.is_empty();
         if !due.is_empty() {
             self.deliver(due, now, false).await;
@@ -96,9 +97,10 @@ impl State {
         }
         if is_busy || self.is_pin_in_question() {
             self.settle(myself).await;
-        } else if self.settle_armed.is_none() && self.open.as_mut().is_some_and(|open| !open.timer.log().is_synced()) {
+        } else if self.open.as_mut().is_some_and(|open| !open.timer.log().is_synced()) {
             self.settle_at(myself, now.monotonic.plus(SETTLE_EVERY_MS));
         }
+        found?;
         self.park(myself);
         if self.pinned < NOTHING {
             // Retention does not say when it wants more.
@@ -153,11 +155,10 @@ impl State {
     }
 
     /// What is due, once it is known which messages are taken back.
-    fn due(&mut self, now: Now) -> io::Result<Vec<TimerDue>> {
-        let mut due = Vec::new();
-        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(due) };
+    fn due(&mut self, now: Now, due: &mut Vec<TimerDue>) -> io::Result<()> {
+        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         let end = self.shared.store.confirmed();
-        timer.due(now, end, DELIVER_MAX, &mut due)?;
+        timer.due(now, end, DELIVER_MAX, due)?;
         let mut read = false;
         while let Some((second, recalls)) = timer.unread_recalls() {
             let mut names = Vec::new();
@@ -176,15 +177,14 @@ impl State {
             read = true;
         }
         if read {
-            timer.due(now, end, DELIVER_MAX, &mut due)?;
+            timer.due(now, end, DELIVER_MAX, due)?;
         }
-        Ok(due)
+        Ok(())
     }
 
     /// The oldest records, if retention wants to delete the part of the log in which they wait.
-    fn for_retention(&mut self, now: Now) -> io::Result<Vec<TimerDue>> {
-        let mut again = Vec::new();
-        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(again) };
+    fn for_retention(&mut self, now: Now, again: &mut Vec<TimerDue>) -> io::Result<()> {
+        let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         let end = self.shared.store.confirmed();
         let below = self.shared.store.unwanted().min(self.trims.limit);
         let is_wanted = |below: PhysicalOffset, oldest: Option<PhysicalOffset>| oldest.is_some_and(|o| o < below);
@@ -195,8 +195,8 @@ impl State {
             self.trims = Trims { limit: end, next: now.monotonic.plus(TRIM_EVERY_MS) };
             timer.start_trim(self.shared.store.unwanted().min(end), end)?;
         }
-        timer.due_for_trim(now.monotonic, DELIVER_MAX, &mut again);
-        Ok(again)
+        timer.due_for_trim(now.monotonic, DELIVER_MAX, again);
+        Ok(())
     }
 
     /// Copies messages to their real queues, or far ones and those to be put `again` into the timer topic.
