@@ -11,7 +11,7 @@ use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
 use super::error::{Refusal, StoreError};
 use super::handle::Store;
 use super::retention::{local_hour, DiskGuard, Observation, RetentionEffect, Segment};
-use crate::env::Canary;
+use crate::env::{Canary, Millis};
 use crate::proto::PhysicalOffset;
 
 /// Queues looked at before others get their turn.
@@ -56,9 +56,13 @@ impl Store {
     pub fn segment_facts(&self) -> Result<Vec<Segment>, StoreError> {
         let segments = self.log.segments();
         let facts = segments.iter().map(|segment| {
-            let metadata = self.env.disk.metadata(segment.path())?;
+            let modified = match self.env.disk.metadata(segment.path()) {
+                // An operator has removed it, and its space comes free only when it is let go here.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Millis(0),
+                metadata => metadata?.modified,
+            };
             let (base, len) = (PhysicalOffset(segment.base()), segment.end() - segment.base());
-            Ok(Segment { base, len, modified: metadata.modified })
+            Ok(Segment { base, len, modified })
         });
         facts.collect::<io::Result<_>>().map_err(StoreError::io("look at the commit log's files"))
     }
@@ -106,7 +110,10 @@ impl Store {
         };
         let oldest = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= deletable.min(pinned));
         let Some(oldest) = oldest else { return Ok(()) };
-        self.env.disk.remove_file(oldest.path()).map_err(StoreError::io("delete an expired segment"))?;
+        match self.env.disk.remove_file(oldest.path()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            removed => removed.map_err(StoreError::io("delete an expired segment"))?,
+        }
         self.log.change_segments(|segments| drop(segments.pop_first()));
         tracing::info!(segment = %oldest.path().display(), "deleted an expired segment");
         // One after the other: a power cut must not bring back an older one without its successor.

@@ -9,7 +9,7 @@ use metaq::env::{real, Disk};
 use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::support::{bodies, messages, Broker, Client};
+use super::support::{bodies, messages, send_command, Broker, Client};
 use crate::store::support::TestDisk;
 
 fn make_topic(topic: &str) -> Command {
@@ -73,4 +73,12 @@ async fn a_new_group_pulls_although_it_cannot_be_saved() {
         holds(broker.directory(), "subscriptionGroup.json", "\"cg\"").then_some(())
     })
     .await;
+}
+
+/// The next send finds the topic, and is acknowledged without a save.
+#[tokio::test]
+async fn a_topic_is_saved_though_the_send_that_made_it_is_refused() {
+    let (_, broker, client) = start().await;
+    assert_eq!(client.ask(send_command("Orders", "", &[])).await.code, response::MESSAGE_ILLEGAL);
+    assert!(holds(broker.directory(), "topics.json", "Orders"));
 }

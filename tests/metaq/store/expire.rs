@@ -139,3 +139,12 @@ async fn queue_files_that_cannot_be_written_stop_sends_for_as_long() {
     running.send("T", 2, b"y").await.unwrap();
     assert_eq!(running.bodies("T", 2), [b"x", b"y"]);
 }
+
+#[tokio::test]
+async fn a_segment_that_an_operator_has_removed_does_not_stop_retention() {
+    let world = World::new(FlushMode::Async);
+    let running = filled(&world, 200).await;
+    std::fs::remove_file(world.path("commitlog/00000000000000000000")).unwrap();
+    assert_eq!(running.store.segment_facts().unwrap()[0].modified.0, 0, "it has expired");
+    assert_eq!(running.store.delete_oldest_segments(2).await.unwrap(), PhysicalOffset(2 * SEGMENT));
+}

@@ -13,7 +13,7 @@ use crate::actors::net::Answer;
 use crate::broker::flow::{Permit, SessionFlow};
 use crate::broker::send::RetryFacts;
 use crate::broker::topics::FirstSend;
-use crate::broker::BrokerError;
+use crate::broker::{BrokerError, Effect};
 use crate::proto::message::names;
 use crate::proto::remoting::requests::SendHeader;
 use crate::proto::remoting::Command;
@@ -56,11 +56,24 @@ async fn prepare(
     let incoming =
         Incoming { header, properties: &properties, body: &command.body, client_version: command.version, peer };
     let permit = flow.acquire(incoming.body.len() + incoming.properties.len())?;
-    let request = incoming.request();
-
     let mut effects = Vec::new();
+    let added = create_and_add(shared, settings, &incoming, sends, reply, &mut effects);
+    // Also for a send that is refused: the next one finds what this one has made.
+    let saved = shared.carry_out_now(effects).await.map_err(|what| BrokerError::StoreFailed { what });
+    added.and(saved).map(|()| permit)
+}
+
+fn create_and_add(
+    shared: &Shared,
+    settings: &Settings,
+    incoming: &Incoming<'_>,
+    sends: &mut SendBatch,
+    reply: ReplyTo,
+    effects: &mut Vec<Effect>,
+) -> Result<(), BrokerError> {
+    let request = incoming.request();
     let group = names::group_of_retry_topic(request.topic)
-        .map(|name| (name, shared.groups().find_or_create(name, shared.wall(), &mut effects)));
+        .map(|name| (name, shared.groups().find_or_create(name, shared.wall(), effects)));
     let first_send = FirstSend {
         topic: request.topic,
         default_topic: &incoming.header.default_topic,
@@ -75,25 +88,19 @@ async fn prepare(
     let topic = match &group {
         // A group that may not be made is the plan's refusal; no topic is left behind for it.
         Some((name, None)) => return Err(BrokerError::SendGroupNotExist { group: (*name).to_owned() }),
-        _ => shared.topics().create_on_send(first_send, shared.wall(), &mut effects)?,
+        _ => shared.topics().create_on_send(first_send, shared.wall(), effects)?,
     };
     let retry = group.as_ref().map(|(name, view)| RetryFacts {
         group: view.as_deref(),
         holds_any_lock: shared.locks().holds_any(name, shared.now()),
     });
     let mut queues = QueueCache::default();
-    sends.add(shared, settings, &mut queues, &incoming, &topic, retry, reply)?;
-    ensure_dead_letter_topic(shared, sends, &mut effects)?;
-    shared.carry_out_now(effects).await.map_err(|what| BrokerError::StoreFailed { what })?;
-    Ok(permit)
+    sends.add(shared, settings, &mut queues, incoming, &topic, retry, reply)?;
+    ensure_dead_letter_topic(shared, sends, effects)
 }
 
 /// A message that goes to the dead letters needs their topic in the routes.
-fn ensure_dead_letter_topic(
-    shared: &Shared,
-    sends: &SendBatch,
-    effects: &mut Vec<crate::broker::Effect>,
-) -> Result<(), BrokerError> {
+fn ensure_dead_letter_topic(shared: &Shared, sends: &SendBatch, effects: &mut Vec<Effect>) -> Result<(), BrokerError> {
     for item in &sends.records.items {
         let topic = item.queue.topic();
         if names::is_dlq_topic(topic) {
