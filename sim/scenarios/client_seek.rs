@@ -24,7 +24,7 @@ pub const SEEK: Scenario = Scenario {
     story: "members go on elsewhere in their queues while calls run and others join and leave: the group goes on from there, \
             and nothing that ends late moves it",
     draft: |d| {
-        d.nameservers(1..=1).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
+        d.in_memory().nameservers(1..=1).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
     },
     play: |world, plan| seek(world, plan).boxed_local(),
 };

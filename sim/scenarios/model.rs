@@ -22,7 +22,7 @@ pub const MODEL: Scenario = Scenario {
     name: "model",
     story: "random requests of three clients, restarts between them; every answer is the one of the reference model",
     draft: |d| {
-        d.flush(&[SyncFlush, AsyncFlush]).set("flushConsumerOffsetInterval", 5_000);
+        d.in_memory().flush(&[SyncFlush, AsyncFlush]).set("flushConsumerOffsetInterval", 5_000);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };

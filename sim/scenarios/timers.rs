@@ -66,8 +66,8 @@ pub const UNREADABLE: Scenario = Scenario::new(
     "all is read from the disk, which fails at that now and then: what is due meanwhile comes afterwards",
     |d| {
         d.set("accessMessageInMemoryMaxRatio", 0).set("recallMessageEnable", true);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]).delayed(300).timed(600, 500..=5_000).recalled(100);
-        d.faults(4..=10, &["read_errors"]);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]).delayed(300).timed(600, 500..=5_000).recalled(300);
+        d.faults(10..=30, &["read_errors"]);
     },
 );
 

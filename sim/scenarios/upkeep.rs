@@ -1,5 +1,7 @@
-//! What the log writer owes when no further send reminds it.
+//! What a broker owes when no further request reminds it, and what must not pile up meanwhile.
 
+use std::future::poll_fn;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,10 +10,11 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::AsyncFlush;
 use metaq::proto::remoting::response;
 
-use super::slaves::{end_well, send_to};
+use super::slaves::{begin_in_sync, end_well, send_to};
 use crate::checkers::{acknowledged_kept, Violation};
-use crate::cluster::Cluster;
-use crate::plan::Plan;
+use crate::cluster::{Cluster, NAMESERVER_PORT};
+use crate::judge::judge;
+use crate::plan::{Expect, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
@@ -34,6 +37,25 @@ pub const SET_BACK: Scenario = Scenario {
         d.set("syncFlushTimeout", 1_000);
     },
     play: |world, plan| set_back(world, plan).boxed_local(),
+};
+
+/// A part of the log comes while the one before is synced.
+pub const SLAVE_SYNCS: Scenario = Scenario {
+    name: "slave_syncs_at_once",
+    story: "SYNC_MASTER, SYNC_FLUSH, no fault: no send waits for the slave's next periodic sync",
+    draft: |d| {
+        d.slaves(1..=1).set("brokerRole", "SYNC_MASTER").set("flushIntervalCommitLog", 60_000);
+        d.producers(2..=4, 40..=80, &[1]).expect(Expect::NoFailures);
+    },
+    play: |world, plan| slave_syncs(world, plan).boxed_local(),
+};
+
+/// An outage that lasts.
+pub const NAMESERVER_OUT: Scenario = Scenario {
+    name: "nameserver_out",
+    story: "for five minutes a NameServer hangs up or says nothing: a broker tries no more often and holds no more connections",
+    draft: |_| {},
+    play: |world, plan| nameserver_out(world, plan).boxed_local(),
 };
 
 /// The log and the queues are synced by then.
@@ -73,5 +95,40 @@ async fn set_back(world: World, plan: Arc<Plan>) -> Verdict {
             "waits do not follow the wall clock",
             format!("answer: {code:?}, queues synced: {synced}"),
         )),
+    }
+}
+
+async fn slave_syncs(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = begin_in_sync(&world, &plan).await?;
+    let workload = Workload::start(&cluster, &plan);
+    workload.finished().await;
+    cluster.find_all().await;
+    judge(&plan, &world, workload.acknowledged())
+}
+
+async fn nameserver_out(world: World, plan: Arc<Plan>) -> Verdict {
+    /// One every five seconds, and one in each period of ten or more.
+    const TRIES_MAX: usize = 60 + 30;
+    /// The one under way and the one before, and one whose end is on its way.
+    const OPEN_MAX: usize = 3;
+    let node = Cluster::start(&world, &plan).await.nameservers[0];
+    world.kill(node);
+    world.restart(node);
+    let address = SocketAddr::new(world.ip(node).into(), NAMESERVER_PORT);
+    let mut listener = world.env(node).net.listen(address).await.expect("nothing runs there");
+    let (hangs_up, end) = (world.random("outage").chance(500), world.now() + Duration::from_secs(300));
+    let (mut tries, open) = (0, Arc::new(()));
+    while world.now() < end {
+        let (mut stream, _) = listener.accept().await.expect("no fault");
+        tries += 1;
+        let counted = Arc::clone(&open);
+        world.spawn(node, async move {
+            while !hangs_up && matches!(poll_fn(|cx| stream.poll_read(cx, &mut [0; 4096])).await, Ok(1..)) {}
+            drop(counted);
+        });
+    }
+    match Arc::strong_count(&open) - 1 {
+        ..=OPEN_MAX if tries <= TRIES_MAX => Ok(()),
+        open => Err(Violation::new("nothing piles up", format!("{tries} connections came, {open} are open"))),
     }
 }

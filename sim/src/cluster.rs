@@ -26,7 +26,8 @@ use crate::plan::{broker_name, Client, Plan};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
-const NAMESERVER_PORT: u16 = 9876;
+/// Where NameServers listen.
+pub const NAMESERVER_PORT: u16 = 9876;
 const BROKER_PORT: u16 = 10_911;
 /// Where masters serve slaves.
 pub const HA_PORT: u16 = 10_912;

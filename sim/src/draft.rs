@@ -124,6 +124,11 @@ impl Draft {
         self
     }
 
+    /// The whole log counts as being in memory. Else a group without an offset is told "not found", as by RocketMQ, and not 0.
+    pub fn in_memory(&mut self) -> &mut Draft {
+        self.set("accessMessageInMemoryMaxRatio", 40)
+    }
+
     /// A setting of all brokers.
     pub fn set(&mut self, key: &str, value: impl ToString) -> &mut Draft {
         self.plan.settings.insert(key.to_owned(), value.to_string());

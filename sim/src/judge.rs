@@ -1,5 +1,6 @@
 //! What a plan's history must satisfy in the end.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metaq::env::Canary;
@@ -8,7 +9,7 @@ use crate::checkers::{
     acknowledged_kept, all_delivered, delayed_on_time, follow, handed_back_again, messages_intact, nothing_read_early,
     nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept, timed_on_time, Violation,
 };
-use crate::history::Event;
+use crate::history::{Event, Message};
 use crate::plan::{Client, Expect, Plan};
 use crate::random::Stream;
 use crate::scenarios::Verdict;
@@ -25,6 +26,7 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
+    let delayed = delayed(plan);
     messages_intact(&events)?;
     timed_kept(&timed, if plan.may_lose() { UNSYNCED_FOR } else { Duration::ZERO })?;
     if !plan.moves_clocks() {
@@ -34,9 +36,7 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
         // What was not synced may be gone and its offsets be given out again; what is there must be whole.
         let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
         offsets_dense(&found)?;
-        if !delays(&events) {
-            stored_once(&as_sent(&found))?;
-        }
+        stored_once(&as_sent(&found, &delayed))?;
         if plan.syncs_go_on() {
             synced_kept(&timed, UNSYNCED_FOR)?;
         }
@@ -48,9 +48,9 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
     handed_back_again(&events)?;
-    if !delays(&events) {
-        let sent = as_sent(&events);
-        stored_once(&sent)?;
+    let sent = as_sent(&events, &delayed);
+    stored_once(&sent)?;
+    if delayed.is_empty() {
         follow(&sent)?;
     }
     nothing_read_early(&events)?;
@@ -67,16 +67,21 @@ fn group(client: &Client) -> Option<&str> {
     }
 }
 
-/// Whether some message was delivered after a delay, which is repeated after a crash.
-fn delays(events: &[Event]) -> bool {
-    events.iter().any(|event| matches!(event, Event::Scheduled(..)))
+/// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.
+fn delayed(plan: &Plan) -> BTreeSet<Message> {
+    let sends = plan.clients.iter().flat_map(|client| match client {
+        Client::Producer { sends, .. } => &sends[..],
+        Client::Consumer { .. } => &[],
+    });
+    sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// What is said of messages where they were sent to. One that was handed back lies in its group's retry queue as well, also
-/// if its consumer was told of an error: a failed sync says nothing about what it was to cover.
-fn as_sent(events: &[Event]) -> Vec<Event> {
+/// What is said of undelayed messages where they were sent to. One that was handed back lies in its group's retry queue as
+/// well, also if its consumer was told of an error: a failed sync says nothing about what it was to cover.
+fn as_sent(events: &[Event], delayed: &BTreeSet<Message>) -> Vec<Event> {
     let handed_back = |event: &&Event| event.place().is_some_and(|(queue, _)| queue.topic.starts_with("%RETRY%"));
-    events.iter().filter(|event| !handed_back(event)).cloned().collect()
+    let is_delayed = |event: &&Event| event.message().is_some_and(|message| delayed.contains(&message));
+    events.iter().filter(|event| !handed_back(event) && !is_delayed(event)).cloned().collect()
 }
 
 fn expected(expect: Expect, plan: &Plan, world: &World, events: &[Event], acknowledged: u64) -> Verdict {
@@ -86,7 +91,7 @@ fn expected(expect: Expect, plan: &Plan, world: &World, events: &[Event], acknow
             Err(Violation::new("a calm run has no failures", format!("{acknowledged} of {sends} acknowledged")))
         }
         Expect::NoDuplicates => {
-            let mut seen = std::collections::BTreeSet::new();
+            let mut seen = BTreeSet::new();
             let twice = events.iter().find_map(|event| match event {
                 Event::Consumed(group, message, _) if !seen.insert((group.clone(), *message)) => Some(*message),
                 _ => None,

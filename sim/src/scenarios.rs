@@ -183,6 +183,8 @@ pub const ALL: &[Scenario] = &[
     stalls::NEW_GROUP,
     upkeep::LONG_STALL,
     upkeep::SET_BACK,
+    upkeep::SLAVE_SYNCS,
+    upkeep::NAMESERVER_OUT,
     replication::COPIES,
     replication::LAGGING,
     replication::MASTER_LOST,

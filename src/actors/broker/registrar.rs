@@ -47,18 +47,20 @@ pub enum RegistrarMessage {
     },
     /// The period has passed.
     Tick,
+    /// Time to try those again that failed.
+    Retry,
     /// A slave's master is gone, or another one has come: ask who is the master now.
     LookForMaster,
     /// A promotion was given up: follow the master as before.
     FollowAgain,
-    /// A registration has ended; `connection` serves the next one.
+    /// A registration has ended.
     Registered {
         /// Which NameServer.
         index: usize,
         /// Up to which change it was told.
         change: u64,
-        /// How it ended, if it was taken.
-        accepted: Option<Accepted>,
+        /// That it was taken, or the connection on which it failed, if there was one.
+        outcome: Result<Accepted, Option<ConnectionHandle>>,
     },
     /// Say goodbye to all NameServers and answer.
     Unregister {
@@ -112,12 +114,16 @@ pub struct State {
     followed: Option<Master>,
     /// It is arranged that this slave asks again who is the master.
     look_armed: bool,
+    /// A `Retry` is on its way.
+    retry_armed: bool,
 }
 
 struct NameServer {
     address: String,
     /// What it took last, if the connection still works.
     accepted: Option<Accepted>,
+    /// The connection of the last failed attempt. It stays until there is another one: the route may hang on it.
+    given_up: Option<ConnectionHandle>,
     /// The next registration brings the whole table.
     whole: bool,
     /// Up to which change it was told, or could not be.
@@ -129,6 +135,18 @@ struct NameServer {
     failing: bool,
     /// To a slave: the master that it named last.
     master: Option<Master>,
+}
+
+impl NameServer {
+    /// Closes the connection that was given up, if this attempt had a newer one.
+    fn on_outcome(&mut self, outcome: Result<Accepted, Option<ConnectionHandle>>) -> Option<Accepted> {
+        let (older, accepted) = match outcome {
+            Ok(accepted) => (self.given_up.take(), Some(accepted)),
+            Err(connection) => (self.given_up.replace(connection?), None),
+        };
+        older.iter().for_each(ConnectionHandle::close);
+        accepted
+    }
 }
 
 impl Actor for Registrar {
@@ -146,6 +164,7 @@ impl Actor for Registrar {
         let nameservers = settings.config.name_servers().map(|address| NameServer {
             address: address.to_owned(),
             accepted: None,
+            given_up: None,
             whole: true,
             told: 0,
             busy: false,
@@ -164,6 +183,7 @@ impl Actor for Registrar {
             said: LogLimit::new(SAY_EVERY),
             followed: None,
             look_armed: false,
+            retry_armed: false,
         })
     }
 
@@ -184,6 +204,14 @@ impl Actor for Registrar {
                 state.said.on_tick(state.shared.now());
                 state.register_all(&myself);
             }
+            RegistrarMessage::Retry => {
+                state.retry_armed = false;
+                for index in 0..state.nameservers.len() {
+                    if state.nameservers[index].failing && !state.nameservers[index].busy {
+                        state.register(&myself, index);
+                    }
+                }
+            }
             RegistrarMessage::LookForMaster => {
                 state.look_armed = false;
                 if state.shared.role.is_slave() {
@@ -195,7 +223,8 @@ impl Actor for Registrar {
                 state.followed = None;
                 state.follow();
             }
-            RegistrarMessage::Registered { index, change, accepted } => {
+            RegistrarMessage::Registered { index, change, outcome } => {
+                let accepted = state.nameservers[index].on_outcome(outcome);
                 state.registered(&myself, index, change, accepted);
             }
             RegistrarMessage::Unregister { reply } => {
@@ -241,14 +270,18 @@ impl State {
         let myself = myself.clone();
         let change = self.change;
         ractor::concurrency::spawn(async move {
-            let accepted = match register_with(&shared, &myself, &address, known, whole, limit).await {
-                Ok(accepted) => Some(accepted),
-                Err(error) => {
-                    tracing::debug!(nameserver = address, error = format!("{error:#}"), "a registration failed");
-                    None
-                }
+            let failed = |connection, error: anyhow::Error| {
+                tracing::debug!(nameserver = address, error = format!("{error:#}"), "a registration failed");
+                connection
             };
-            let _ = myself.cast(RegistrarMessage::Registered { index, change, accepted });
+            let outcome = match reach(&shared, &myself, &address, known).await {
+                Ok((connection, told)) => {
+                    let accepted = register_on(&shared, connection.clone(), told.filter(|_| !whole), limit).await;
+                    accepted.map_err(|error| failed(Some(connection), error))
+                }
+                Err(error) => Err(failed(None, error)),
+            };
+            let _ = myself.cast(RegistrarMessage::Registered { index, change, outcome });
         });
     }
 
@@ -287,8 +320,8 @@ impl State {
         }
         if std::mem::take(&mut nameserver.again) {
             self.register(myself, index);
-        } else if failing {
-            myself.send_after(RETRY_AFTER, || RegistrarMessage::Tick);
+        } else if failing && !std::mem::replace(&mut self.retry_armed, true) {
+            myself.send_after(RETRY_AFTER, || RegistrarMessage::Retry);
         }
         self.answer_told();
         self.follow();
@@ -372,21 +405,26 @@ impl State {
     }
 }
 
-async fn register_with(
+/// A connection to a NameServer, and what it was told over that one.
+async fn reach(
     shared: &Shared,
     registrar: &ActorRef<RegistrarMessage>,
     address: &str,
     known: Option<Accepted>,
-    whole: bool,
+) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
+    if let Some(known) = known.filter(|known| !known.connection.is_closed()) {
+        return Ok((known.connection, Some(known.topics)));
+    }
+    let notices = Arc::new(Notices { registrar: registrar.clone() });
+    Ok((connect(&shared.env, address, notices, CONNECT_LIMIT).await?, None))
+}
+
+async fn register_on(
+    shared: &Shared,
+    connection: ConnectionHandle,
+    told: Option<ToldTopics>,
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
-    let (connection, told) = match known.filter(|known| !known.connection.is_closed()) {
-        Some(known) => (known.connection, Some(known.topics).filter(|_| !whole)),
-        None => {
-            let notices = Arc::new(Notices { registrar: registrar.clone() });
-            (connect(&shared.env, address, notices, CONNECT_LIMIT).await?, None)
-        }
-    };
     // Taken now, not when the registration was asked for: what arrives last is then the newest.
     let began = shared.now();
     let (command, topics) = registration(shared, told);

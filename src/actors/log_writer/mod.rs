@@ -329,7 +329,9 @@ impl State {
             Ok(flushed) => {
                 self.dispatch.notify();
                 self.signal.notify();
-                if self.waiting.on_flushed(flushed, self.quorum_position()) {
+                self.waiting.on_flushed(flushed, self.quorum_position());
+                // Also if no send waits here: a master waits for its slave, and consumers for everything.
+                if self.options.flush == FlushMode::Sync {
                     self.start_sync(myself);
                 }
             }

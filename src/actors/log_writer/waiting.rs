@@ -40,13 +40,12 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// The log is synced up to `flushed` and replicated up to `replicated`. Whether anything still waits for a sync.
-    pub(super) fn on_flushed(&mut self, flushed: PhysicalOffset, replicated: u64) -> bool {
+    /// The log is synced up to `flushed` and replicated up to `replicated`.
+    pub(super) fn on_flushed(&mut self, flushed: PhysicalOffset, replicated: u64) {
         while let Some(batch) = pop_if(&mut self.for_sync, |batch| batch.end <= flushed) {
             self.synced(batch);
         }
         self.on_replicated(replicated);
-        !self.for_sync.is_empty()
     }
 
     /// The log is replicated up to `replicated`.
