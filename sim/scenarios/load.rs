@@ -24,7 +24,7 @@ pub const OVERLOAD: Scenario = Scenario::new(
     "SYNC_FLUSH: many producers and small bounds; sends are refused or late, nothing acknowledged is lost",
     |d| {
         d.set("inFlightBytesPerSession", 4 << 10).set("inFlightBytesPerBroker", 8 << 10).set("parkedPullsMax", 2);
-        d.consumer(GROUP, 0).producers(8..=16, 400..=800, &[1]).bytes(1_500..=2_000);
+        d.consumer(GROUP, 0).producers(8..=16, 400..=800, &[1]).sizes(1_500..=2_000);
         d.faults(0..=3, &["stall", "slow_disk", "kill", "clients_stampede"]);
     },
 );

@@ -4,11 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::FutureExt;
+use metaq::broker::metadata_sync::HOLD_MS;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use metaq::proto::remoting::requests::GetMaxOffset;
+use metaq::proto::remoting::{request, Command};
 
-use super::slaves::nothing_lost;
-use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once};
-use crate::cluster::{Cluster, GROUP};
+use super::slaves::{ask, nothing_lost};
+use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
+use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
@@ -109,11 +112,13 @@ pub const EXPIRED: Scenario = Scenario {
     draft: |d| {
         d.slaves(1..=2).flush(&[SyncFlush, AsyncFlush]).producers(1..=2, 100..=300, &[40]).sizes(100..=2_000);
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
+        // All queues but one fall quiet.
+        d.each_send(|send| send.queue *= u32::from(send.message % 10_000 < 40));
         let hours: Vec<String> = (0..24).map(|hour| format!("{hour:02}")).collect();
         d.set("fileReservedTime", 0).set("deleteWhen", hours.join(";"));
         d.fault(1..=3, "away", |d| {
             let machine = d.random.pick(&d.roster.slaves).clone();
-            Fault::Process(ProcessFault::Kill { machine, down_us: d.random.between(500_000, 10_000_000) })
+            Fault::Process(ProcessFault::Kill { machine, down_us: d.random.between(500_000, 20_000_000) })
         });
         d.faults(0..=2, &["cut", "kill"]);
     },
@@ -243,5 +248,26 @@ async fn expired(world: World, plan: Arc<Plan>) -> Verdict {
     faults::heal(&world);
     all_take_messages(&cluster, &[0], bounds.registered, "a healed broker takes messages").await?;
     logs_become_equal(&cluster, COPIED_WITHIN).await?;
+    world.sleep(Duration::from_millis(HOLD_MS as u64) * 2).await;
+    numbers_agree(&cluster).await?;
     messages_intact(&world.history().events())
+}
+
+/// Each slave would give the next message of each queue the number that its master would.
+async fn numbers_agree(cluster: &Cluster) -> Verdict {
+    for queue_id in 0..QUEUES as i32 {
+        let question = GetMaxOffset { topic: TOPIC.into(), queue_id, committed: true };
+        let mut ends = Vec::new();
+        for node in cluster.members() {
+            let answer = ask(cluster, node, Command::request(request::GET_MAX_OFFSET).with_ext(&question)).await;
+            ends.push(answer.and_then(|answer| answer.ext("offset").map(str::to_owned)));
+        }
+        if ends.iter().any(|end| end.is_none() || *end != ends[0]) {
+            return Err(Violation::new(
+                "slaves show what their master shows",
+                format!("queue {queue_id} ends at {ends:?}"),
+            ));
+        }
+    }
+    Ok(())
 }

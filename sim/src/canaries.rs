@@ -100,6 +100,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PullsForCommits, "registers", &["registers are linearizable"]),
     row(Canary::OffsetsAboveEnd, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OffsetsAboveEnd, "promotion_behind_group", &[DELIVERED]),
+    row(Canary::ExpiredQueuesForgotten, "replication_expired", &[SHOWN]),
     row(Canary::OldMasterNotTold, "superseded_master_returns", &["a broker has one master"]),
     row(Canary::NewGroupAtEnd, "members", &["consumers skip nothing", DELIVERED]),
     row(Canary::TopicNotSaved, "members", &["topics are kept"]),

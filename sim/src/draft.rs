@@ -208,12 +208,11 @@ impl Draft {
         self
     }
 
-    /// Sizes of all bodies.
-    pub fn bytes(&mut self, range: RangeInclusive<u64>) -> &mut Draft {
-        let mut random = self.random("bytes");
+    /// Changes every send drawn so far.
+    pub fn each_send(&mut self, mut change: impl FnMut(&mut Send)) -> &mut Draft {
         for client in &mut self.plan.clients {
             if let Client::Producer { sends, .. } = client {
-                sends.iter_mut().for_each(|send| send.bytes = random.between(*range.start(), *range.end()) as u32);
+                sends.iter_mut().for_each(&mut change);
             }
         }
         self
@@ -316,12 +315,7 @@ impl Draft {
     /// All bodies have a size in this range.
     pub fn sizes(&mut self, bytes: RangeInclusive<u64>) -> &mut Draft {
         let mut random = self.random("sizes");
-        for client in &mut self.plan.clients {
-            if let Client::Producer { sends, .. } = client {
-                sends.iter_mut().for_each(|send| send.bytes = random.between(*bytes.start(), *bytes.end()) as u32);
-            }
-        }
-        self
+        self.each_send(|send| send.bytes = random.between(*bytes.start(), *bytes.end()) as u32)
     }
 
     /// Changes every fault drawn so far.

@@ -65,6 +65,8 @@ pub enum BrokerError {
     Rejected,
     #[error("[OVERLOAD]system busy, start flow control for a while")]
     Overload,
+    #[error("topic[{topic}] is being deleted: try again")]
+    TopicBeingDeleted { topic: String },
     #[error("broker unable to service, until {until_ms}")]
     NotAcceptingYet { until_ms: i64 },
     #[error(
@@ -258,7 +260,12 @@ impl BrokerError {
             MessageIllegal { .. } | TimerIllegal { .. } | BatchToRetryTopic { .. } | BatchBody { .. } => {
                 code::MESSAGE_ILLEGAL
             }
-            Rejected | Overload | TableFull { .. } | NotOnThisSlave { .. } | NotSyncedYet => code::SYSTEM_BUSY,
+            Rejected
+            | Overload
+            | TopicBeingDeleted { .. }
+            | TableFull { .. }
+            | NotOnThisSlave { .. }
+            | NotSyncedYet => code::SYSTEM_BUSY,
             TransactionEnded { .. }
             | TransactionEndedBefore { .. }
             | TransactionImmune { .. }

@@ -106,7 +106,9 @@ pub fn plan(
         asked => asked,
     };
     let level = rules.levels.clamp(level.max(1));
-    let retry_queue = (random % group.retry_queues().max(1) as u64).to_string();
+    // The group may have asked for more queues after its topic was made.
+    let queues = group.retry_queues().min(retry_topic.read_queues()).min(retry_topic.write_queues());
+    let retry_queue = (random % queues.max(1) as u64).to_string();
     let level_text = level.to_string();
     edits.push(Edit::Set(properties::DELAY, &level_text));
     edits.push(Edit::Set(properties::REAL_TOPIC, retry_name));

@@ -69,6 +69,8 @@ pub enum Canary {
     PullsForCommits,
     /// After a crash or a promotion offsets above the end of their queue stay.
     OffsetsAboveEnd,
+    /// A slave does not learn the numbers of queues whose records it never got.
+    ExpiredQueuesForgotten,
     /// A new group begins at the end of a young queue.
     NewGroupAtEnd,
     /// A topic is acknowledged before it is saved.

@@ -89,6 +89,11 @@ impl Replicas {
         }
     }
 
+    /// Whether the slave counts by any connection.
+    pub fn knows(&self, id: SlaveId) -> bool {
+        self.slaves.contains_key(&id)
+    }
+
     /// Whether the slave counts by this connection, and no later one has taken its place.
     pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
         self.slaves.get(&id).is_some_and(|slave| slave.connection == connection)

@@ -100,7 +100,11 @@ impl RouteTable {
         new: &Registration<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        self.admit(new)?;
+        if let Err(refusal) = self.admit(new) {
+            // One topic too many must not cost a living broker all the others.
+            self.heard(now, connection, new.broker, new.address);
+            return Err(refusal);
+        }
         let name = self.name_of(new.broker);
         let group = self.brokers.entry(name.clone()).or_default();
         if let Some(member) = group.members.get_mut(&new.broker_id).filter(|member| is_late(member, connection, new)) {

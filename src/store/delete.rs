@@ -91,7 +91,7 @@ impl Store {
             queue.mark_deleted();
             self.files.forget(queue);
         }
-        self.queue_deleted.fetch_or(!queues.is_empty(), Ordering::AcqRel);
+        self.queues_changed.fetch_or(!queues.is_empty(), Ordering::AcqRel);
     }
 
     async fn note_deleted(&self, topic: &str, deleted_at: Option<u64>) -> Result<(), StoreError> {

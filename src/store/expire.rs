@@ -12,6 +12,7 @@ use super::error::{Refusal, StoreError};
 use super::handle::Store;
 use super::retention::{local_hour, DiskGuard, Observation, RetentionEffect, Segment};
 use crate::env::{Canary, Millis};
+use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
 
 /// Queues looked at before others get their turn.
@@ -65,6 +66,18 @@ impl Store {
             Ok(Segment { base, len, modified })
         });
         facts.collect::<io::Result<_>>().map_err(StoreError::io("look at the commit log's files"))
+    }
+
+    /// Queues that had messages and have no record left: a copy of the log does not tell how their numbers go on.
+    pub fn expired_queues(&self) -> ExpiredQueues {
+        let (mut expired, log_min) = (ExpiredQueues::default(), self.log.min());
+        for queue in self.queues.all() {
+            let extent = queue.extent();
+            if extent.next > 0 && extent.last_end <= log_min {
+                expired.next.entry(queue.topic().to_string()).or_default().insert(queue.id(), extent.next);
+            }
+        }
+        expired
     }
 
     /// Refuses sends because a disk is too full, with this reason; `None` takes them again.

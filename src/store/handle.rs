@@ -34,8 +34,8 @@ pub struct Store {
     pub(crate) dispatched: AtomicU64,
     /// Records below this have their queue entries in synced files, says the saved queue table.
     pub(crate) queues_synced: AtomicU64,
-    /// A topic has been deleted since the queue table was saved: its queues must not be missed.
-    pub(crate) queue_deleted: AtomicBool,
+    /// Since the queue table was saved, queues were deleted or renumbered, of which the log says nothing.
+    pub(crate) queues_changed: AtomicBool,
     /// Held over saves of the file; nothing else is asked for meanwhile.
     pub(crate) deleted_topics: futures::lock::Mutex<DeletedTopics>,
     /// Records at or above this wait in the log for something, and stay.

@@ -7,7 +7,11 @@ use super::index::KeyQuery;
 use crate::env::Millis;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed};
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
 use crate::proto::PhysicalOffset;
+
+/// Bytes of records in one answer, at most, unless the first is longer: a frame, less room for its header.
+const ANSWER_BYTES_MAX: usize = MAX_FRAME_LEN - 4096;
 
 /// What [`Store::query_by_key`] found, besides the records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -22,16 +26,23 @@ pub struct QueryAnswer {
 
 impl Store {
     /// Appends to `out` the newest records of a topic that have a key, or this unique key, oldest first. Each record
-    /// has been compared with topic and key: a hash alone finds nothing (IDX-1). None is above the confirmed position.
+    /// has been compared with topic and key: a hash alone finds nothing (IDX-1). None is above the confirmed position,
+    /// and all fit one frame.
     pub fn query_by_key(&self, query: &KeyQuery<'_>, out: &mut Vec<u8>) -> Result<QueryAnswer, StoreError> {
         let Some(index) = &self.index else { return Ok(QueryAnswer::default()) };
         let mut record = Vec::new();
-        let mut failed = None;
+        let (mut failed, mut bytes) = (None, 0);
         let found = index.query(query, &mut |at| {
+            if bytes > ANSWER_BYTES_MAX {
+                return false;
+            }
             record.clear();
             match self.record_at(at, &mut record) {
-                Ok(()) => answers(&record, at, query),
-                Err(StoreError::NoRecord { .. }) => false,
+                Ok(()) if answers(&record, at, query) => {
+                    bytes += record.len();
+                    bytes <= ANSWER_BYTES_MAX.max(record.len())
+                }
+                Ok(()) | Err(StoreError::NoRecord { .. }) => false,
                 Err(error) => {
                     failed = Some(error);
                     false

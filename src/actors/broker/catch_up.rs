@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use super::shared::Shared;
-use crate::actors::net::{connect, NoRequests};
+use crate::actors::net::{connect, NoRequests, OwnedConnection};
 use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
@@ -193,8 +193,7 @@ pub async fn ask(shared: &Shared, address: &str, command: Command, limit: Durati
 
 /// The same without shared state.
 pub async fn ask_at(env: &Env, address: &str, command: Command, limit: Duration) -> Option<Command> {
-    let connection = connect(env, address, Arc::new(NoRequests), LIMIT).await.ok()?;
+    let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), LIMIT).await.ok()?);
     let answer = connection.call(&*env.clock, command, limit).await;
-    connection.close();
     answer.ok().filter(|answer| answer.code == response::SUCCESS)
 }

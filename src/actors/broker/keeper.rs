@@ -298,6 +298,7 @@ impl State {
             Effect::ForgetTopicOffsets { topic } => {
                 shared.offsets().remove_topic(topic);
                 shared.statistics.forget_topic(topic);
+                shared.topics().on_deleted(topic);
             }
             Effect::ForgetGroupOffsets { group } => {
                 shared.offsets().remove_group(group);

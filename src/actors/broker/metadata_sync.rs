@@ -15,13 +15,13 @@ use super::delay::DelayMessage;
 use super::registrar::RegistrarMessage;
 use super::shared::Shared;
 use super::timer::ApacheProgress;
-use crate::actors::net::{connect, ConnectionHandle, NoRequests};
+use crate::actors::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::broker::metadata_sync::{rest_ms, Marks, Tables, ASK_EVERY_MS, HOLD_MS, RETRY_MS};
 use crate::env::Canary;
 use crate::ha::group::ReplicaGroup;
 use crate::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, DeletedTopics, KvTable,
-    SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, DeletedTopics, ExpiredQueues,
+    KvTable, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::requests::MetadataMarks;
@@ -64,7 +64,7 @@ pub enum MetadataSyncMessage {
 /// What a question brought.
 pub struct Copied {
     /// Serves the next question.
-    connection: ConnectionHandle,
+    connection: OwnedConnection,
     /// How far the master's tables were when it answered; `None` of an Apache master.
     marks: Option<Marks>,
     /// The connection was made for this question.
@@ -76,6 +76,8 @@ pub struct Copied {
     group: Option<ReplicaGroup>,
     topics: Option<TopicConfigSerializeWrapper>,
     deleted: Option<DeletedTopics>,
+    /// With where the own log began when they were asked for.
+    expired: Option<(ExpiredQueues, PhysicalOffset)>,
     groups: Option<SubscriptionGroupWrapper>,
     offsets: Option<ConsumerOffsetSerializeWrapper>,
     delays: Option<DelayOffsetSerializeWrapper>,
@@ -100,13 +102,15 @@ pub struct State {
     arguments: MetadataSyncArguments,
     master: Option<String>,
     round: u64,
-    connection: Option<ConnectionHandle>,
+    connection: Option<OwnedConnection>,
     /// How far the tables are that were taken over last.
     seen: Option<Marks>,
     /// The process of the master that they came from.
     incarnation: Option<u64>,
     /// What an Apache master has delivered of timed messages; kept once the log is here that has the copies.
     timed: Option<ApacheProgress>,
+    /// Where the own log began when the master last told of its expired queues.
+    numbered_at: Option<PhysicalOffset>,
     copying: Trouble,
 }
 
@@ -128,6 +132,7 @@ impl Actor for MetadataSync {
             seen: None,
             incarnation: None,
             timed: None,
+            numbered_at: None,
             copying: Trouble::default(),
         })
     }
@@ -174,9 +179,9 @@ impl State {
     fn ask(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
         let Some(address) = self.master.clone() else { return };
         let (shared, seen, round) = (Arc::clone(&self.arguments.shared), self.seen, self.round);
-        let (connection, myself) = (self.connection.take(), myself.clone());
+        let (connection, numbered_at, myself) = (self.connection.take(), self.numbered_at, myself.clone());
         ractor::concurrency::spawn(async move {
-            let outcome = copy(&shared, &address, connection, seen).await.map(Box::new);
+            let outcome = copy(&shared, &address, connection, seen, numbered_at).await.map(Box::new);
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(MetadataSyncMessage::Asked { round, outcome });
         });
@@ -219,6 +224,7 @@ impl State {
             group,
             topics,
             deleted,
+            expired,
             groups,
             offsets,
             delays,
@@ -233,6 +239,10 @@ impl State {
             self.delete(deleted).await;
         }
         let shared = &self.arguments.shared;
+        if let Some((expired, own_min)) = expired.filter(|_| !shared.env.canary(Canary::ExpiredQueuesForgotten)) {
+            shared.writer.number_on(expired);
+            self.numbered_at = Some(own_min);
+        }
         if let Some(topics) = topics {
             shared.topics().follow(topics, anew, &mut effects);
         }
@@ -285,14 +295,15 @@ impl State {
 async fn copy(
     shared: &Shared,
     address: &str,
-    connection: Option<ConnectionHandle>,
+    connection: Option<OwnedConnection>,
     seen: Option<Marks>,
+    numbered_at: Option<PhysicalOffset>,
 ) -> anyhow::Result<Copied> {
     let known = connection.filter(|connection| !connection.is_closed());
     let connected = known.is_none();
     let connection = match known {
         Some(connection) => connection,
-        None => connect(&shared.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?,
+        None => OwnedConnection(connect(&shared.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?),
     };
     let clock = &*shared.env.clock;
     let question = MetadataMarks { broker_id: shared.role.broker_id() as i64, ..header(seen) };
@@ -318,10 +329,29 @@ async fn copy(
         Some(_) => None,
         None => ApacheProgress::ask(&connection, clock, TABLE_LIMIT).await?,
     };
+    // A log that begins anew has missed records, of some queues all; and a deletion takes the numbers of a newer topic.
+    let own_min = shared.store.min();
+    let has_missed =
+        marks.is_some() && log_min > Some(PhysicalOffset(0)) && (wanted.topics || numbered_at != Some(own_min));
+    let expired = table(shared, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
     // Behind the topics: whatever is missing among them has been noted as deleted.
     let deleted = table(shared, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
     let took = clock.monotonic().saturating_sub(begun);
-    Ok(Copied { connection, marks, connected, took, log_min, group, topics, deleted, groups, offsets, delays, timed })
+    Ok(Copied {
+        connection,
+        marks,
+        connected,
+        took,
+        log_min,
+        group,
+        topics,
+        deleted,
+        expired,
+        groups,
+        offsets,
+        delays,
+        timed,
+    })
 }
 
 /// Where the master's log begins, as its answer to the question for changes says; an Apache master is asked for it.

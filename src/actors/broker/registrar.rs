@@ -16,7 +16,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 use super::shared::Shared;
-use crate::actors::net::{connect, ConnectionHandle, Output, Service};
+use crate::actors::net::{connect, ConnectionHandle, Output, OwnedConnection, Service};
 use crate::broker::role::MASTER_ID;
 use crate::env::{LogLimit, Millis};
 use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
@@ -123,7 +123,7 @@ struct NameServer {
     /// What it took last, if the connection still works.
     accepted: Option<Accepted>,
     /// The connection of the last failed attempt. It stays until there is another one: the route may hang on it.
-    given_up: Option<ConnectionHandle>,
+    given_up: Option<OwnedConnection>,
     /// The next registration brings the whole table.
     whole: bool,
     /// Up to which change it was told, or could not be.
@@ -140,12 +140,11 @@ struct NameServer {
 impl NameServer {
     /// Closes the connection that was given up, if this attempt had a newer one.
     fn on_outcome(&mut self, outcome: Result<Accepted, Option<ConnectionHandle>>) -> Option<Accepted> {
-        let (older, accepted) = match outcome {
-            Ok(accepted) => (self.given_up.take(), Some(accepted)),
-            Err(connection) => (self.given_up.replace(connection?), None),
+        self.given_up = match &outcome {
+            Ok(_) => None,
+            Err(connection) => Some(OwnedConnection(connection.clone()?)),
         };
-        older.iter().for_each(ConnectionHandle::close);
-        accepted
+        outcome.ok()
     }
 }
 

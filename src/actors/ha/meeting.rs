@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::master_link::MasterLink;
 use super::replica::{End, Following, CONNECT_LIMIT};
 use crate::actors::log_writer::Change;
-use crate::actors::net::{connect, NoRequests};
+use crate::actors::net::{connect, NoRequests, OwnedConnection};
 use crate::ha::follower::Protocol;
 use crate::proto::body::{from_slice, KvTable};
 use crate::proto::ha::switch::MasterHandshake;
@@ -106,10 +106,9 @@ impl Following {
     /// Where the master's log begins and ends, if it answers.
     async fn extent(&self) -> Option<(u64, u64)> {
         let (env, address) = (self.ha.env(), self.master.address.as_ref()?);
-        let connection = connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await.ok()?;
+        let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), CONNECT_LIMIT).await.ok()?);
         let question = Command::request(request::GET_BROKER_RUNTIME_INFO);
         let answer = connection.call(&*env.clock, question, CONNECT_LIMIT).await;
-        connection.close();
         let answer = answer.ok().filter(|answer| answer.code == response::SUCCESS)?;
         let table = from_slice::<KvTable>(&answer.body).ok()?.table;
         let number = |key: &str| table.get(key)?.parse().ok();

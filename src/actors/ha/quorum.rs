@@ -126,6 +126,11 @@ impl Quorum {
         self.tell();
     }
 
+    /// See [`Replicas::knows`].
+    pub fn knows(&self, id: SlaveId) -> bool {
+        self.replicas().knows(id)
+    }
+
     /// See [`Replicas::is_current`].
     pub fn is_current(&self, id: SlaveId, connection: u64) -> bool {
         self.replicas().is_current(id, connection)

@@ -156,16 +156,13 @@ impl Session {
         let Some(acked) = self.link.acked().filter(|_| self.link.reports() != self.reports) else { return };
         self.reports = self.link.reports();
         let quorum = self.ha.quorum();
-        let id = *self.slave.get_or_insert_with(|| {
-            let id = match self.link.slave() {
-                Some(slave) => SlaveId::Broker(slave.broker_id),
-                None => SlaveId::Machine(self.peer.ip()),
-            };
+        let id = self.link.slave().map_or(SlaveId::Machine(self.peer.ip()), |slave| SlaveId::Broker(slave.broker_id));
+        // Another plain slave of this machine may have taken this one's place, and left.
+        if self.slave.replace(id).is_none() || matches!(id, SlaveId::Machine(_)) && !quorum.knows(id) {
             let counts = self.link.slave().is_none_or(|slave| !slave.async_learner);
             tracing::info!(peer = %self.peer, slave = ?id, acked, "a slave follows");
             quorum.connected(id, self.number, self.peer.to_string(), counts);
-            id
-        });
+        }
         quorum.acked(id, self.number, acked);
     }
 

@@ -5,6 +5,7 @@ use tokio::sync::oneshot;
 
 use super::{LogMessage, State};
 use crate::ha::part_buffer::PartBuffer;
+use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
 use crate::store::{FlushMode, LogWriter, ReplicateError, StoreError};
 
@@ -72,6 +73,13 @@ impl State {
         self.must_sync |= self.options.flush == FlushMode::Sync && writer.end() > before;
         let _ = reply.send(Replicated { rest: bytes, result });
         self.after_write(myself)
+    }
+
+    pub(super) fn number_on(&mut self, expired: &ExpiredQueues) {
+        let writer = self.writer.as_mut().filter(|writer| writer.is_following());
+        if let Some(Err(error)) = writer.map(|writer| writer.number_on(expired)) {
+            tracing::warn!(%error, "queues that have expired on the master do not go on with its numbers here");
+        }
     }
 
     pub(super) fn is_following(&self) -> bool {

@@ -13,6 +13,7 @@ use crate::actors::broker::housekeeper::DispatchSignal;
 use crate::actors::ha::{LogSignal, Quorum};
 use crate::env::Env;
 use crate::ha::part_buffer::PartBuffer;
+use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, AppendResult, Deduplication, LogWriter, StoreError};
 
@@ -121,6 +122,11 @@ impl LogWriterHandle {
     pub fn set_following(&self, following: bool) {
         // A writer that is gone takes nothing anyway.
         let _ = self.actor.cast(LogMessage::SetFollowing { following });
+    }
+
+    /// See [`LogWriter::number_on`]; only while the log follows a master's.
+    pub fn number_on(&self, expired: ExpiredQueues) {
+        let _ = self.actor.cast(LogMessage::NumberOn(expired));
     }
 
     /// Somebody else has changed the store: an idle writer takes up its upkeep, as after any message.

@@ -18,6 +18,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use super::broker::housekeeper::DispatchSignal;
 use super::ha::{LogSignal, Quorum};
 use crate::env::{BuggifySite, Canary, Env};
+use crate::proto::body::ExpiredQueues;
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
     SyncDone,
@@ -55,6 +56,8 @@ pub enum LogMessage {
         /// Gets the outcome.
         reply: tokio::sync::oneshot::Sender<Result<(), StoreError>>,
     },
+    /// These queues of the master have no record left.
+    NumberOn(ExpiredQueues),
     /// Whether this log follows a master's from now on.
     SetFollowing {
         /// If it does, nothing is appended but what the master has.
@@ -198,6 +201,7 @@ impl Actor for LogWriterActor {
                 state.surgery = Some(Surgery { change, reply });
             }
             LogMessage::Operate { .. } => {}
+            LogMessage::NumberOn(expired) => state.number_on(&expired),
             LogMessage::SetFollowing { following } => state.set_following(following),
             LogMessage::SetDeduplication { table } => {
                 if let Some(writer) = &mut state.writer {

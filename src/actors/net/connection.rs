@@ -1,6 +1,7 @@
 //! How the rest of the process reaches a connected peer.
 
 use std::fmt;
+use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,6 +130,23 @@ impl ConnectionHandle {
             mpsc::error::TrySendError::Full(_) => CallError::Busy,
             mpsc::error::TrySendError::Closed(_) => CallError::Closed,
         })
+    }
+}
+
+/// A connection that ends when this is dropped, which one with only handles to it does not.
+pub struct OwnedConnection(pub ConnectionHandle);
+
+impl Deref for OwnedConnection {
+    type Target = ConnectionHandle;
+
+    fn deref(&self) -> &ConnectionHandle {
+        &self.0
+    }
+}
+
+impl Drop for OwnedConnection {
+    fn drop(&mut self) {
+        self.0.close();
     }
 }
 

@@ -9,7 +9,7 @@ mod room;
 mod session;
 
 pub use client::{connect, NoRequests};
-pub use connection::{CallError, ConnectionHandle, Request};
+pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
 pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
 pub use output::{Answer, Output};
 pub use session::Malformed;

@@ -146,7 +146,9 @@ impl Position {
             }
         }
         self.pulled = Some(from);
-        if !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
+        // Who has not said who it is may be a former owner on a new connection.
+        let is_doubtful = by == Who::Other && self.reset.is_some();
+        if !is_doubtful && !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
             self.last_puller = by.client();
         }
         None
@@ -352,6 +354,15 @@ mod tests {
             assert_eq!(position.pull(from, Who::Member(&a), NOW), None);
             assert_eq!(position.pull(from, Who::Member(&b), NOW), None);
         }
+    }
+
+    #[test]
+    fn a_pull_before_the_first_heartbeat_does_not_undo_a_reset() {
+        let ((a, _), mut position) = (clients(), Position::at(900));
+        position.reset(0);
+        position.pull(0, Who::Member(&a), NOW);
+        position.pull(900, Who::Other, NOW);
+        assert_eq!(position.commit(900, Who::Other, None, NOW), Commit::Resetting);
     }
 
     #[test]

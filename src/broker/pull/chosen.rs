@@ -10,7 +10,7 @@ use crate::store::{EntryForFilter, MessageFilter};
 pub struct Chosen<'a> {
     filter: &'a Filter,
     module: Option<&'a Module>,
-    /// What the module has used so far.
+    /// What the filter has used so far.
     fuel: u64,
 }
 
@@ -36,7 +36,10 @@ impl MessageFilter for Chosen<'_> {
         // What is no record goes to whoever asked: nobody can tell here.
         let Ok(Parsed::Record(record)) = record::parse(record, BodyCrc::Trust) else { return true };
         match (self.filter, self.module) {
-            (Filter::Sql(sql), _) => sql.matches(&record.properties()),
+            (Filter::Sql(sql), _) => {
+                self.fuel += sql.cost(record.properties_bytes().len());
+                sql.matches(&record.properties())
+            }
             (Filter::Module(call), Some(module)) => {
                 let decision = module.decide(&call.argument, &record);
                 self.fuel += decision.fuel;

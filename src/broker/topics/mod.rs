@@ -68,6 +68,8 @@ pub struct TopicTable {
     own_system: BTreeSet<String>,
     directory: Arc<Directory<TopicView>>,
     changes: Changes,
+    /// Deletions whose queues are still there. A new topic of such a name would lose its first messages with them.
+    deleting: Vec<Arc<str>>,
     /// On a slave: the master's topics when it was asked last.
     followed: Option<Table<TopicView>>,
     role: Role,
@@ -113,6 +115,7 @@ impl TopicTable {
             own_system: BTreeSet::new(),
             directory: Arc::default(),
             changes: Changes::default(),
+            deleting: Vec::new(),
             followed: None,
             role: Role::master(),
         };
@@ -254,7 +257,9 @@ impl TopicTable {
         };
         let queues = send.default_topic_queue_nums.min(template.write_queues()).max(1);
         let perm = template.config().perm & !permission::INHERIT;
-        self.check_room()?;
+        // Producers take this code for what it is, and ask for the route.
+        self.refuse_deleting(send.topic).map_err(|_| BrokerError::TopicNotExist { topic: send.topic.to_owned() })?;
+        self.check_new(send.topic)?;
         let created =
             self.put(TopicConfig { topic_sys_flag: send.sys_flag, ..TopicConfig::new(send.topic, queues, perm) });
         self.changed(wall, out);
@@ -277,7 +282,7 @@ impl TopicTable {
             Some(found) if found.is_order() || !order => return Ok(found.clone()),
             Some(found) => TopicConfig { order, ..found.config().clone() },
             None => {
-                self.check_room()?;
+                self.check_new(topic)?;
                 let made = TopicConfig::new(topic, queues.clamp(1, QUEUES_MAX), permission::READ | permission::WRITE);
                 TopicConfig { order, topic_sys_flag: sys_flag, ..made }
             }
@@ -327,6 +332,7 @@ impl TopicTable {
                 self.changes.add(Arc::clone(&name));
                 changed = true;
             }
+            self.deleting.push(Arc::clone(&name));
             out.push(Effect::DropQueues { topic: name.clone() });
             out.push(Effect::ForgetTopicOffsets { topic: name });
         }
@@ -334,6 +340,13 @@ impl TopicTable {
             self.changed(wall, out);
         }
         Ok(())
+    }
+
+    /// The effects of a deletion are carried out: the name is free again.
+    pub fn on_deleted(&mut self, topic: &str) {
+        if let Some(place) = self.deleting.iter().position(|name| **name == *topic) {
+            self.deleting.swap_remove(place);
+        }
     }
 
     /// The NameServers have a fixed list of queues for these topics: their order counts more than their availability here,
@@ -358,6 +371,7 @@ impl TopicTable {
         let topic = asked.topic_name.as_str();
         names::validate_topic(topic)?;
         self.refuse_system(topic)?;
+        self.refuse_deleting(topic)?;
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });
         for (name, queues) in [("readQueueNums", asked.read_queue_nums), ("writeQueueNums", asked.write_queue_nums)] {
             if !(0..=QUEUES_MAX).contains(&queues) {
@@ -380,7 +394,19 @@ impl TopicTable {
         Ok(())
     }
 
-    fn check_room(&self) -> Result<(), BrokerError> {
+    fn refuse_deleting(&self, topic: &str) -> Result<(), BrokerError> {
+        match self.deleting.iter().any(|name| **name == *topic) {
+            true => Err(BrokerError::TopicBeingDeleted { topic: topic.to_owned() }),
+            false => Ok(()),
+        }
+    }
+
+    fn check_new(&self, topic: &str) -> Result<(), BrokerError> {
+        self.refuse_deleting(topic)?;
+        // The retry topic of a group with one of the longest names.
+        if topic.len() > STORED_NAME_MAX {
+            return Err(names::NameError { kind: names::NameKind::Topic, fault: names::NameFault::Length }.into());
+        }
         if self.topics.len() >= self.rules.topics_max {
             return Err(self.full());
         }

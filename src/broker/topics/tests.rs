@@ -84,6 +84,7 @@ fn nsr_2_a_snapshot_is_of_one_moment() {
             1 => drop(table.create_on_send(first_send(&name, 4), WALL.plus(step), &mut Vec::new())),
             _ => drop(table.delete(&name, WALL.plus(step), &mut Vec::new())),
         }
+        table.on_deleted(&name);
         let snapshot = table.snapshot();
         let same_version = seen.entry(snapshot.data_version).or_insert_with(|| snapshot.topic_config_table.clone());
         assert_eq!(*same_version, snapshot.topic_config_table, "one version, one table");
@@ -188,4 +189,18 @@ fn what_changed_lately_is_told_by_itself() {
     assert_eq!(names(&table, after).map(|names| names.len()), Some(RECENT_CHANGES_MAX));
     assert_eq!(names(&table, after - 1), None, "too long ago");
     assert_eq!(names(&table, table.changes() + 1), None, "a number of another life");
+}
+
+#[test]
+fn a_topic_is_not_made_again_before_its_queues_are_gone() {
+    let (mut table, mut out) = (table(), Vec::new());
+    let send = FirstSend { topic: "orders", default_topic: "TBW102", default_topic_queue_nums: 1, sys_flag: 0 };
+    let refusal = Some(BrokerError::TopicBeingDeleted { topic: "orders".into() });
+    (0..2).for_each(|_| table.delete("orders", WALL, &mut out).unwrap());
+    for _ in 0..2 {
+        assert_eq!(table.create_on_send(send, WALL, &mut out).unwrap_err().code(), 17);
+        assert_eq!(table.update(vec![asked("orders", &[])], WALL, &mut out).err(), refusal);
+        table.on_deleted("orders");
+    }
+    assert!(table.create_on_send(send, WALL, &mut out).is_ok());
 }

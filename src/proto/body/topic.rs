@@ -125,6 +125,14 @@ pub struct DeletedTopics {
     pub deleted: BTreeMap<String, u64>,
 }
 
+/// Answer of our own GET_EXPIRED_QUEUES (70009).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ExpiredQueues {
+    /// The number of the next message, by topic and queue id.
+    pub next: BTreeMap<String, BTreeMap<u32, u64>>,
+}
+
 /// Body of UPDATE_AND_CREATE_TOPIC_LIST (18).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

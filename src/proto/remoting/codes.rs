@@ -216,6 +216,8 @@ pub mod own_request {
         SUPERSEDE = 70007;
         /// Tool to broker: where the given-up transactions lie that were put into work again.
         GET_RESUMED_TRANSACTIONS = 70008;
+        /// Slave to master: the next numbers of queues that have no record left in the log.
+        GET_EXPIRED_QUEUES = 70009;
     }
 }
 

@@ -201,9 +201,18 @@ impl ConsumeQueue {
         for base in files.bases(self)? {
             files.remove(self, base)?;
         }
-        let next = self.next();
-        self.restore(QueueExtent { min: next, next, last_end: 0 }, None);
+        self.begin_at(self.next());
         Ok(())
+    }
+
+    /// Whether it is nothing but a number: no entry, no file.
+    pub(crate) fn is_bare(&self) -> bool {
+        self.min().0 == self.next() && self.first_file().is_none()
+    }
+
+    /// Makes `next` the number of the first entry of a queue that has no files.
+    pub(crate) fn begin_at(&self, next: u64) {
+        self.restore(QueueExtent { min: next, next, last_end: 0 }, None);
     }
 
     /// Takes back the entries from `next` on, which nobody may see yet.

@@ -103,7 +103,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         index_synced: AtomicI64::new(checkpoint.index_msg_timestamp.0),
         dispatched: AtomicU64::new(dispatch_from),
         queues_synced: AtomicU64::new(recovered.table.map_or(0, |table| table.log_end)),
-        queue_deleted: AtomicBool::new(false),
+        queues_changed: AtomicBool::new(false),
         deleted_topics: futures::lock::Mutex::new(deleted_topics),
         pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),

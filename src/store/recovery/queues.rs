@@ -90,6 +90,11 @@ impl QueueReplay {
         (self.was, self.known, self.floor) = (extent.next, true, extent.next);
         self.skip_below = log_end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
+        if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
+            // A slave's queue that never had its files. Its first record says where it begins; without one the table does.
+            (self.extent, self.known) = (QueueExtent::default(), false);
+            return Ok(true);
+        }
         let wanted = files.base(extent.min.min(newest) * UNIT)..=files.base(newest * UNIT);
         let mut there = 0;
         for base in self.bases.iter().filter(|base| wanted.contains(base)) {

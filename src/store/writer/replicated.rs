@@ -7,13 +7,17 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use super::LogWriter;
+use crate::proto::body::ExpiredQueues;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
 use crate::proto::PhysicalOffset;
-use crate::store::consume_queue::{ConsumeQueue, QueueEntry, QueueExtent};
+use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
 use crate::store::index::Fed;
 use crate::store::{derive, paths};
+
+/// The highest number of an entry whose place in its queue's files can be named.
+const NUMBER_MAX: u64 = i64::MAX as u64 / 20;
 
 /// Why a master's bytes are not appended.
 #[derive(Debug, thiserror::Error)]
@@ -201,6 +205,24 @@ impl LogWriter {
         Ok(())
     }
 
+    /// Lets queues of which this log has nothing go on with their master's numbers. Else they would begin lower after a
+    /// promotion, and consumers would pass over their first messages.
+    ///
+    /// # Errors
+    /// If the store takes no more queues.
+    pub fn number_on(&mut self, expired: &ExpiredQueues) -> Result<(), StoreError> {
+        for (topic, queues) in expired.next.iter().filter(|(topic, _)| paths::is_directory_name(topic)) {
+            for (id, next) in queues.iter().filter(|(_, next)| **next <= NUMBER_MAX) {
+                let queue = self.store.queues.get_or_create(topic, *id)?;
+                if queue.is_bare() && queue.next() != *next {
+                    queue.begin_at(*next);
+                    self.store.queues_changed.store(true, Ordering::Release);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// The queue of the record at `at`, ready for the entry `number`; `None` if the record goes into none.
     async fn queue_for(
         &mut self,
@@ -210,12 +232,14 @@ impl LogWriter {
         at: PhysicalOffset,
     ) -> Result<Option<Arc<ConsumeQueue>>, StoreError> {
         // As in recovery no queue can be that long, and no directory have that name; or the topic was deleted since.
-        if number > i64::MAX as u64 / 20 || !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await
-        {
+        if number > NUMBER_MAX || !paths::is_directory_name(topic) || at < self.store.deleted_at(topic).await {
             return Ok(None);
         }
         let mut queue = self.store.queues.get_or_create(topic, id)?;
-        if number < queue.next() {
+        if number < queue.next() && queue.is_bare() {
+            // Its number is that of an older topic of this name, or of a master that is further on.
+            queue.begin_at(0);
+        } else if number < queue.next() {
             if number > 0 {
                 tracing::warn!(%topic, id, number, next = queue.next(), "a message's number was there before");
                 return Ok(None);
@@ -243,9 +267,8 @@ impl LogWriter {
             tracing::warn!(topic = %queue.topic(), id = queue.id(), next, number, "a message's number cannot be right");
             return false;
         }
-        let is_empty = queue.min().0 == next && queue.max().0 == next && queue.first_file().is_none();
-        if is_empty && number > next {
-            queue.restore(QueueExtent { min: number, next: number, last_end: 0 }, None);
+        if queue.is_bare() {
+            queue.begin_at(number);
         }
         for missing in queue.next()..number {
             self.add_filler(queue, missing);

@@ -204,7 +204,7 @@ impl LogWriter {
         store.log.flushed().min(store.queues_synced.load(Ordering::Acquire)) >= self.position
             && self.dirty.is_empty()
             && self.upkeep.cooling.is_empty()
-            && !store.queue_deleted.load(Ordering::Acquire)
+            && !store.queues_changed.load(Ordering::Acquire)
             && state.gathering.is_none()
             && state.saved == self.checkpoint()
     }
@@ -392,7 +392,7 @@ impl LogWriter {
         }
         let new = self.position > self.store.queues_synced.load(Ordering::Acquire);
         let due = new && now.since(state.queues_synced_at) >= QUEUE_SYNC_MS;
-        if due || self.store.queue_deleted.swap(false, Ordering::AcqRel) {
+        if due || self.store.queues_changed.swap(false, Ordering::AcqRel) {
             state.queues_synced_at = now;
             let table = self.queue_table();
             let state = &mut self.upkeep.checkpoint;

@@ -98,3 +98,14 @@ async fn groups_that_only_pull_are_shown_with_their_subscriptions() {
     let groups = ask(request::QUERY_TOPIC_CONSUME_BY_WHO, &[("topic", "Orders")]).await;
     assert_eq!(groups["groupList"], serde_json::json!(["reader"]));
 }
+
+#[tokio::test]
+async fn of_more_than_a_frame_holds_the_newest_are_found() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    for letter in ["a", "b", "c", "d", "e", "f"] {
+        client.send("Orders", &letter.repeat(3 << 20), &[("KEYS", "k"), ("UNIQ_KEY", letter)]).await;
+    }
+    found(&client, "Orders", "f", true).await;
+    assert_eq!(String::from_iter(found(&client, "Orders", "k", false).await.iter().map(|body| &body[..1])), "bcdef");
+}

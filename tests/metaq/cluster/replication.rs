@@ -295,6 +295,24 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
 }
 
 #[tokio::test]
+async fn a_plain_slave_counts_again_when_another_one_of_its_machine_has_left() {
+    let master = master("brokerRole=SYNC_MASTER\n").await;
+    let (status, report) = (|| master.handle().ha_status(), plain::report(PhysicalOffset(0)));
+    let mut slaves = Vec::new();
+    for _ in 0..2 {
+        let mut slave = TcpStream::connect(ha_address(&master)).await.unwrap();
+        slave.write_all(&report.repeat(2)).await.unwrap();
+        let address = slave.local_addr().unwrap().to_string();
+        until(&master.env, async || status().slaves.iter().any(|slave| slave.address == address).then_some(())).await;
+        slaves.push(slave);
+    }
+    slaves.pop();
+    until(&master.env, async || (status().in_sync == 1).then_some(())).await;
+    slaves[0].write_all(&report).await.unwrap();
+    until(&master.env, async || (status().in_sync == 2).then_some(())).await;
+}
+
+#[tokio::test]
 async fn a_sync_master_that_must_not_be_alone_takes_nothing_alone() {
     let master = master("brokerRole=SYNC_MASTER\nminInSyncReplicas=2\n").await;
     let client = master.client().await;

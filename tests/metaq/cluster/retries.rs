@@ -1,6 +1,7 @@
 //! Messages handed back.
 
-use metaq::proto::remoting::Language;
+use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
+use metaq::proto::remoting::{request, Command, Language};
 
 use super::support::{bodies, send_command, Broker, Message};
 
@@ -87,4 +88,22 @@ async fn a_restart_keeps_everything(settings: &str) {
     assert!(shared.topic_directory.get("%RETRY%fresh").is_some());
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", sent.queue_offset).await), ["a"]);
     assert_eq!(bodies(&client.wait_messages("fresh", "%RETRY%fresh", 0).await), ["a"]);
+}
+
+#[tokio::test]
+async fn nothing_is_handed_back_to_where_nobody_can_pull_it() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.join("c1", "cg", "Orders", Language::Java).await;
+    client.send("Orders", "a", &[]).await;
+    let message = client.wait_messages("cg", "Orders", 0).await.remove(0);
+    assert_eq!(client.send_back(&"g".repeat(249), &message, 1, 16).await.code, 29, "no record holds its topic's name");
+
+    let more = SubscriptionGroupConfig { retry_queue_nums: 8, ..SubscriptionGroupConfig::new("cg") };
+    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&more))).await;
+    for _ in 0..8 {
+        assert_eq!(client.send_back("cg", &message, 1, 16).await.code, 0);
+    }
+    client.wait_delivered(1, 8).await;
+    assert_eq!(client.wait_messages("cg", "%RETRY%cg", 0).await.len(), 8, "the topic still has one queue");
 }

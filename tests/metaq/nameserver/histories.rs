@@ -16,6 +16,11 @@ fn brokers_and_topics_are_bounded() {
     assert_eq!(answer.code, response::SYSTEM_ERROR);
     assert!(answer.remark.unwrap().contains("4 pairs of topic and broker"));
     assert_eq!(world.shown("U"), "", "all or nothing");
+    for _ in 0..5 {
+        world.pass(30_000);
+        world.register(1, &broker.clone().with("U", 1).with("V", 1));
+    }
+    assert_eq!(world.server.routes().entry_count(), 3, "who is refused is not silent");
     assert_eq!(world.register(1, &broker.with("U", 1)), Response::success());
     let body = br#"{"queueDatas":[{"brokerName":"a","perm":6}]}"#;
     let answer = world.send(1, request::REGISTER_TOPIC_IN_NAMESRV, &[("topic", "V")], body);

@@ -148,3 +148,24 @@ async fn a_segment_that_an_operator_has_removed_does_not_stop_retention() {
     assert_eq!(running.store.segment_facts().unwrap()[0].modified.0, 0, "it has expired");
     assert_eq!(running.store.delete_oldest_segments(2).await.unwrap(), PhysicalOffset(2 * SEGMENT));
 }
+
+/// A slave's queue whose records have expired on the master, or belong to a topic that was made again since.
+#[tokio::test]
+async fn a_queue_that_is_only_a_number_costs_no_scan_and_takes_any_first_record() {
+    let (there, here) = (World::new(FlushMode::Async), World::new(FlushMode::Async));
+    let master = filled(&there, 200).await;
+    let min = master.store.delete_oldest_segments(2).await.unwrap();
+    let mut expired = master.store.expired_queues();
+    assert_eq!(expired.next, [("T".to_owned(), [(1, 1)].into())].into());
+    expired.next.get_mut("T").unwrap().insert(0, 5_000);
+
+    let mut slave = here.open().await;
+    slave.writer.set_following(true);
+    slave.writer.begin_anew(min).await.unwrap();
+    slave.writer.number_on(&expired).unwrap();
+    slave.writer.append_replicated(min, &there.files("commitlog")[0].1).await.unwrap();
+    assert_eq!(slave.firsts("T", 0)[0], master.firsts("T", 0)[0]);
+    slave.close().await;
+    let slave = here.open().await;
+    assert_eq!((slave.range("T", 1), slave.report.records_read), ((1, 1), 0));
+}

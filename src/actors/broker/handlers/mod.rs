@@ -115,6 +115,7 @@ pub async fn handle(call: Call) -> Response {
         own_request::WAIT_METADATA_CHANGE => slaves::wait_metadata_change(&call).await,
         own_request::GET_KEPT_OFFSETS => slaves::kept_offsets(&call),
         own_request::GET_DELETED_TOPICS => slaves::deleted_topics(&call).await,
+        own_request::GET_EXPIRED_QUEUES => Ok(slaves::expired_queues(&call)),
         own_request::GET_RESUMED_TRANSACTIONS => transactions::all_resumed(&call),
         own_request::GET_STANDING => Ok(slaves::standing(&call)),
         own_request::SUPERSEDE => slaves::supersede(&call),

@@ -93,6 +93,11 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted })))
 }
 
+/// 70009
+pub fn expired_queues(call: &Call) -> Response {
+    Response::success().with_body(to_vec(&call.shared.store.expired_queues()))
+}
+
 /// 70003
 pub async fn promote(call: &Call) -> Result<Response, Refused> {
     let header = PromoteBroker::decode(&call.ext()?)?;

@@ -36,12 +36,17 @@ pub const EXPRESSION_BYTES_MAX: usize = 64 << 10;
 /// Levels of an expression, at most: both the reading and the evaluation of one call themselves.
 pub const DEPTH_MAX: usize = 64;
 
+/// Different properties that an expression names, at most: each is compared with all others.
+pub const PROPERTIES_MAX: usize = 128;
+
 /// A compiled expression.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sql {
     root: Node,
     /// The properties it looks at.
     names: Vec<Box<str>>,
+    /// Bytes of its text.
+    len: usize,
 }
 
 impl Sql {
@@ -51,7 +56,13 @@ impl Sql {
     /// With the character that is wrong.
     pub fn compile(expression: &str) -> Result<Sql, SqlError> {
         let (root, names) = Parser::parse(expression)?;
-        Ok(Sql { root, names })
+        Ok(Sql { root, names, len: expression.len() })
+    }
+
+    /// The work of [`Sql::matches`] on so many bytes of properties, at most, in steps of some nanoseconds: every few bytes
+    /// of the expression may be a condition that looks at all of them.
+    pub fn cost(&self, properties_len: usize) -> u64 {
+        (self.len as u64 / 8 + 1) * (properties_len as u64 / 16 + 1)
     }
 
     /// Whether a message with these properties, as records hold them, is wanted. Allocates nothing.

@@ -12,7 +12,7 @@
 use super::error::SqlError;
 use super::lexer::{Lexer, Token, Word};
 use super::node::{Constant, Like, Node, Order, Place};
-use super::{DEPTH_MAX, EXPRESSION_BYTES_MAX};
+use super::{DEPTH_MAX, EXPRESSION_BYTES_MAX, PROPERTIES_MAX};
 
 /// A node, and what errors and limits need to know about it.
 struct Part {
@@ -230,6 +230,10 @@ impl<'a> Parser<'a> {
             Token::Word(Word::Null) => Constant::Null,
             Token::Name(name) => {
                 let node = Node::Property(self.place_of(name));
+                if self.names.len() > PROPERTIES_MAX {
+                    let what = format!("an expression may look at {PROPERTIES_MAX} different properties");
+                    return Err(self.lexer.error(start, what));
+                }
                 self.advance()?;
                 return self.above(start, 0, node);
             }

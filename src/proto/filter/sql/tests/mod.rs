@@ -243,6 +243,8 @@ fn length_and_depth_have_limits() {
     assert!(holds(&format!("{}price = 5{}", "(".repeat(50), ")".repeat(50))));
     let long = format!("a = '{}'", "x".repeat(EXPRESSION_BYTES_MAX));
     assert!(Sql::compile(&long).unwrap_err().what.contains("bytes"));
+    let naming = |count| Sql::compile(&Vec::from_iter((0..count).map(|n| format!("a{n} = 1"))).join(" OR "));
+    assert!(naming(PROPERTIES_MAX).is_ok() && naming(PROPERTIES_MAX + 1).unwrap_err().what.contains("properties"));
 }
 
 #[test]
