@@ -277,6 +277,9 @@ async fn resend(cluster: Cluster, args: ResendMessage) -> Result<ExitCode> {
     }
     let topic = args.to.as_deref().unwrap_or(&message.topic).to_owned();
     cluster.route(&topic).await?;
+    if let Some(error) = &message.body_error {
+        return Err(Failure::refused(format!("it cannot be copied: {error}")).into());
+    }
     let plan = Plan { what: format!("send it as a new message to topic {topic}"), changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;

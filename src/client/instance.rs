@@ -165,6 +165,17 @@ impl Shared {
         self.fetch(topic, since, None).await
     }
 
+    /// Has [`Shared::fresh_route`] done beside the caller, unless a fetch is under way: while NameServers are silent, each
+    /// would wait for all before it.
+    pub fn refresh_soon(self: &Arc<Self>, topic: &str) {
+        let (client, topic) = (Arc::clone(self), topic.to_owned());
+        ractor::concurrency::spawn(async move {
+            if client.fetching(&topic).try_lock().is_ok() {
+                let _ = client.fresh_route(&topic).await;
+            }
+        });
+    }
+
     /// The route at hand.
     pub fn known_route(&self, topic: &str) -> Option<Arc<Route>> {
         self.routes().get(topic, self.env.clock.monotonic())
@@ -229,9 +240,10 @@ impl Shared {
 
     /// Servers that may be connected to now.
     fn wanted_addresses(&self) -> BTreeSet<String> {
+        let askers = self.members().askers.clone();
         let routes = self.routes();
         let brokers = routes.brokers().values().flat_map(|addresses| addresses.values().cloned());
-        brokers.chain(self.nameservers.addresses().iter().cloned()).collect()
+        brokers.chain(askers).chain(self.nameservers.addresses().iter().cloned()).collect()
     }
 }
 
@@ -251,8 +263,13 @@ async fn upkeep(client: Weak<Shared>, env: Env) {
         for topic in topics {
             if let Err(error) = client.refresh(&topic, now, None).await {
                 tracing::debug!(topic, %error, "the route could not be fetched");
+                // To wait for each topic in vain would hold heartbeats up until brokers forget this client.
+                if matches!(error, Error::NoNameServer { .. }) {
+                    break;
+                }
             }
         }
+        client.find_askers().await;
         client.heartbeat_all().await;
         client.connections.keep_only(&client.wanted_addresses());
     }

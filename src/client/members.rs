@@ -22,6 +22,8 @@ use crate::proto::remoting::{request, Command};
 pub(super) struct Members {
     pub producers: Seats<Option<Checker>>,
     pub consumers: Seats<Arc<dyn GroupMember>>,
+    /// Addresses of all masters, while a producer answers questions about transactions: any of them may have one.
+    pub askers: BTreeSet<String>,
 }
 
 /// Answers what became of the transaction of a message, as END_TRANSACTION says it.
@@ -118,6 +120,21 @@ impl Shared {
         }
     }
 
+    /// Looks which brokers may ask about transactions, whatever this client has sent so far.
+    pub async fn find_askers(&self) {
+        if self.members().producers.iter().all(|(_, checker)| checker.is_none()) {
+            return self.members().askers.clear();
+        }
+        match self.cluster_info().await {
+            Ok(cluster) => {
+                let masters =
+                    cluster.broker_addr_table.into_values().filter_map(|mut data| data.broker_addrs.remove(&0));
+                self.members().askers = masters.collect();
+            }
+            Err(error) => tracing::debug!(%error, "the brokers could not be looked up"),
+        }
+    }
+
     /// Tells every broker which groups this client is in.
     pub async fn heartbeat_all(&self) {
         let Some(body) = self.heartbeat_body() else { return };
@@ -163,9 +180,10 @@ impl Shared {
     /// Addresses that want heartbeats: all masters, and slaves only where this client may read.
     fn member_brokers(&self) -> BTreeSet<String> {
         let consumes = self.members().consumers.iter().next().is_some();
+        let askers = self.members().askers.clone();
         let routes = self.routes();
         let addresses = routes.brokers().values().flat_map(|addresses| addresses.iter());
-        addresses.filter(|(id, _)| **id == 0 || consumes).map(|(_, address)| address.clone()).collect()
+        addresses.filter(|(id, _)| **id == 0 || consumes).map(|(_, address)| address.clone()).chain(askers).collect()
     }
 
     async fn say_goodbye(&self, producer: Option<&str>, consumer: Option<&str>) {

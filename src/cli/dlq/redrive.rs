@@ -16,9 +16,10 @@ use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::{say, tell};
 use crate::cli::message::{copy_of, list_of};
 use crate::cli::show::{confirmed, count, ConfirmArgs, ListArgs, Plan};
-use crate::client::{Producer, Received};
+use crate::client::{Durability, Producer, Received};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 /// The most dead letters that a plan lists.
 const LISTED_MAX: usize = 20;
@@ -98,16 +99,22 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     if !confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         return Ok(ExitCode::SUCCESS);
     }
-    let producer = cluster.client.producer("metaq-redrive").timeout(Duration::from_secs(5)).start()?;
+    let producer =
+        cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
     let mut marks = if from_mark { queues.clone() } else { Vec::new() };
-    let mut sent = 0;
+    let (mut sent, mut left) = (0, 0);
     let outcome = scan(&cluster, &queues, &filter, async |message| {
-        send(&producer, &args, &message).await?;
-        sent += 1;
+        if let Some(error) = &message.body_error {
+            tell!("warning: {} is left out: {error}", message.message_id());
+            left += 1;
+        } else {
+            send(&producer, &args, &message).await.with_context(|| format!("at {}", message.message_id()))?;
+            sent += 1;
+        }
         if let Some(mark) = marks.iter_mut().find(|mark| mark.queue == *message.queue) {
             mark.redriven = message.offset + 1;
         }
-        Ok(sent < found)
+        Ok(sent + left < found)
     })
     .await;
     mark(&cluster, &marks).await?;
@@ -119,7 +126,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     if args.to_topic.is_none() {
         cluster.hint("see whether they are consumed with", &format!("group lag {}", args.group));
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 async fn send(producer: &Producer, args: &RedriveArgs, message: &Arc<Received>) -> Result<()> {
@@ -132,7 +139,8 @@ async fn send(producer: &Producer, args: &RedriveArgs, message: &Arc<Received>) 
             copy.property(properties::ORIGIN_MESSAGE_ID, message.message_id())
         }
     };
-    producer.send(copy).await?;
+    let durability = producer.send(copy).await?.durability;
+    anyhow::ensure!(durability == Durability::AsAsked, "it is stored, but not as safely as promised: {durability:?}");
     Ok(())
 }
 

@@ -43,7 +43,7 @@ pub struct CreateTopic {
     /// An attribute; `deduplication.window=600000`, say, knows repeated sends for ten minutes
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
-    /// If it is there already, change it to be so
+    /// If it is there already, change it to be so, whatever waits in queues that go
     #[arg(long)]
     pub replace: bool,
     /// Only on this broker
@@ -127,7 +127,10 @@ impl Permission {
 
 /// `metaq topic create`
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
-    if !args.replace && args.broker.is_none() && cluster.admin.route(&args.topic).await.is_ok() {
+    let only = master_if(&cluster, args.broker.as_deref()).await?;
+    let is_meant = |queues: &QueueData| only.as_ref().is_none_or(|(only, _)| *only == queues.broker_name);
+    if !args.replace && cluster.admin.route(&args.topic).await.is_ok_and(|route| route.queue_datas.iter().any(is_meant))
+    {
         let failure = Failure::refused(format!("topic `{}` is there already", args.topic));
         let update = cluster.command(&format!("topic update {}", args.topic));
         return Err(failure.hint(format!("{update} changes it")).into());

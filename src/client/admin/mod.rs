@@ -17,7 +17,7 @@ use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::{Client, MessageQueue};
-use crate::proto::body::{ClusterInfo, TopicRouteData};
+use crate::proto::body::{BrokerData, ClusterInfo, TopicRouteData};
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::Command;
 pub use groups::GroupLag;
@@ -92,7 +92,7 @@ impl Admin {
     async fn masters(&self) -> Result<Vec<(String, String)>, Error> {
         let brokers = self.clusters().await?.broker_addr_table;
         let first = brokers.keys().next().cloned();
-        let master = |(name, broker): (String, crate::proto::body::BrokerData)| {
+        let master = |(name, broker): (String, BrokerData)| {
             broker.broker_addrs.into_iter().find(|(id, _)| *id == 0).map(|(_, address)| (name, address))
         };
         let masters: Vec<_> = brokers.into_iter().filter_map(master).collect();
@@ -105,11 +105,23 @@ impl Admin {
     /// Addresses of the masters that have a topic.
     async fn masters_of(&self, topic: &str) -> Result<Vec<(String, String)>, Error> {
         let brokers = self.client.fetch_route(topic).await?.broker_datas;
-        let master = |broker: crate::proto::body::BrokerData| {
+        let master = |broker: BrokerData| {
             let address = broker.broker_addrs.get(&0).cloned();
             address.map(|address| (broker.broker_name, address))
         };
         Ok(brokers.into_iter().filter_map(master).collect())
+    }
+
+    /// The same for a change, which must leave none out; with `only`, that broker's.
+    async fn all_masters_of(&self, topic: &str, only: Option<&str>) -> Result<Vec<String>, Error> {
+        let mut brokers = self.client.fetch_route(topic).await?.broker_datas;
+        brokers.retain(|broker| only.is_none_or(|only| only == broker.broker_name));
+        if let (Some(only), []) = (only, &brokers[..]) {
+            return Err(Error::NoBroker { broker: only.to_owned() });
+        }
+        let master =
+            |mut data: BrokerData| data.broker_addrs.remove(&0).ok_or(Error::NoBroker { broker: data.broker_name });
+        brokers.into_iter().map(master).collect()
     }
 
     async fn ask(&self, address: &str, command: Command) -> Result<Command, Error> {

@@ -118,8 +118,7 @@ impl Admin {
         header: &ResetOffset<'_>,
     ) -> Result<BTreeMap<MessageQueue, i64>, Error> {
         let mut offsets = BTreeMap::new();
-        let masters = self.masters_of(topic).await?;
-        for (_, address) in masters.iter().filter(|(name, _)| broker.is_none_or(|broker| broker == name)) {
+        for address in &self.all_masters_of(topic, broker).await? {
             let command = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(header);
             offsets.extend(read_body::<ResetOffsetBody>(&self.change(address, command).await?)?.offset_table);
         }

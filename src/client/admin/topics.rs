@@ -82,8 +82,11 @@ impl Admin {
     /// Deletes a topic and its messages on every broker, its routes and its fixed queues.
     ///
     /// # Errors
-    /// [`Error::Refused`] of a system topic.
+    /// [`Error::Refused`] of a system topic; [`Error::NoBroker`] if a broker of it has no master, which would bring it back.
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
+        if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {
+            return Err(error);
+        }
         let header = DeleteTopicInBroker { topic: topic.into() };
         self.tell_all(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await?;
         let header = DeleteTopicInNamesrv { topic: topic.into(), cluster_name: None };

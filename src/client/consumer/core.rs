@@ -255,6 +255,9 @@ impl Core {
             }
             process.progress()
         });
+        if owned.commit_in_doubt.swap(false, Ordering::AcqRel) {
+            *committed = None;
+        }
         if *committed == Some(offset) {
             return Ok(());
         }

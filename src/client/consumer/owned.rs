@@ -27,6 +27,8 @@ pub(super) struct OwnedQueue {
     pub busy: tokio::sync::Mutex<()>,
     /// Held while an offset is on its way to the broker, so that a later one cannot arrive before; the last that did.
     pub committed: tokio::sync::Mutex<Option<i64>>,
+    /// The broker was not reached since: it may have died before it saved that offset.
+    pub commit_in_doubt: AtomicBool,
     /// Until when this client may act as the owner of the broker's lock, by its monotonic clock.
     locked_until: Mutex<Option<Duration>>,
 }
@@ -44,6 +46,7 @@ impl OwnedQueue {
             lost: Notify::new(),
             busy: tokio::sync::Mutex::default(),
             committed: tokio::sync::Mutex::new(committed),
+            commit_in_doubt: AtomicBool::new(false),
             locked_until: Mutex::new(locked_until),
         }
     }

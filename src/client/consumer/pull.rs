@@ -137,7 +137,7 @@ pub(super) async fn pull(
     let known = || core.client.routes().reader(&queue.broker_name, broker_id).is_some_and(|(id, _)| id == broker_id);
     if answer.code == response::PULL_RETRY_IMMEDIATELY && !known() {
         // A slave that knows of a master again sends this client there.
-        look_for_broker(core, owned);
+        core.client.refresh_soon(&owned.queue.topic);
     }
     match answer.code {
         response::PULL_OFFSET_MOVED => Ok(Pulled::Moved { next }),
@@ -196,16 +196,11 @@ pub(super) fn after_error(core: &Arc<Core>, owned: &OwnedQueue, error: &Error) -
             let client = Arc::clone(&core.client);
             ractor::concurrency::spawn(async move { client.heartbeat_all().await });
         }
-        None => look_for_broker(core, owned),
+        None => {
+            owned.commit_in_doubt.store(true, Ordering::Release);
+            core.client.refresh_soon(&owned.queue.topic);
+        }
         Some(_) => {}
     }
     AFTER_ERROR
-}
-
-/// Has the topic's route fetched anew: what it says of a broker is not so.
-fn look_for_broker(core: &Core, owned: &OwnedQueue) {
-    let (client, topic) = (Arc::clone(&core.client), owned.queue.topic.clone());
-    ractor::concurrency::spawn(async move {
-        let _ = client.fresh_route(&topic).await;
-    });
 }

@@ -227,12 +227,7 @@ impl Inner {
             Error::NoBroker { .. } | Error::Refused { code: response::TOPIC_NOT_EXIST, .. } => {
                 let _ = self.client.fresh_route(topic).await;
             }
-            Error::Unreachable { .. } | Error::Disconnected { .. } => {
-                let (client, topic) = (Arc::clone(&self.client), topic.to_owned());
-                ractor::concurrency::spawn(async move {
-                    let _ = client.fresh_route(&topic).await;
-                });
-            }
+            Error::Unreachable { .. } | Error::Disconnected { .. } => self.client.refresh_soon(topic),
             _ => {}
         }
     }

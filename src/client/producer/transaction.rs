@@ -101,7 +101,14 @@ impl ProducerBuilder {
             let decision = check(message);
             Box::pin(async move { decision.await.code() })
         });
-        Ok(TransactionProducer { producer: self.join(Some(checker))? })
+        let producer = self.join(Some(checker))?;
+        let client = Arc::clone(&producer.inner.client);
+        // Transactions of an earlier process may wait for their answers.
+        ractor::concurrency::spawn(async move {
+            client.find_askers().await;
+            client.heartbeat_all().await;
+        });
+        Ok(TransactionProducer { producer })
     }
 }
 

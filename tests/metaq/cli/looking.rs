@@ -21,6 +21,7 @@ fn topics_are_made_shown_changed_and_deleted() {
     assert_eq!(made.code, Some(0), "{made:?}");
     assert!(made.err.contains("hint: send to it with `metaq send Orders"), "{made:?}");
     server.fails(&["topic", "create", "Orders"], 1, &["is there already", "`metaq topic update Orders`"]);
+    server.fails(&["topic", "create", "Orders", "--broker", "broker-a"], 1, &["is there already"]);
     assert_eq!(
         server.done(&["topic", "list"]),
         "TOPIC   KIND    BROKERS  QUEUES  PERM\nOrders  normal        1       2  rw\n"

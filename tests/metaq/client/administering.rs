@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use metaq::client::{Action, ConsumeFrom, Error, Message, ResetTo};
-use metaq::env::Millis;
-use metaq::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use metaq::client::{Action, Client, ConsumeFrom, Error, Message, MessageQueue, ResetTo};
+use metaq::env::{real, Millis};
+use metaq::proto::body::{to_vec, SubscriptionGroupConfig, TopicConfig};
+use metaq::proto::remoting::Response;
 
 use super::consuming::{send, Seen};
-use super::support::{until, Cluster, LIMIT};
+use super::support::{route, until, Cluster, Server, LIMIT};
 
 #[tokio::test]
 async fn topics_are_made_changed_and_deleted() {
@@ -102,4 +103,15 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     assert!(admin.broker_state(&address).await.unwrap().contains_key("putTps"));
     assert!(admin.broker_settings(&address).await.unwrap().contains("brokerName=broker-a"));
     admin.broker_stats(&address, "TOPIC_PUT_NUMS", "Orders").await.unwrap();
+}
+
+#[tokio::test]
+async fn nothing_is_reset_or_deleted_past_a_broker_without_a_master() {
+    let only_a_slave = to_vec(&route([("broker-a", 1, "127.0.0.1:1")].into_iter()));
+    let nameserver = Server::start(move |_| Some(Response::success().with_body(only_a_slave.clone()))).await;
+    let admin = Client::new(&real::env(), &nameserver.address).unwrap().admin();
+    let queue = MessageQueue { topic: "Orders".into(), broker_name: "broker-a".into(), queue_id: 0 };
+    let refusal = Err(Error::NoBroker { broker: "broker-a".into() });
+    assert_eq!(admin.reset_queue("billing", &queue, 0).await, refusal);
+    assert_eq!(admin.delete_topic("Orders").await, refusal);
 }

@@ -132,3 +132,20 @@ async fn pollers_share_queues_and_pause_them() {
     let mine = poll(&mut one, 4).await;
     assert_eq!(others.into_iter().chain(mine).collect::<BTreeSet<_>>().len(), 8);
 }
+
+#[tokio::test]
+async fn a_commit_is_repeated_to_a_broker_that_may_have_lost_it() {
+    let cluster = Cluster::start(1, "").await;
+    cluster.make_topic("Orders", 1).await;
+    let (client, broker) = (cluster.client(), cluster.brokers[0].as_ref().unwrap());
+    broker.client().await.send("Orders", "a", &[]).await;
+    let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
+    let _consumer = consumer.concurrently(|_| async { metaq::client::Action::Done }).await.unwrap();
+    let queue = client.admin().queues("Orders").await.unwrap().remove(0);
+    let is_committed = async || (client.admin().committed("billing", &queue).await == Ok(Some(1))).then_some(());
+    until(&cluster.env, is_committed).await;
+    let shared = broker.handle().shared();
+    shared.offsets().remove_group("billing");
+    shared.connections().values().for_each(|connection| connection.close());
+    until(&cluster.env, is_committed).await;
+}

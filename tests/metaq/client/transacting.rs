@@ -208,3 +208,14 @@ async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>)
     });
     (address, heard)
 }
+
+/// As a process that starts again behind a crash, and has nothing to send yet.
+#[tokio::test]
+async fn a_producer_is_asked_before_it_has_sent_anything() {
+    let cluster = Cluster::start(1, EAGER).await;
+    cluster.make_topic("Orders", 1).await;
+    let (seen, crashed) = (seen(&cluster).await, cluster.brokers[0].as_ref().unwrap().client().await);
+    crashed.send("Orders", "done", &[("TRAN_MSG", "true"), ("PGROUP", "order-service")]).await;
+    let _producer = producer(&cluster, LocalTransaction::Commit, Arc::default());
+    until(&cluster.env, async || (*seen.lock().unwrap() == ["done"]).then_some(())).await;
+}
