@@ -9,7 +9,13 @@ pub(super) const TIMERS: [&str; 3] =
 
 /// Never stored from a client, which may have them from a message that it passes on: this broker would take them for its own
 /// word about its own records.
-pub(super) const RESERVED: [&str; 2] = [properties::POP_CHECK_POINT, properties::TIMER_QUEUE_OFFSET];
+pub(super) const RESERVED: [&str; 5] = [
+    properties::POP_CHECK_POINT,
+    properties::TIMER_QUEUE_OFFSET,
+    properties::TIMER_ROLL_TIMES,
+    properties::TRANSACTION_CHECK_TIMES,
+    properties::TRANSACTION_PREPARED_QUEUE_OFFSET,
+];
 
 /// What one pass over a property text finds.
 #[derive(Debug)]

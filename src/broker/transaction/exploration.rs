@@ -74,7 +74,7 @@ struct World {
 }
 
 fn id() -> TransactionId {
-    TransactionId { group: "g".into(), key: "k".into() }
+    TransactionId { group: "g".into(), key: "k".into(), topic: "T".into() }
 }
 
 fn half(offset: u64, position: usize, first: Option<QueueOffset>, checks: u32) -> Half {

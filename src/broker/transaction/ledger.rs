@@ -19,6 +19,8 @@ pub struct TransactionId {
     pub group: Arc<str>,
     /// The UNIQ_KEY of its message.
     pub key: Box<str>,
+    /// Where its message goes.
+    pub topic: Box<str>,
 }
 
 /// Where a half message is, or an op.

@@ -64,7 +64,8 @@ pub fn half_of(record: &RecordView<'_>, offset: QueueOffset) -> Result<HalfFacts
 pub fn transaction_of(text: &str) -> Option<TransactionId> {
     let (group, key) =
         (properties::find(text, properties::PRODUCER_GROUP)?, properties::find(text, properties::UNIQ_KEY)?);
-    Some(TransactionId { group: group.into(), key: key.into() })
+    let topic = properties::find(text, properties::REAL_TOPIC).unwrap_or_default();
+    Some(TransactionId { group: group.into(), key: key.into(), topic: topic.into() })
 }
 
 /// The body of an op: the offsets of halves, a comma behind each.
@@ -105,7 +106,11 @@ mod tests {
     fn half_messages_of_apache_are_understood() {
         let (new, asked, immune) = (captured(3317), captured(6595), captured(6953));
         let facts = half_of(&new, QueueOffset(0)).unwrap();
-        let id = TransactionId { group: "pgtx".into(), key: "7F000001123418B4AAC22B8F59D00013".into() };
+        let id = TransactionId {
+            group: "pgtx".into(),
+            key: "7F000001123418B4AAC22B8F59D00013".into(),
+            topic: captured(3683).topic().into(),
+        };
         assert_eq!(facts, HalfFacts { id: id.clone(), first: None, checks: 0, immunity_ms: None });
         assert_eq!(transaction_of(&captured(3683).properties()), Some(id), "the committed message");
         assert_eq!(half_of(&asked, QueueOffset(10)).unwrap().checks, 2);

@@ -10,7 +10,7 @@ fn ledger() -> HalfLedger {
 }
 
 fn id(key: &str) -> TransactionId {
-    TransactionId { group: "pg".into(), key: key.into() }
+    TransactionId { group: "pg".into(), key: key.into(), topic: "T".into() }
 }
 
 fn place(offset: u64) -> Place {

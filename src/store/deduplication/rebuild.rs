@@ -85,7 +85,11 @@ impl Newest {
             store.entries_unconfirmed_too(queue, QueueOffset(next), BLOCK, &mut entries)?;
             for (offset, entry) in entries.drain(..) {
                 bytes.clear();
-                store.stored_record_at(entry.physical, &mut bytes)?;
+                match store.stored_record_at(entry.physical, &mut bytes) {
+                    // It is damaged: who sends it again should have it stored.
+                    Err(StoreError::NoRecord { .. }) => continue,
+                    read => read?,
+                }
                 if let Some((send, stored)) = unique_send(&bytes, window_ms) {
                     let (queue, len, physical) = (Arc::clone(queue), bytes.len() as u32, entry.physical);
                     self.add(Entry { send, queue, offset, physical, len, stored });
@@ -166,7 +170,7 @@ fn unique_send(bytes: &[u8], window_ms: &impl Fn(&str) -> i64) -> Option<(Unique
             let (topic, window, queue_id) = real()?;
             UniqueSend::half(property(properties::PRODUCER_GROUP)?, topic, key, window, queue_id)?
         }
-        _ if property(properties::REAL_TOPIC).is_some() => return None,
+        topic if property(properties::REAL_TOPIC) == Some(topic) => return None,
         topic => UniqueSend::new(topic, key, window_ms(topic), message.queue_id())?,
     };
     Some((send, message.store_timestamp()))

@@ -104,3 +104,19 @@ async fn a_topic_without_a_window_stores_every_send() {
     let refused = make_topic(&client, "Wrong", "+deduplication.window=soon").await;
     assert_ne!(refused.code, response::SUCCESS);
 }
+
+#[tokio::test]
+async fn the_window_is_built_again_past_damage_and_with_what_was_passed_on() {
+    let broker = Broker::start("deduplicationWindowMs=600000\n").await;
+    let (client, passed_on) = (broker.client().await, [("UNIQ_KEY", "k"), ("REAL_TOPIC", "Others")]);
+    client.send("Orders", "a", &passed_on).await;
+    for _ in 0..3 {
+        client.send("Orders", &"x".repeat(3 << 20), &[]).await;
+    }
+    let damage = async |_: &_, directory: &std::path::Path| {
+        let file = std::fs::File::options().write(true).open(directory.join(format!("commitlog/{:020}", 4 << 20)));
+        std::io::Write::write_all(&mut file.unwrap(), &[0; 512]).unwrap();
+    };
+    let broker = broker.restarted_after(damage).await;
+    assert_eq!(broker.client().await.send("Orders", "a", &passed_on).await.queue_offset, 0);
+}

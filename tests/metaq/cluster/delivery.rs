@@ -8,7 +8,7 @@ use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::{request, Command};
 
-use super::support::{bodies, Broker};
+use super::support::{bodies, until, Broker};
 
 #[tokio::test]
 async fn a_message_is_sent_and_pulled_and_a_waiting_pull_is_woken() {
@@ -102,4 +102,20 @@ async fn levels_added_by_request_keep_no_message_waiting() {
     client.send("Orders", "a", &[("DELAY", "2")]).await;
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
     client.wait_delivered(1, 1).await;
+}
+
+#[tokio::test]
+async fn a_level_goes_on_behind_many_messages_that_have_expired() {
+    let broker = Broker::start("messageDelayLevel=1h\n").await;
+    let client = broker.client().await;
+    for _ in 0..300 {
+        client.send("Orders", "gone", &[("DELAY", "1")]).await;
+    }
+    for _ in 0..2 {
+        client.send("Others", &"x".repeat(3 << 20), &[]).await;
+    }
+    let broker = broker.restarted().await;
+    let store = &broker.handle().shared().store;
+    until(&broker.env, async || store.delete_oldest_segments(1).await.ok().filter(|min| min.0 > 0)).await;
+    broker.client().await.wait_delivered(1, 300).await;
 }

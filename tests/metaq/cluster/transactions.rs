@@ -310,3 +310,25 @@ async fn txn_7_topics_of_the_system_are_not_cleaned_up() {
     assert_eq!(bodies(&all(&client, OP).await), ["0,"]);
     assert_eq!(end(&client, &half, ROLLBACK).await.0, 604);
 }
+
+#[tokio::test]
+async fn one_id_in_two_topics_is_two_transactions() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let pairs = [("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "k")];
+    let halves = [client.send("Orders", "a", &pairs).await, client.send("Bills", "a", &pairs).await];
+    for (half, topic) in halves.iter().zip(["Orders", "Bills"]) {
+        assert_eq!(end(&client, half, COMMIT).await.0, 0);
+        assert_eq!(bodies(&all(&client, topic).await), ["a"], "{topic}");
+    }
+}
+
+/// As one that was given up and is sent again with all its properties.
+#[tokio::test]
+async fn questions_are_counted_by_the_broker_alone() {
+    let broker = Broker::start(EAGER).await;
+    let client = broker.client().await;
+    client.produce_as("p1", "pg").await;
+    client.send("Orders", "a", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("TRANSACTION_CHECK_TIMES", "15")]).await;
+    client.wait_asked(request::CHECK_TRANSACTION_STATE).await;
+}

@@ -253,6 +253,7 @@ impl State {
         let queue_id = DelayLevels::queue_id(level) as u32;
         let queue = self.queues.get(&self.shared, system::SCHEDULE_TOPIC, queue_id)?.queue;
         let range = range(&queue);
+        let from = from.max(range.min).min(range.max);
         let mut entries = Vec::new();
         self.shared.store.entries(&queue, from, BATCH_MAX, &mut entries)?;
         let early_ms = if self.shared.env.canary(Canary::DelayedTooEarly) { -1_000 } else { 0 };
@@ -265,7 +266,7 @@ impl State {
                 size: entry.size,
             })
             .collect();
-        if entries.is_empty() && from < range.max {
+        if entries.is_empty() && from < queue.max() {
             let what =
                 std::io::Error::other(format!("no entries from {} on although there are {}", from.0, range.max.0));
             return Err(StoreError::Io { action: "read the delay queue", error: Arc::new(what) });
@@ -277,7 +278,7 @@ impl State {
             let to = myself.clone();
             // If the actor is gone nobody waits for messages to become due.
             let arrived = Box::new(move |_| drop(to.cast(DelayMessage::Arrived { level })));
-            if queue.add_waiter(range.max, arrived).is_ok() {
+            if queue.add_waiter(from, arrived).is_ok() {
                 self.parked.insert(level);
             }
         }
