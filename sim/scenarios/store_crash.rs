@@ -51,7 +51,8 @@ pub const TORN: Scenario = Scenario {
     story: "SYNC_FLUSH: the power goes while large messages are written; none is taken for whole that is not",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
-        d.producers(1..=1, 50..=200, &[1]).faults(2..=5, &["power_cut"]);
+        d.producers(1..=1, 300..=500, &[4])
+            .fault(6..=12, "cuts", |d| Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: 1_000 }));
         // Of small ones it is the properties that reach that far.
         let small = d.random("small").below(3) == 0;
         d.sizes(if small { 8..=40 } else { 1_000..=3_500 });

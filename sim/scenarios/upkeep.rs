@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::AsyncFlush;
+use metaq::env::OpenMode;
 use metaq::proto::remoting::response;
 
 use super::slaves::{begin_in_sync, end_well, send_to};
@@ -48,6 +49,15 @@ pub const SLAVE_SYNCS: Scenario = Scenario {
         d.producers(2..=4, 40..=80, &[1]).expect(Expect::NoFailures);
     },
     play: |world, plan| slave_syncs(world, plan).boxed_local(),
+};
+
+/// What one process has left undone, the next one must not take for done.
+pub const INHERITED: Scenario = Scenario {
+    name: "segment_inherited",
+    story: "SYNC_FLUSH: a broker is killed before the name of a new segment is synced; the next one writes into it and loses \
+            its power; nothing acknowledged is lost",
+    draft: |_| {},
+    play: |world, plan| inherited(world, plan).boxed_local(),
 };
 
 /// An outage that lasts.
@@ -131,4 +141,22 @@ async fn nameserver_out(world: World, plan: Arc<Plan>) -> Verdict {
         ..=OPEN_MAX if tries <= TRIES_MAX => Ok(()),
         open => Err(Violation::new("nothing piles up", format!("{tries} connections came, {open} are open"))),
     }
+}
+
+async fn inherited(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let (broker, directory) = (cluster.brokers[0], Path::new("/data/store/commitlog"));
+    world.sleep(SOON).await;
+    world.kill(broker);
+    world.restart(broker);
+    let (disk, segment) = (world.env(broker).disk, directory.join("0".repeat(20)));
+    let len = disk.metadata(&segment).expect("it is made at the start").len;
+    disk.remove_file(&segment).expect("no fault");
+    disk.sync_dir(directory).await.expect("no fault");
+    disk.open(&segment, OpenMode::CreateNew).expect("no fault").allocate(len).await.expect("no fault");
+    world.run_program(broker);
+    all_take_messages(&cluster, &[0], SOON, "a broker takes messages").await?;
+    world.power_cut(broker);
+    end_well(&cluster, &plan).await?;
+    acknowledged_kept(&world.history().events())
 }

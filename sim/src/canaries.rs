@@ -65,7 +65,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, "consumers get whole messages"]),
     row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE]),
     row(Canary::NeverSynced, "broker_async_power_cut", &["what is old enough to be synced is kept"]),
-    row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT]),
+    row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
     // Damage, promotion, and what slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),
     row(Canary::CutOffMasterLocks, "ordered_promotion", &[HOLDER, "a queue has one owner"]),
@@ -100,6 +100,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PullsForCommits, "registers", &["registers are linearizable"]),
     row(Canary::OffsetsAboveEnd, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OffsetsAboveEnd, "promotion_behind_group", &[DELIVERED]),
+    row(Canary::NoDirectorySync, "segment_inherited", &[KEPT]),
     row(Canary::ExpiredQueuesForgotten, "replication_expired", &[SHOWN]),
     row(Canary::OldMasterNotTold, "superseded_master_returns", &["a broker has one master"]),
     row(Canary::NewGroupAtEnd, "members", &["consumers skip nothing", DELIVERED]),

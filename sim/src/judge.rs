@@ -69,10 +69,7 @@ fn group(client: &Client) -> Option<&str> {
 
 /// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.
 fn delayed(plan: &Plan) -> BTreeSet<Message> {
-    let sends = plan.clients.iter().flat_map(|client| match client {
-        Client::Producer { sends, .. } => &sends[..],
-        Client::Consumer { .. } => &[],
-    });
+    let sends = plan.clients.iter().flat_map(Client::sends);
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 

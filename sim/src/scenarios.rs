@@ -183,6 +183,7 @@ pub const ALL: &[Scenario] = &[
     stalls::NEW_GROUP,
     upkeep::LONG_STALL,
     upkeep::SET_BACK,
+    upkeep::INHERITED,
     upkeep::SLAVE_SYNCS,
     upkeep::NAMESERVER_OUT,
     replication::COPIES,

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
@@ -170,7 +171,7 @@ impl Store {
 
     /// Whether a record there may come from the device, and is to be compared with its checksum.
     pub(crate) fn verifies(&self, at: PhysicalOffset) -> bool {
-        at.0 < self.written_from || !self.log.is_recent(at.0)
+        at.0 < self.trusted_from.load(Ordering::Relaxed) || !self.log.is_recent(at.0)
     }
 
     fn monotonic(&self) -> Millis {

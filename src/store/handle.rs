@@ -46,8 +46,8 @@ pub struct Store {
     pub(crate) no_space: AtomicBool,
     /// Records that are damaged.
     pub(crate) damage: Damage,
-    /// This process has written the log from here on.
-    pub(crate) written_from: u64,
+    /// This process has written the log from here on, and no sync of it has failed.
+    pub(crate) trusted_from: AtomicU64,
     /// For the lines about messages that are damaged.
     pub(crate) damage_told: Seldom,
     pub(crate) preload: Mutex<Preload>,

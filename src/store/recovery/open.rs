@@ -109,7 +109,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         unwanted: AtomicU64::new(0),
         no_space: AtomicBool::new(false),
         damage: Damage::default(),
-        written_from: log_end,
+        trusted_from: AtomicU64::new(log_end),
         damage_told: Seldom::default(),
         preload: Mutex::default(),
         state: WriteState::default(),
@@ -141,13 +141,18 @@ fn check_options(options: &StoreOptions) -> Result<(), OpenError> {
 }
 
 /// Makes the directories that are missing and sees that all their names, and those above them, survive a power cut: also
-/// of those that were there, because an earlier start may have made them and died before its sync.
+/// of those that were there, because an earlier start may have made them and died before its sync. The same goes
+/// for a segment or config file that it made last, on which this start will build.
 async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
     let mut parents = BTreeSet::new();
     for directory in [&options.root, &options.commit_log_dir, &paths::consume_queue_dir(&options.root)] {
         env.disk.create_dir_all(directory).map_err(OpenError::io("make", directory))?;
         let above = directory.ancestors().skip(1).map(|path| if path == Path::new("") { Path::new(".") } else { path });
         parents.extend(above.map(Path::to_owned));
+    }
+    if !env.canary(Canary::NoDirectorySync) {
+        let of_files = [options.commit_log_dir.clone(), options.root.join("config")];
+        parents.extend(of_files.into_iter().filter(|directory| env.disk.exists(directory)));
     }
     for parent in parents {
         match env.disk.sync_dir(&parent).await {

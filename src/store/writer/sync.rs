@@ -51,6 +51,8 @@ impl LogWriter {
         match done.result {
             Err(error) if !self.store.env.canary(Canary::IgnoreSyncError) => {
                 crate::sometimes!("the store took no more writes");
+                // The kernel may have dropped what it could not write.
+                self.store.trusted_from.store(u64::MAX, Ordering::Relaxed);
                 return Err(self.poison("sync the commit log", error));
             }
             _ => {}

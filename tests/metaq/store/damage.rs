@@ -139,3 +139,16 @@ async fn damage_does_not_end_the_log() {
     let running = world.open().await;
     assert_eq!(running.firsts("T", 0), [0, 1, 3, 4, 5]);
 }
+
+#[tokio::test]
+async fn after_a_failed_sync_even_the_newest_records_are_verified() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    running.send("T", 0, &[1; 100]).await.unwrap();
+    let dropped = running.send("T", 0, &[2; 100]).await.unwrap().physical.0;
+    world.disk.faults.syncs_fail.store(true, std::sync::atomic::Ordering::SeqCst);
+    assert!(running.sync().await.is_err());
+    let log = std::fs::File::options().write(true).open(world.path("commitlog/00000000000000000000")).unwrap();
+    std::os::unix::fs::FileExt::write_all_at(&log, &[0], dropped + 120).unwrap();
+    assert_eq!(running.read("T", 0, 0, &mut Vec::new()).records, 1);
+}
