@@ -138,7 +138,7 @@ impl Shared {
     /// Tells every broker which groups this client is in.
     pub async fn heartbeat_all(&self) {
         let Some(body) = self.heartbeat_body() else { return };
-        let beats = self.member_brokers().into_iter().map(|address| self.heartbeat_to(address, body.clone()));
+        let beats = self.member_brokers().into_iter().map(|address| self.heartbeat_to(address, body.clone(), true));
         join_all(beats).await;
     }
 
@@ -150,14 +150,20 @@ impl Shared {
         let (client, address) = (Arc::clone(self), address.to_owned());
         ractor::concurrency::spawn(async move {
             if let Some(body) = client.heartbeat_body() {
-                client.heartbeat_to(address, body).await;
+                client.heartbeat_to(address, body, false).await;
             }
         });
     }
 
-    async fn heartbeat_to(&self, address: String, body: Vec<u8>) {
+    /// With `again`, on a new connection if the old one is gone.
+    async fn heartbeat_to(&self, address: String, body: Vec<u8>, again: bool) {
         let command = Command::request(request::HEART_BEAT).with_body(body);
-        if let Err(error) = self.ask(&address, command, ANSWER_LIMIT).await {
+        let answer = match self.ask(&address, command.clone(), ANSWER_LIMIT).await {
+            // Only now does a quiet connection show that its broker has started again, and knows nobody.
+            Err(Error::Disconnected { .. }) if again => self.ask(&address, command, ANSWER_LIMIT).await,
+            answer => answer,
+        };
+        if let Err(error) = answer {
             tracing::debug!(address, %error, "a broker took no heartbeat");
         }
     }

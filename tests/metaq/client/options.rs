@@ -171,9 +171,14 @@ async fn no_more_is_under_way_than_the_producer_may_have() {
         // Long enough for a loaded machine to send what may be sent.
         let producer = producer(&client).timeout(Duration::from_secs(3)).in_flight_max(messages, bytes);
         let producer = producer.start().unwrap();
-        let results = join_all((0..5).map(|_| producer.send(order(1024)))).await;
-        let busy = |error: &Error| matches!(error, Error::Busy { .. });
-        assert_eq!(results.iter().filter(|result| busy(&result.as_ref().unwrap_err().error)).count(), 5 - under_way);
+        // These are not polled any further, so they keep their room whichever time runs out first.
+        let mut first = join_all((0..under_way).map(|_| producer.send(order(1024))));
+        let sent = async || (broker.asked(request::SEND_MESSAGE_V2).len() == under_way).then_some(());
+        tokio::select! {
+            () = until(client.env(), sent) => {}
+            ended = &mut first => panic!("{ended:?}"),
+        }
+        assert!(matches!(producer.send(order(1024)).await.unwrap_err().error, Error::Busy { .. }));
         assert_eq!(broker.asked(request::SEND_MESSAGE_V2).len(), under_way);
     };
     join_all([(2, 1 << 20, 2), (100, 3 * 1024, 3)].map(limited)).await;
