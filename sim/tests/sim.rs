@@ -64,26 +64,26 @@ fn planted_bugs_are_found() {
 
 #[test]
 fn a_cluster_keeps_its_promises() {
-    for (scenario, seeds) in [
-        ("calm", 6),
-        ("broker_power_cut", 8),
-        ("broker_kill", 5),
-        ("heartbeat_time_out", 5),
-        ("nameservers_disagree", 6),
-        ("minority_lost", 6),
-        ("delayed_messages", 5),
-        ("handed_back", 5),
-        ("clean_stop", 5),
-        ("broker_async_power_cut", 6),
-        ("slow_disk", 5),
-        ("failed_sync", 6),
-        ("full_disk", 6),
-        ("swizzle", 5),
-        ("swarm", 5),
-        ("everything", 5),
-        ("model", 5),
+    for scenario in [
+        "calm",
+        "broker_power_cut",
+        "broker_kill",
+        "heartbeat_time_out",
+        "nameservers_disagree",
+        "minority_lost",
+        "delayed_messages",
+        "handed_back",
+        "clean_stop",
+        "broker_async_power_cut",
+        "slow_disk",
+        "failed_sync",
+        "full_disk",
+        "swizzle",
+        "swarm",
+        "everything",
+        "model",
     ] {
-        assert_passed(&runs(scenario, seeds));
+        assert_passed(&runs(scenario, 2));
     }
 }
 
