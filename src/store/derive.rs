@@ -26,7 +26,7 @@ pub(crate) fn tags_code_and_keys(record: &RecordView<'_>, topic: &str, levels: &
     let [tag, unique_key, keys] = properties::find_each(record.properties_bytes(), names);
     let code = match topic {
         system::SCHEDULE_TOPIC => tags_code(topic, &record.properties(), levels),
-        _ => TagsCode::Fixed(tag.map_or(0, |tag| hash::extend(0, tag).into())),
+        _ => code_of(tag),
     };
     match sys_flag::transaction_type(record.sys_flag()) {
         sys_flag::TRANSACTION_ROLLBACK => (code, KeyHashes::new()),
@@ -40,7 +40,7 @@ fn due_code(topic: &str, properties: &str, levels: &DelayLevels) -> Option<TagsC
     (level > 0).then(|| TagsCode::DeliverAfter(levels.deliver_at(level, Millis(0)).0))
 }
 
-fn code_of(tag: Option<&str>) -> TagsCode {
+fn code_of(tag: Option<impl AsRef<[u8]>>) -> TagsCode {
     TagsCode::Fixed(tag.map_or(0, hash::tags_code))
 }
 

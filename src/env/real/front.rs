@@ -8,11 +8,12 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 /// Zeros written at once. A writer that catches up waits for so many at most, tens of microseconds.
 const PIECE: usize = 128 * 1024;
-static ZEROS: [u8; PIECE] = [0; PIECE];
+/// As a constant they would stand in the binary.
+static ZEROS: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; PIECE]);
 
 /// How far a file has been written, by its writer or by zeros ahead of it. One writer at a time; what lies behind stays
 /// out of the zeros' way for the price of one load.

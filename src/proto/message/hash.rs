@@ -41,8 +41,8 @@ fn step(hash: i32, unit: u16) -> i32 {
 }
 
 /// The code of a tag in a consume-queue entry: its hash, sign-extended; 0 for no tag.
-pub fn tags_code(tag: &str) -> i64 {
-    i64::from(java_hash(tag))
+pub fn tags_code(tag: impl AsRef<[u8]>) -> i64 {
+    i64::from(extend(0, tag))
 }
 
 /// The hash of `topic#key` in an index file: never negative. The one hash without a positive counterpart, −2³¹, is 0.
