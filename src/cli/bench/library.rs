@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures::future::join_all;
+use futures::future::{join_all, LocalBoxFuture};
 use serde_json::{json, Value};
 
 use super::consume::AtEnd;
@@ -66,18 +66,18 @@ pub fn measure(bench: &Bench, target: &Target, nameservers: &str, size: usize, e
     let sends = |in_flight, batch| Sends { connections: 1, in_flight, size, batch, rate: None };
     let pulls = Pulls { connections: 1, in_flight: 4, groups: 1, records: RECORDS, at_end: AtEnd::Again };
     let mut rows = Vec::new();
-    let mut add = |name, bare: Measured, library: Result<Measured>| -> Result<()> {
-        rows.push(Row { name, bare, library: library.context(name)? });
+    let mut add = |name, bare: Measured, library: LocalBoxFuture<'_, Result<Measured>>| -> Result<()> {
+        rows.push(Row { name, bare, library: runtime.block_on(library).context(name)? });
         Ok(())
     };
     let bare = bench.produce(target, sends(IN_FLIGHT, 1), extent)?;
-    add("send", bare, runtime.block_on(work.send(None)))?;
+    add("send", bare, Box::pin(work.send(None)))?;
     let bare = bench.produce(target, sends(IN_FLIGHT / 32, 32), extent)?;
-    add("send, gathered", bare, runtime.block_on(work.send(Some(AutoBatch::default()))))?;
+    add("send, gathered", bare, Box::pin(work.send(Some(AutoBatch::default()))))?;
     let bare = bench.consume(target, pulls, extent)?;
-    add("push", bare.clone(), runtime.block_on(work.push("concurrently")))?;
-    add("push, in order", bare.clone(), runtime.block_on(work.push("orderly")))?;
-    add("poll", bare, runtime.block_on(work.poll()))?;
+    add("push", bare.clone(), Box::pin(work.push("concurrently")))?;
+    add("push, in order", bare.clone(), Box::pin(work.push("orderly")))?;
+    add("poll", bare, Box::pin(work.poll()))?;
     Ok(rows)
 }
 

@@ -17,7 +17,7 @@ use crate::store::error::StoreError;
 use crate::store::recovery::{self, Scanner};
 
 /// Zeros written at once.
-static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
+const ZEROS_LEN: u64 = 64 << 10;
 
 impl LogWriter {
     /// For the start, before anybody reads: nothing is confirmed above what was before. What lies above shows once
@@ -239,8 +239,8 @@ impl LogWriter {
         if let Some(active) = &self.active {
             let mut at = end;
             while at < was.min(active.end()) {
-                let len = (was.min(active.end()) - at).min(ZEROS.len() as u64);
-                active.file().write_at(at - active.base(), &ZEROS[..len as usize])?;
+                let len = (was.min(active.end()) - at).min(ZEROS_LEN);
+                active.file().write_at(at - active.base(), &vec![0; len as usize])?;
                 at += len;
             }
             active.file().sync().await?;

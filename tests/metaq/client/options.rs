@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, select, Either};
 use metaq::client::{
     Action, Allocation, AutoBatch, Client, ConsumeFrom, Error, LocalTransaction, Message, NextPull, OrderlyAction,
     ProducerBuilder, PullConsumerBuilder, PushConsumerBuilder,
@@ -174,10 +174,7 @@ async fn no_more_is_under_way_than_the_producer_may_have() {
         // These are not polled any further, so they keep their room whichever time runs out first.
         let mut first = join_all((0..under_way).map(|_| producer.send(order(1024))));
         let sent = async || (broker.asked(request::SEND_MESSAGE_V2).len() == under_way).then_some(());
-        tokio::select! {
-            () = until(client.env(), sent) => {}
-            ended = &mut first => panic!("{ended:?}"),
-        }
+        assert!(matches!(select(Box::pin(until(client.env(), sent)), &mut first).await, Either::Left(_)));
         assert!(matches!(producer.send(order(1024)).await.unwrap_err().error, Error::Busy { .. }));
         assert_eq!(broker.asked(request::SEND_MESSAGE_V2).len(), under_way);
     };
