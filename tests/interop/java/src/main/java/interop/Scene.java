@@ -1,5 +1,6 @@
 package interop;
 
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -50,7 +51,13 @@ final class Scene implements AutoCloseable {
 
     String topic(String topic) throws Exception {
         DefaultMQProducer creator = producer();
-        createTopic(creator, topic);
+        try {
+            createTopic(creator, topic);
+        } catch (InvocationTargetException first) {
+            // Among other drivers on two cores, a JVM that still loads classes uses up the 3 s of its first request.
+            System.err.println("making " + topic + " once more after " + first.getCause());
+            createTopic(creator, topic);
+        }
         awaitRoute(creator, topic);
         return topic;
     }
