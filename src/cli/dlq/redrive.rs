@@ -140,7 +140,7 @@ async fn send(producer: &Producer, args: &RedriveArgs, message: &Arc<Received>) 
         }
     };
     let durability = producer.send(copy).await?.durability;
-    anyhow::ensure!(durability == Durability::AsAsked, "it is stored, but not as safely as promised: {durability:?}");
+    anyhow::ensure!(durability == Durability::AsAsked, "the broker's disk or slave did not confirm it: see `metaq cluster health`, then redrive again; it may come twice");
     Ok(())
 }
 
