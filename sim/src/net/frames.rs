@@ -211,11 +211,19 @@ impl Rules {
     }
 
     /// Changes one bit of a frame's first eight bytes.
+    ///
+    /// A frame has no checksum, so a wrong length can make a valid send with a shorter body. Checkers know a message by the
+    /// first eight bytes of its body: where those would be cut, the length is made impossible instead.
     pub(super) fn damage(&mut self, frame: &mut [u8]) {
+        let is_short = |bytes: &[u8]| matches!(frame::next(bytes), Ok(Some(cut)) if (1..8).contains(&cut.body.len()));
+        let was_short = is_short(frame);
         let bits = frame.len().min(8) as u64 * 8;
         let bit = self.random.below(bits) as usize;
-        if let Some(byte) = frame.get_mut(bit / 8) {
-            *byte ^= 1 << (bit % 8);
+        let Some(byte) = frame.get_mut(bit / 8) else { return };
+        *byte ^= 1 << (bit % 8);
+        if is_short(frame) && !was_short {
+            frame[bit / 8] ^= 1 << (bit % 8);
+            frame[0] ^= 0x80;
         }
     }
 }
