@@ -72,6 +72,15 @@ pub enum ConfigSaveError {
     },
 }
 
+impl From<ConfigSaveError> for io::Error {
+    fn from(failed: ConfigSaveError) -> io::Error {
+        match &failed {
+            ConfigSaveError::Io { error, .. } => io::Error::new(error.kind(), failed),
+            ConfigSaveError::TooLarge { .. } => io::Error::other(failed),
+        }
+    }
+}
+
 /// What [`ConfigFile::open`] found.
 #[derive(Debug)]
 pub enum Loaded<T> {

@@ -101,7 +101,7 @@ impl DeletedTopics {
         }
         self.ends.fit(log_min, u64::MAX);
         let bytes = self.ends.encode().map_err(io::Error::other)?;
-        self.file.save(&bytes).await.map_err(io::Error::other)?;
+        self.file.save(&bytes).await?;
         self.saved = self.ends.clone();
         Ok(())
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::error::StoreError;
 use super::handle::Store;
 use super::index::{Fed, IndexRecord, Progress};
+use super::recovery::Scanner;
 use crate::env::{BoxFuture, Millis};
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView};
@@ -170,10 +171,7 @@ impl Dispatcher {
                 Err(RecordError::Truncated { .. } | RecordError::TooShort { .. }) if rest.len() < bytes.len() => {
                     return Ok(());
                 }
-                Err(error) => {
-                    self.skip_damage(&error);
-                    return Ok(());
-                }
+                Err(error) => return self.skip_damage(&error),
             }
         }
         Ok(())
@@ -185,13 +183,14 @@ impl Dispatcher {
             .map_err(StoreError::index)
     }
 
-    /// Damage inside the log: recovery kept what follows, and so does the dispatcher, from the next segment on.
-    fn skip_damage(&mut self, error: &RecordError) {
-        let end = self.store.log.segments().find(self.position).map_or(self.position, |segment| segment.end());
-        let to = end.min(self.store.log.confirmed());
+    /// Damage inside the log: recovery kept what follows, and so does the dispatcher.
+    fn skip_damage(&mut self, error: &RecordError) -> Result<(), StoreError> {
+        let next = Scanner::new(&self.store.log.segments()).next_record(self.position);
+        let to = next.map_err(StoreError::io("read the commit log"))?.min(self.store.log.confirmed());
         crate::sometimes!("the dispatcher left out damaged records");
         tracing::warn!(at = self.position, to, %error, "dispatch skips damaged log");
         self.advance(to);
+        Ok(())
     }
 
     fn advance(&mut self, position: u64) {

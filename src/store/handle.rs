@@ -32,8 +32,10 @@ pub struct Store {
     pub(crate) index_synced: AtomicI64,
     /// Up to where the log is in the index.
     pub(crate) dispatched: AtomicU64,
-    /// Records below this have their queue entries in synced files, says the saved queue table.
+    /// Records below this have their queue entries in synced files.
     pub(crate) queues_synced: AtomicU64,
+    /// The same as the saved queue table says it. On a full disk it stays behind.
+    pub(crate) queue_table_end: AtomicU64,
     /// Since the queue table was saved, queues were deleted or renumbered, of which the log says nothing.
     pub(crate) queues_changed: AtomicBool,
     /// Held over saves of the file; nothing else is asked for meanwhile.

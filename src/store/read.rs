@@ -1,5 +1,6 @@
 //! Reading a queue: what a pull gets.
 
+use std::io;
 use std::sync::atomic::Ordering;
 
 use super::ahead::Ahead;
@@ -329,9 +330,20 @@ impl<'a> Scan<'a> {
                 }
             }
             if self.next == before {
-                return Ok(());
+                return self.no_entry(queue);
             }
         }
+        Ok(())
+    }
+
+    /// The queue's files have nothing where an entry was written. After a failed sync the next start writes it again, and
+    /// consumers wait for that.
+    fn no_entry(&self, queue: &ConsumeQueue) -> Result<(), StoreError> {
+        if self.store.files.has_failed_sync() {
+            let lost = io::Error::other("a failed sync has lost entries; restart the broker");
+            return self.failed(StoreError::io("read the consume queue")(lost));
+        }
+        self.tell_damage(queue, None);
         Ok(())
     }
 
@@ -374,7 +386,7 @@ impl<'a> Scan<'a> {
                 return Err(StoreError::Damaged { at: physical });
             }
             self.missing = true;
-            self.tell_damage(queue, physical);
+            self.tell_damage(queue, Some(physical));
         } else if filter.matches_record(&self.out[before..]) {
             self.records += 1;
         } else {
@@ -408,8 +420,8 @@ impl<'a> Scan<'a> {
     }
 
     /// An entry's message is not where it should be: if it has not expired it is damaged, and its consumers miss it.
-    fn tell_damage(&self, queue: &ConsumeQueue, at: PhysicalOffset) {
-        if at < self.store.min() {
+    fn tell_damage(&self, queue: &ConsumeQueue, at: Option<PhysicalOffset>) {
+        if at.is_some_and(|at| at < self.store.min()) {
             return;
         }
         crate::sometimes!("a pull met a damaged record");
@@ -420,7 +432,7 @@ impl<'a> Scan<'a> {
                 topic = &**topic,
                 queue = id,
                 offset = self.next,
-                position = at.0,
+                position = at.map(|at| at.0),
                 left_out,
                 "a pull left out a damaged message; `metaq store check` tells of all"
             );

@@ -31,8 +31,8 @@ impl Store {
     fn record_below(&self, limit: u64, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
         let segments = self.log.segments();
         let start = out.len();
-        let failed = StoreError::io("read the commit log");
-        let found = self.log.read_below(limit, &segments, at.0, 4, out).map_err(failed)?;
+        // Its head first: any four bytes would do for a size, of up to a whole segment.
+        let found = self.read_record(&segments, limit, at, record::OVERHEAD_V1, out)?;
         let size = out[start..].first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
         out.truncate(start);
         let size = if found && size >= record::OVERHEAD_V1 as u32 { size as usize } else { 0 };

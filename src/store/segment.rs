@@ -38,7 +38,7 @@ impl Segment {
         let path = directory.join(paths::file_name(base));
         // A file of this name can only be a leftover: the log ends before it.
         let file = env.disk.open(&path, OpenMode::Truncate)?;
-        if let Err(error) = file.allocate(size).await {
+        if let Err(error) = take_space(&env, &directory, &*file, size).await {
             // Half a segment is of no use, and its space is needed.
             let _ = env.disk.remove_file(&path);
             return Err(error);
@@ -103,6 +103,8 @@ impl Segment {
         self.file.set_len(end.saturating_sub(self.base))?;
         // On a full disk the space comes later, or sends are refused; the store can be read either way.
         if self.allocate().await.is_err() {
+            // It keeps what it got, which is all there was.
+            self.file.set_len(end.saturating_sub(self.base))?;
             self.file.set_len(self.size)?;
         }
         self.file.sync().await
@@ -129,4 +131,14 @@ impl Segment {
             _ => Err(io::ErrorKind::UnexpectedEof.into()),
         }
     }
+}
+
+/// Does not try what cannot succeed: until it fails an allocation holds all free space, other files find none, and retention
+/// takes the disk for full.
+async fn take_space(env: &Env, directory: &Path, file: &dyn File, size: u64) -> io::Result<()> {
+    // Some file systems say 0 of everything.
+    if env.disk.space(directory).is_ok_and(|space| space.total > 0 && space.available < size) {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
+    file.allocate(size).await
 }

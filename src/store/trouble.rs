@@ -31,6 +31,11 @@ impl Trouble {
         }
     }
 
+    /// Whether the last try failed.
+    pub fn lasts(&self) -> bool {
+        self.failures > 0
+    }
+
     /// What a try changes.
     pub fn change<T, E: Display>(&mut self, result: &Result<T, E>) -> Option<Change> {
         match result {

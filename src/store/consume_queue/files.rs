@@ -10,6 +10,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
 use crate::env::{BoxFuture, Disk, File, OpenMode};
+use crate::store::error::is_out_of_descriptors;
 use crate::store::error::Unreadable;
 use crate::store::paths;
 
@@ -208,7 +209,7 @@ impl QueueFiles {
     }
 
     async fn sync_each(&self, taken: &Unsynced) -> io::Result<()> {
-        if self.sync_failed.load(Ordering::Acquire) {
+        if self.has_failed_sync() {
             return Err(io::Error::other("an earlier sync of consume queues failed"));
         }
         let (mut syncs, mut result) = (FuturesUnordered::new(), Ok(()));
@@ -243,8 +244,14 @@ impl QueueFiles {
         }
     }
 
+    /// Whether a sync has failed: the kernel may have dropped entries that it could not write.
+    pub(crate) fn has_failed_sync(&self) -> bool {
+        self.sync_failed.load(Ordering::Acquire)
+    }
+
     fn note_failure(&self, synced: io::Result<()>) -> io::Result<()> {
-        if synced.is_err() {
+        // Without a descriptor no sync has begun.
+        if synced.as_ref().is_err_and(|error| !is_out_of_descriptors(error)) {
             self.sync_failed.store(true, Ordering::Release);
         }
         synced

@@ -232,7 +232,7 @@ impl Recovery<'_> {
         for replay in replays.iter_mut() {
             let name = (Arc::clone(replay.queue.topic()), replay.queue.id());
             let intact = match table.queues.get(&name) {
-                Some(extent) => replay.trust_table(&self.files, *extent, table.log_end)?,
+                Some(extent) => replay.trust_table(&self.files, *extent, self.log_range().0..table.log_end)?,
                 // After a clean exit there can be no such queue: somebody put it there.
                 None if self.exit == Exit::Clean => false,
                 None => {

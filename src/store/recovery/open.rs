@@ -19,7 +19,7 @@ use crate::store::consume_queue::{QueueFiles, CQ_UNIT_SIZE};
 use crate::store::damage::Damage;
 use crate::store::deleted_topics::{DeletedTopics, Ends};
 use crate::store::dispatcher::Dispatcher;
-use crate::store::error::OpenError;
+use crate::store::error::{is_out_of_space, OpenError};
 use crate::store::handle::{Counters, Store};
 use crate::store::options::StoreOptions;
 use crate::store::paths;
@@ -81,7 +81,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
     deleted_topics.on_recovered(segments.first().map_or(0, |first| first.base()), log_end);
     match deleted_topics.save(0).await {
         // The store has to open for retention to make room; it is saved with the next queue table.
-        Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
+        Err(error) if is_out_of_space(&error) => {}
         saved => saved.map_err(OpenError::io("write", &paths::deleted_topics(&options.root)))?,
     }
     let in_table = recovered.table.as_ref().map(|table| (table.last_record, table.last_store_time));
@@ -93,6 +93,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         records_read: recovered.end.records,
         repairs,
     };
+    let table_end = recovered.table.map_or(0, |table| table.log_end);
     let store = Arc::new(Store {
         env: env.clone(),
         log: CommitLog::new(options.memory_window, segments, log_end),
@@ -102,7 +103,8 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         index,
         index_synced: AtomicI64::new(checkpoint.index_msg_timestamp.0),
         dispatched: AtomicU64::new(dispatch_from),
-        queues_synced: AtomicU64::new(recovered.table.map_or(0, |table| table.log_end)),
+        queues_synced: AtomicU64::new(table_end),
+        queue_table_end: AtomicU64::new(table_end),
         queues_changed: AtomicBool::new(false),
         deleted_topics: futures::lock::Mutex::new(deleted_topics),
         pinned: AtomicU64::new(u64::MAX),

@@ -4,12 +4,14 @@ mod on_disk;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::plan::Exit;
 use super::report::{QueueName, Repair};
 use crate::proto::message::record::OVERHEAD_V1;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry, QueueExtent, QueueFiles, CQ_UNIT_SIZE};
+use crate::store::error::is_out_of_space;
 
 /// Entries are compared and written in pieces of this many.
 const PIECE: usize = 256;
@@ -84,11 +86,25 @@ impl QueueReplay {
         })
     }
 
-    /// Trusts what the queue table says, that all records below `log_end` have their entries, if the files are there to back it. `false` if the queue is shorter.
-    pub(super) fn trust_table(&mut self, files: &QueueFiles, extent: QueueExtent, log_end: u64) -> io::Result<bool> {
+    /// Trusts what the queue table says, that all records in `log` have their entries, if the files are there to back it. `false`
+    /// if the queue is shorter.
+    pub(super) fn trust_table(
+        &mut self,
+        files: &QueueFiles,
+        mut extent: QueueExtent,
+        log: Range<u64>,
+    ) -> io::Result<bool> {
+        // Retention may have taken files since the table was written.
+        if let Some(first) =
+            self.bases.first().map(|base| base / UNIT).filter(|first| (extent.min + 1..extent.next).contains(first))
+        {
+            if self.on_disk(files, first)?.is_some_and(|entry| entry.end().0 <= log.start) {
+                extent.min = first;
+            }
+        }
         self.extent = extent;
         (self.was, self.known, self.floor) = (extent.next, true, extent.next);
-        self.skip_below = log_end;
+        self.skip_below = log.end;
         let Some(newest) = extent.next.checked_sub(1) else { return Ok(true) };
         if extent.min == extent.next && extent.last_end == 0 && self.bases.is_empty() {
             // A slave's queue that never had its files. Its first record says where it begins; without one the table does.
@@ -381,7 +397,7 @@ impl QueueReplay {
             let wrong = old.iter().zip(new).filter(|(old, new)| old != new && QueueEntry::decode(old).is_some());
             self.replaced += wrong.count() as u64;
             match files.write(&self.queue, at, &self.piece) {
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => {
+                Err(error) if is_out_of_space(&error) => {
                     // The store has to open for retention to make room.
                     self.disk_full = true;
                     return Ok(());

@@ -145,6 +145,7 @@ impl LogWriter {
         let store = Arc::clone(&self.store);
         let table = recovery::forget_queue_table(&store.env, &store.options.root).await;
         let table = table.map_err(|error| StoreError::io("forget the queues' lengths")(io::Error::other(error)))?;
+        self.store.queue_table_end.store(0, Ordering::Release);
         self.store.queues_synced.store(0, Ordering::Release);
         (self.last_record, self.last_store_time) = (last, stored);
         self.upkeep.begin_again(table, end, stored).await.map_err(StoreError::io("save the checkpoint"))

@@ -16,7 +16,7 @@ use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
 use crate::store::consume_queue::ConsumeQueue;
-use crate::store::error::{Refusal, StoreError};
+use crate::store::error::{is_out_of_space, Refusal, StoreError};
 use crate::store::queue_table::QueueTable;
 use crate::store::segment::Segment;
 use crate::store::trouble::Trouble;
@@ -194,14 +194,14 @@ impl LogWriter {
     /// Whether the pages or the segment ahead run short, so that [`LogWriter::maintain`] should not wait for its time.
     /// Cheap: to be asked after every batch.
     pub fn wants_upkeep(&self) -> bool {
-        self.wants_pages() || self.wants_segment()
+        self.wants_pages() || self.wants_segment() && !self.upkeep.preparing_ahead.lasts()
     }
 
     /// Whether log, queues and checkpoint are on disk as they are in memory, so that neither a sync nor
     /// [`LogWriter::maintain`] has anything left to do.
     pub fn is_settled(&self) -> bool {
         let (store, state) = (&self.store, &self.upkeep.checkpoint);
-        store.log.flushed().min(store.queues_synced.load(Ordering::Acquire)) >= self.position
+        store.log.flushed().min(store.queue_table_end.load(Ordering::Acquire)) >= self.position
             && self.dirty.is_empty()
             && self.upkeep.cooling.is_empty()
             && !store.queues_changed.load(Ordering::Acquire)
@@ -232,11 +232,18 @@ impl LogWriter {
                 }
                 let state = &mut self.upkeep.checkpoint;
                 state.files = Some(files);
-                if result.is_ok() {
-                    state.saved = saved;
-                    if let Some(queues) = queues {
-                        self.store.queues_synced.fetch_max(queues.table.log_end, Ordering::AcqRel);
+                match result {
+                    Ok(()) => {
+                        state.saved = saved;
+                        if let Some(queues) = queues {
+                            self.store.queue_table_end.fetch_max(queues.table.log_end, Ordering::AcqRel);
+                        }
                     }
+                    // Entries may be gone from memory and disk alike, and retention would never go on.
+                    Err(error) if self.store.files.has_failed_sync() => {
+                        drop(self.poison("sync the queues of the log", error))
+                    }
+                    Err(_) => {}
                 }
             }
         }
@@ -294,12 +301,13 @@ impl LogWriter {
             return;
         }
         self.upkeep.preparing_ahead.note("make the next segment ahead of time", &prepared);
+        self.store.no_space.fetch_or(prepared.as_ref().is_err_and(|error| is_out_of_space(error)), Ordering::AcqRel);
         self.upkeep.next = prepared.ok();
     }
 
     /// The error for a batch that found no segment. Nothing was written, so the next batch may try again.
     fn no_segment(&self, error: &io::Error) -> StoreError {
-        if error.kind() == io::ErrorKind::StorageFull {
+        if is_out_of_space(error) {
             self.store.no_space.store(true, Ordering::Release);
         }
         let directory = self.store.options.commit_log_dir.display();
@@ -368,13 +376,15 @@ impl LogWriter {
         }
         let saved = state.current;
         let store = Arc::clone(&self.store);
-        let table = queues.as_ref().map(|queues| (store.files.take_unsynced(), queues.table.encode()));
+        let table =
+            queues.as_ref().map(|queues| (store.files.take_unsynced(), queues.table.log_end, queues.table.encode()));
         Some(Box::pin(async move {
             let result = async {
-                if let Some((unsynced, table)) = table {
+                if let Some((unsynced, log_end, table)) = table {
                     store.files.sync(unsynced).await?;
+                    store.queues_synced.fetch_max(log_end, Ordering::AcqRel);
                     let table = table.map_err(io::Error::other)?;
-                    files.queue_table.save(&table).await.map_err(io::Error::other)?;
+                    files.queue_table.save(&table).await?;
                     store.save_deleted_topics().await?;
                 }
                 files.checkpoint.save(&saved).await
@@ -390,7 +400,7 @@ impl LogWriter {
         if state.gathering.is_some() || state.files.is_none() {
             return;
         }
-        let new = self.position > self.store.queues_synced.load(Ordering::Acquire);
+        let new = self.position > self.store.queue_table_end.load(Ordering::Acquire);
         let due = new && now.since(state.queues_synced_at) >= QUEUE_SYNC_MS;
         if due || self.store.queues_changed.swap(false, Ordering::AcqRel) {
             state.queues_synced_at = now;

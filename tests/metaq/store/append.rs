@@ -342,3 +342,13 @@ async fn at_full_speed_the_next_segment_and_the_sync_do_not_wait_for_their_time(
     running.sync().await.unwrap();
     assert!(!running.writer.wants_sync());
 }
+
+#[tokio::test]
+async fn bytes_of_a_body_are_not_taken_for_the_size_of_a_record() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    let stored = running.send("T", 0, &2_000_u32.to_be_bytes().repeat(700)).await.unwrap();
+    let mut out = Vec::new();
+    running.store.record_at(PhysicalOffset(stored.physical.0 + 200), &mut out).unwrap_err();
+    assert!(out.capacity() < 200, "{} bytes were read", out.capacity());
+}

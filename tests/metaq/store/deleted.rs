@@ -101,6 +101,10 @@ async fn expired_deletions_are_forgotten() {
     let long = std::fs::metadata(world.path("deletedTopics")).unwrap().len();
     running.store.delete_oldest_segments(1).await.unwrap();
     running.close().await;
+    // It is no reason not to start.
+    world.disk.faults.quota_used_up.store(true, Ordering::Relaxed);
+    drop(world.open().await);
+    world.disk.faults.quota_used_up.store(false, Ordering::Relaxed);
     world.open().await.close().await;
     assert!(std::fs::metadata(world.path("deletedTopics")).unwrap().len() < long);
 }

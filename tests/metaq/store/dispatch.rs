@@ -1,6 +1,6 @@
 //! The index follows the log.
 
-use metaq::env::Millis;
+use metaq::env::{Millis, OpenMode};
 use metaq::store::{Dispatched, FlushMode};
 
 use super::support::{message, Running, World, SEGMENT, START};
@@ -96,4 +96,17 @@ async fn sto_11_dispatch_jumps_over_what_has_expired() {
     assert!(running.query("T", "k0").is_empty());
     assert_eq!(running.query("T", "k99").len(), 1);
     assert!(running.store.min().0 == 2 * SEGMENT);
+}
+
+#[tokio::test]
+async fn keys_behind_a_damaged_record_are_found() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    for n in 0..3u8 {
+        send(&mut running, "T", &format!("k{n}"), &[n]).await;
+    }
+    let segment = world.env().disk.open(&world.path(&format!("commitlog/{:020}", 0)), OpenMode::Write).unwrap();
+    segment.write_at(running.offsets("T", 0)[1].0 .0 + 4, b"rot!").unwrap();
+    drain(&mut running);
+    assert_eq!(running.query("T", "k2"), [[2]]);
 }

@@ -169,3 +169,55 @@ async fn a_queue_that_is_only_a_number_costs_no_scan_and_takes_any_first_record(
     let slave = here.open().await;
     assert_eq!((slave.range("T", 1), slave.report.records_read), ((1, 1), 0));
 }
+
+#[tokio::test]
+async fn a_passing_want_of_descriptors_does_not_end_retention() {
+    let world = World::new(FlushMode::Async);
+    let mut running = filled(&world, 200).await;
+    running.send("New", 0, b"x").await.unwrap();
+    running.sync().await.unwrap();
+    world.disk.faults.no_descriptors.store(true, Ordering::Relaxed);
+    running.maintain(START + 40_000).await;
+    world.disk.faults.no_descriptors.store(false, Ordering::Relaxed);
+    running.maintain(START + 60_000).await;
+    running.close().await;
+}
+
+/// The queue table needs the room that only retention can make.
+#[tokio::test]
+async fn segments_go_though_the_queue_table_finds_no_space() {
+    let world = World::new(FlushMode::Async);
+    let mut running = filled(&world, 3).await;
+    world.disk.faults.quota_used_up.store(true, Ordering::Relaxed);
+    for queue in [1, 2].into_iter().chain([0; 200]) {
+        running.send("T", queue, &[0; 50]).await.unwrap();
+    }
+    running.sync().await.unwrap();
+    running.maintain(START + 40_000).await;
+    assert_eq!(running.store.delete_oldest_segments(2).await.unwrap(), PhysicalOffset(2 * SEGMENT));
+    let ranges = [0, 1, 2].map(|queue| running.range("T", queue));
+    drop(running);
+    let running = world.open().await;
+    assert_eq!([0, 1, 2].map(|queue| running.range("T", queue)), ranges);
+}
+
+#[tokio::test]
+async fn queue_files_that_retention_took_are_not_missed_after_a_kill() {
+    let world = World::new(FlushMode::Async);
+    let running = filled(&world, 200).await;
+    running.store.delete_oldest_segments(3).await.unwrap();
+    drop(running);
+    let report = world.open().await.report;
+    assert_eq!(report.records_read, 0, "{report:?}");
+}
+
+/// On ext4 an allocation that fails has taken all free space meanwhile, and retention would see a full disk.
+#[tokio::test]
+async fn a_segment_that_cannot_fit_is_not_tried_with_every_send() {
+    let mut world = World::new(FlushMode::Async);
+    world.options.segment_size = (1 << 29) + SEGMENT;
+    let mut running = world.open().await;
+    running.maintain(START).await;
+    assert!(!running.writer.wants_upkeep());
+    assert!(running.send("T", 0, b"x").await.unwrap_err().retryable());
+}

@@ -432,6 +432,8 @@ async fn queues_whose_sync_failed_once_are_never_called_synced() {
     running.maintain(START + 20_000).await;
     world.disk.faults.syncs_fail.store(false, Ordering::Relaxed);
     running.maintain(START + 40_000).await;
+    let refused = running.send("T", 0, b"x").await.unwrap_err().to_string();
+    assert!(refused.contains("until it is reopened"), "{refused}");
     assert!(running.writer.close().await.is_err());
     assert!(!world.path("queueTable").exists());
     let running = world.open().await;

@@ -272,6 +272,10 @@ pub struct Faults {
     pub writes_fail: AtomicBool,
     pub allocations_fail: AtomicBool,
     pub queues_full: AtomicBool,
+    /// No file can be put in another's place, by EDQUOT.
+    pub quota_used_up: AtomicBool,
+    /// A directory cannot be opened for its sync.
+    pub no_descriptors: AtomicBool,
     /// A bad sector in the commit log.
     pub log_reads_fail: AtomicBool,
     /// How often `topics.json` was put in its place.
@@ -324,6 +328,7 @@ impl Disk for TestDisk {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
+        failing(&self.faults.quota_used_up, io::ErrorKind::QuotaExceeded)?;
         if to.ends_with("topics.json") {
             self.faults.topics_saved.fetch_add(1, Ordering::Relaxed);
         }
@@ -341,6 +346,9 @@ impl Disk for TestDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> BoxFuture<'static, io::Result<()>> {
+        if self.faults.no_descriptors.load(Ordering::Relaxed) {
+            return Box::pin(async { Err(io::Error::from_raw_os_error(libc::EMFILE)) });
+        }
         self.inner.sync_dir(path)
     }
 
