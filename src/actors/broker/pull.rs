@@ -47,6 +47,8 @@ pub struct Puller {
     from: i64,
     limits: ReadLimits,
     filter: Arc<Filter>,
+    /// Of a pull that brings no expression and goes by its member's heartbeats.
+    sub_version: Option<i64>,
     reply: ReplyTo,
     connection: ConnectionId,
     /// Resets of groups before its offset was looked at: with more since then, its group may have been reset.
@@ -261,6 +263,7 @@ impl Puller {
             if let Some(target) = self.reset_meanwhile() {
                 return Some(Box::new(move |out: &mut Vec<u8>| self.write_reset(out, target)) as Answer);
             }
+            self.renew_filter();
             let mut records = Vec::new();
             match self.attempt(&mut records, true) {
                 Ok((_, Verdict::Wait { from })) => self.from = from,
@@ -272,6 +275,17 @@ impl Puller {
         }
     }
 
+    /// The member may have subscribed to more while its pull waited, which the old filter would pass over (SUB-3).
+    fn renew_filter(&mut self) {
+        let Some(sub_version) = self.sub_version else { return };
+        let (member, asked) = ((&*self.group, self.connection), (&**self.topic.name(), sub_version));
+        if let Ok(filter) =
+            pull::registered_filter(&self.settings.pull, member, asked, &self.shared.clients().consumers)
+        {
+            self.filter = filter;
+        }
+    }
+
     /// Where the group was reset to since this pull began.
     fn reset_meanwhile(&mut self) -> Option<i64> {
         let resets = self.shared.resets.load(Ordering::SeqCst);
@@ -279,6 +293,10 @@ impl Puller {
             return None;
         }
         let group = self.group.name();
+        // For another group's reset this pull must not count as the queue's latest.
+        if !self.shared.offsets().is_resetting(group, (self.topic.name(), self.queue_id)) {
+            return None;
+        }
         let client = self.shared.clients().consumers.client_of(group, self.connection).cloned();
         let step = PullStep {
             group,
@@ -424,6 +442,7 @@ impl Incoming<'_> {
             from: self.header.queue_offset,
             limits: limits(&self.header, config),
             filter,
+            sub_version: request.own_expression().is_none().then_some(request.sub_version),
             reply: self.reply,
             connection: self.connection,
             resets_seen,

@@ -178,6 +178,9 @@ impl BrokerService {
 impl Service for BrokerService {
     type Connection = BrokerConnection;
 
+    /// Other clients decide what is pushed to this one. More than its own answers can take.
+    const UNREAD_BYTES_MAX: usize = 32 << 20;
+
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {
         self.shared.connections().insert(handle.id(), handle.clone());
         let per_session = self.shared.settings().config.in_flight_bytes_per_session;

@@ -7,6 +7,7 @@
 //! [`Keeper`]: super::keeper
 
 use std::collections::BTreeMap;
+use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
@@ -571,15 +572,19 @@ impl Shared {
     ///
     /// # Errors
     /// A text that says what could not be written; it goes into the answer's remark.
-    pub async fn carry_out_now(&self, effects: Vec<Effect>) -> Result<(), String> {
-        if effects.is_empty() {
-            return Ok(());
+    pub fn carry_out_now(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), String>> + use<> {
+        // They are on their way whether anybody waits or not.
+        let result = (!effects.is_empty()).then(|| {
+            let (done, result) = tokio::sync::oneshot::channel();
+            if let Some(keeper) = self.keeper.get() {
+                let _ = keeper.cast(KeeperMessage::Effects { effects, done: Some(done) });
+            }
+            result
+        });
+        async move {
+            let Some(result) = result else { return Ok(()) };
+            result.await.map_err(|_| "the broker is stopping".to_owned())?
         }
-        let stopping = || "the broker is stopping".to_owned();
-        let keeper = self.keeper.get().ok_or_else(stopping)?;
-        let (done, result) = tokio::sync::oneshot::channel();
-        keeper.cast(KeeperMessage::Effects { effects, done: Some(done) }).map_err(|_| stopping())?;
-        result.await.map_err(|_| stopping())?
     }
 }
 

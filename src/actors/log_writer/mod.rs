@@ -17,7 +17,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
 use super::broker::housekeeper::DispatchSignal;
 use super::ha::{LogSignal, Quorum};
-use crate::env::{BuggifySite, Canary, Env};
+use crate::env::{BuggifySite, Canary, Env, Millis};
 use crate::proto::body::ExpiredQueues;
 use crate::store::{
     AppendBatch, AppendItem, AppendResult, Deduplication, FlushMode, GroupId, JobDone, LogWriter, Progress, StoreError,
@@ -46,7 +46,7 @@ pub enum LogMessage {
     /// Slaves have said up to where they have the log.
     Replicated,
     /// Look for batches that have waited too long.
-    Deadline,
+    Deadline(Millis),
     /// A master's log goes on.
     Replicate(Replicate),
     /// The log is to be changed in another way than by growing, once no sync and no job is under way.
@@ -131,7 +131,8 @@ struct State {
     /// What is to be done to the log once no sync and no job is under way.
     surgery: Option<Surgery>,
     commit_queued: bool,
-    deadline_armed: bool,
+    /// When the next `Deadline` comes; others that are on their way do not count.
+    deadline: Option<Millis>,
     upkeep_armed: bool,
     /// Jobs of the writer that have not come back.
     jobs: usize,
@@ -173,7 +174,7 @@ impl Actor for LogWriterActor {
             signal,
             surgery: None,
             commit_queued: false,
-            deadline_armed: false,
+            deadline: None,
             upkeep_armed: true,
             jobs: 0,
             closing: None,
@@ -194,7 +195,8 @@ impl Actor for LogWriterActor {
             }
             LogMessage::Synced { done } => state.synced(&myself, done),
             LogMessage::Replicated => state.replicated(),
-            LogMessage::Deadline => state.deadline(&myself),
+            LogMessage::Deadline(at) if state.deadline == Some(at) => state.deadline(&myself),
+            LogMessage::Deadline(_) => {}
             LogMessage::Replicate(part) => state.replicate(&myself, part).await?,
             // A log that follows nobody is a master's, and nobody takes any of it back: dropping the reply says so.
             LogMessage::Operate { change, reply } if state.is_following() => {
@@ -334,6 +336,7 @@ impl State {
                 self.dispatch.notify();
                 self.signal.notify();
                 self.waiting.on_flushed(flushed, self.quorum_position());
+                self.arm_deadline(myself);
                 // Also if no send waits here: a master waits for its slave, and consumers for everything.
                 if self.options.flush == FlushMode::Sync {
                     self.start_sync(myself);

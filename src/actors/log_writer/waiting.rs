@@ -163,7 +163,7 @@ impl State {
 
     /// Answers batches that have waited too long. Their records stay and are seen once they are as safe as promised.
     pub(super) fn deadline(&mut self, myself: &ActorRef<LogMessage>) {
-        self.deadline_armed = false;
+        self.deadline = None;
         let now = self.env.clock.monotonic_ms();
         while let Some(batch) = pop_if(&mut self.waiting.for_sync, |batch| batch.sync_until <= now) {
             crate::sometimes!("a send waited for its sync too long");
@@ -179,11 +179,12 @@ impl State {
         self.arm_deadline(myself);
     }
 
-    fn arm_deadline(&mut self, myself: &ActorRef<LogMessage>) {
+    pub(super) fn arm_deadline(&mut self, myself: &ActorRef<LogMessage>) {
         let Some(next) = self.waiting.next_deadline() else { return };
-        if !std::mem::replace(&mut self.deadline_armed, true) {
+        if self.deadline.is_none_or(|armed| next < armed) {
+            self.deadline = Some(next);
             let wait = Duration::from_millis(next.since(self.env.clock.monotonic_ms()) + 1);
-            myself.send_after(wait, || LogMessage::Deadline);
+            myself.send_after(wait, move || LogMessage::Deadline(next));
         }
     }
 }

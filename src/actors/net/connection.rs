@@ -56,7 +56,7 @@ pub enum CallError {
     #[error("the connection is closed")]
     Closed,
     /// Too many requests to this peer wait already.
-    #[error("{QUEUED_MAX} requests to this peer wait already")]
+    #[error("too many requests to this peer wait already")]
     Busy,
     /// No answer came in time.
     #[error("no answer came in time")]

@@ -24,6 +24,9 @@ pub trait Service: Send + Sync + 'static {
     /// State of one connection, such as its cached handles and the sends gathered from one read.
     type Connection: Send + 'static;
 
+    /// Bytes that a peer has not taken above which it gets no more requests: [`CallError::Busy`].
+    const UNREAD_BYTES_MAX: usize = usize::MAX;
+
     /// A connection was accepted.
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;
 

@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 use super::calls::Calls;
 use super::connection::Outbound;
 use super::room::FrameRoom;
-use super::{ConnectionHandle, Output, Service};
+use super::{CallError, ConnectionHandle, Output, Service};
 use crate::env::{BoxFuture, Clock, Stream};
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
@@ -216,6 +216,12 @@ impl<S: Service> Running<S> {
                     continue;
                 }
             };
+            if self.output.bytes.len() - self.written > S::UNREAD_BYTES_MAX {
+                if let Some(call) = call {
+                    let _ = call.reply.send(Err(CallError::Busy));
+                }
+                continue;
+            }
             let number = self.next_opaque;
             request.command.opaque = number;
             self.next_opaque = number.wrapping_add(1);

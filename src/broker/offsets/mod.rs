@@ -130,7 +130,7 @@ impl OffsetTable {
         let by = if self.canaries.has(Canary::LateCommitCounts) { Who::Other } else { by };
         let holder = holder.filter(|_| !self.canaries.has(Canary::FencingOff));
         let keep = self.keeps_until(now);
-        let Some(position) = self.position(group, queue, out) else { return Commit::Stored };
+        let Some(position) = self.position(group, queue, out) else { return Commit::NoRoom };
         let before = position.saved();
         let commit = position.commit(offset, by, holder, now);
         position.keep(commit, keep);
@@ -194,6 +194,11 @@ impl OffsetTable {
             position.reset(target);
             self.updated();
         }
+    }
+
+    /// Whether a reset of this queue still defends itself.
+    pub fn is_resetting(&self, group: &str, queue: (&str, i32)) -> bool {
+        self.get(group, queue).is_some_and(Position::is_resetting)
     }
 
     /// The committed offset of a queue.
@@ -314,7 +319,7 @@ impl OffsetTable {
     ) {
         match commit {
             Commit::Stored if moved => self.updated(),
-            Commit::Stored | Commit::Resetting | Commit::Locked => {}
+            Commit::Stored | Commit::Resetting | Commit::Locked | Commit::NoRoom => {}
             Commit::Late { kept } => {
                 crate::sometimes!("a late commit was left out");
                 out.extend(report().map(|late| {

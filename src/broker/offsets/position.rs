@@ -43,7 +43,7 @@ impl Who<'_> {
     }
 }
 
-/// What became of a commit. All but [`Commit::Locked`] are answered with SUCCESS.
+/// What became of a commit. All but [`Commit::Locked`] and [`Commit::NoRoom`] are answered with SUCCESS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Commit {
     /// It counts.
@@ -57,6 +57,8 @@ pub enum Commit {
     },
     /// The queue is locked, and nobody knows who this is: perhaps a former holder on a new connection.
     Locked,
+    /// The table is full.
+    NoRoom,
 }
 
 #[derive(Debug, Default)]
@@ -74,6 +76,8 @@ pub(super) struct Position {
 struct Reset {
     target: i64,
     phase: Phase,
+    /// The owner of a queue that is moved forward. It may pull just at the target and still hold messages from before.
+    overtaken: Option<Arc<str>>,
 }
 
 #[derive(Debug)]
@@ -112,7 +116,7 @@ impl Position {
         }
         match self.reset.as_deref_mut() {
             Some(Reset { phase: Phase::Waiting, .. }) => return Commit::Resetting,
-            Some(Reset { phase: Phase::Answered { .. }, target }) if offset != *target => return Commit::Resetting,
+            Some(Reset { phase: Phase::Answered { .. }, target, .. }) if offset != *target => return Commit::Resetting,
             Some(reset @ Reset { phase: Phase::Answered { .. }, .. }) => {
                 reset.settle(by, now);
                 self.last_puller = by.client();
@@ -155,8 +159,14 @@ impl Position {
     }
 
     pub(super) fn reset(&mut self, target: i64) {
-        let reset = Some(Box::new(Reset { target, phase: Phase::Waiting }));
+        let owner = self.last_puller.take().filter(|_| self.committed < Some(target));
+        let overtaken = owner.or_else(|| self.reset.take()?.overtaken);
+        let reset = Some(Box::new(Reset { target, phase: Phase::Waiting, overtaken }));
         *self = Position { committed: Some(target), pulled: Some(target), reset, ..Position::default() };
+    }
+
+    pub(super) fn is_resetting(&self) -> bool {
+        self.reset.is_some()
     }
 
     /// Where the group was reset to, until it has taken that up.
@@ -236,8 +246,9 @@ impl Position {
 impl Reset {
     fn pull(&mut self, from: i64, by: Who<'_>, committed: Option<i64>, now: Millis) -> Option<i64> {
         let target = self.target;
+        let must_hear = self.overtaken.take_if(|owner| by.is(owner)).is_some();
         match &mut self.phase {
-            Phase::Waiting | Phase::Answered { .. } if from == target => {
+            Phase::Waiting | Phase::Answered { .. } if from == target && !must_hear => {
                 self.settle(by, now);
                 None
             }

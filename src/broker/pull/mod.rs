@@ -138,7 +138,7 @@ pub fn check(
         check_language(rules, &kind)?;
         return expressions.filter(kind, expression);
     }
-    registered_filter(rules, request, group, registered)
+    registered_filter(rules, (group, request.connection), (request.topic, request.sub_version), registered)
 }
 
 /// Whether expressions of this type are evaluated here.
@@ -155,31 +155,30 @@ pub fn check_expression(rules: &PullRules, kind: &ExpressionType, expression: &s
     Filter::compile(kind, expression).map_err(BrokerError::Expression)
 }
 
-/// The filter of the last heartbeat.
-fn registered_filter(
+/// The filter of the last heartbeat over a connection.
+pub fn registered_filter(
     rules: &PullRules,
-    request: &PullRequest<'_>,
-    group: &GroupView,
+    (group, connection): (&GroupView, ConnectionId),
+    (topic, sub_version): (&str, i64),
     registered: &ConsumerGroups,
 ) -> Result<Arc<Filter>, BrokerError> {
-    let found = registered.subscription(request.group, request.connection, request.topic);
+    let found = registered.subscription(group.name(), connection, topic);
     let (broadcasting, subscribed) = match found {
         Subscription::GroupUnknown => return Err(BrokerError::GroupNotRegistered),
         Subscription::TopicUnknown { broadcasting } => (broadcasting, None),
         Subscription::Found { broadcasting, subscribed } => (broadcasting, Some(subscribed)),
     };
-    let (group_name, topic) = (request.group.to_owned(), request.topic.to_owned());
     if broadcasting && !group.broadcast_enabled() {
-        return Err(BrokerError::BroadcastForbidden { group: group_name });
+        return Err(BrokerError::BroadcastForbidden { group: group.name().to_string() });
     }
-    if group.is_read_forbidden(request.topic) {
-        return Err(BrokerError::GroupTopicForbidden { group: group_name, topic });
+    if group.is_read_forbidden(topic) {
+        return Err(BrokerError::GroupTopicForbidden { group: group.name().to_string(), topic: topic.to_owned() });
     }
     let subscribed = subscribed.ok_or(BrokerError::SubscriptionMissing)?;
     check_language(rules, &subscribed.data.expression_type)?;
     // The client subscribed to something new and its heartbeat is still on the way: the old filter would skip messages
     // (SUB-3). A client compares tags itself, so it may have everything rather than stand still; properties it does not.
-    if subscribed.data.sub_version < request.sub_version {
+    if subscribed.data.sub_version < sub_version {
         return match subscribed.data.expression_type {
             ExpressionType::Tag => Ok(Arc::new(Filter::ALL)),
             _ => Err(BrokerError::SubscriptionNotLatest),

@@ -6,9 +6,10 @@ use std::time::Duration;
 use futures::future::join;
 use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
+use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, Command};
 
-use super::support::{bodies, until, Broker};
+use super::support::{bodies, heartbeat, messages, pull_command, until, Broker};
 
 #[tokio::test]
 async fn a_message_is_sent_and_pulled_and_a_waiting_pull_is_woken() {
@@ -118,4 +119,23 @@ async fn a_level_goes_on_behind_many_messages_that_have_expired() {
     let store = &broker.handle().shared().store;
     until(&broker.env, async || store.delete_oldest_segments(1).await.ok().filter(|min| min.0 > 0)).await;
     broker.client().await.wait_delivered(1, 300).await;
+}
+
+/// SUB-3, as Java's push consumer meets it: its pulls bring no expression.
+#[tokio::test]
+async fn a_waiting_pull_goes_by_the_latest_subscription() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.send("Orders", "first", &[]).await;
+    client.get(heartbeat("a", "cg", "Orders", ("A", 1))).await;
+    let pull = pull_command("cg", "Orders", 1, Duration::from_secs(15));
+    let ext = pull.ext_fields().unwrap();
+    let header = PullHeader { sys_flag: 2, ..PullHeader::decode(&ext).unwrap() };
+    let (answer, ()) = join(client.get(Command::request(pull.code).with_ext(&header)), async {
+        client.get(heartbeat("a", "cg", "Orders", ("A || B", 2))).await;
+        client.send("Orders", "b", &[("TAGS", "B")]).await;
+        client.send("Orders", "a", &[("TAGS", "A")]).await;
+    })
+    .await;
+    assert_eq!(messages(&answer.body)[0].body, "b");
 }

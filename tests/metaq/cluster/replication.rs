@@ -261,7 +261,8 @@ async fn an_apache_slave_gets_the_log_in_its_own_protocol() {
 /// REP-4: a send is answered when its copy is there, and else at its time.
 #[tokio::test]
 async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
-    let master = master("brokerRole=SYNC_MASTER\nslaveTimeout=400\n").await;
+    let master =
+        master("brokerRole=SYNC_MASTER\nslaveTimeout=400\nflushDiskType=SYNC_FLUSH\nsyncFlushTimeout=600000\n").await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;
     until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;

@@ -8,9 +8,9 @@ use metaq::proto::body::{from_slice, GetConsumerStatusBody, MessageQueue, ResetO
 use metaq::proto::remoting::requests::{
     DeleteTopicInBroker, GetConsumerStatus, OffsetResponse, QueryConsumerOffset, ResetOffset, UpdateConsumerOffset,
 };
-use metaq::proto::remoting::{request, Command, Language, Response};
+use metaq::proto::remoting::{request, response, Command, Language, Response};
 
-use super::support::{bodies, messages, next_offset, pull_command, send_command, until, Broker, Client};
+use super::support::{bodies, heartbeat, messages, next_offset, pull_command, send_command, until, Broker, Client};
 
 const RESET: i32 = 21;
 
@@ -255,4 +255,50 @@ async fn sends_during_a_deletion_are_stored_or_told_that_the_topic_is_gone() {
         let odd: Vec<_> = answers.iter().filter(|answer| !matches!(answer.code, 0 | 17)).collect();
         assert!(odd.is_empty(), "round {round}: {:?}", odd[0]);
     }
+}
+
+/// It pulls just where the reset leads, but holds messages from before and would commit those.
+#[tokio::test]
+async fn a_member_that_has_fetched_everything_is_told_of_a_reset_to_the_end() {
+    let (broker, a) = consumed("").await;
+    commit(&a, 2).await;
+    broker.client().await.get(reset(Some(10), 0)).await;
+    assert_eq!(a.pull("cg", "Orders", 10, Duration::ZERO).await.code, RESET);
+    commit(&a, 2).await;
+    assert_eq!(committed(&a).await, 10);
+    assert_ne!(a.pull("cg", "Orders", 10, Duration::ZERO).await.code, RESET, "once is enough");
+}
+
+#[tokio::test]
+async fn a_reset_of_another_group_does_not_bring_a_former_owner_back() {
+    let (broker, a) = consumed("").await;
+    let (b, shared) = (broker.client().await, broker.handle().shared());
+    b.join("b", "cg", "Orders", Language::Java).await;
+    join(a.wait_messages("cg", "Orders", 10), async {
+        until(&broker.env, async || (shared.parked_pulls.load(Ordering::Relaxed) == 1).then_some(())).await;
+        shared.resets.fetch_add(1, Ordering::SeqCst);
+        b.pull("cg", "Orders", 10, Duration::ZERO).await;
+        b.send("Orders", "10", &[]).await;
+    })
+    .await;
+    commit(&a, 3).await;
+    assert_eq!(committed(&a).await, 10);
+}
+
+#[tokio::test]
+async fn what_a_full_table_does_not_take_is_not_called_a_success() {
+    let (broker, a) = consumed("offsetsMax=1\nclientsMax=1\n").await;
+    a.send("Other", "x", &[]).await;
+    let (consumer_group, topic) = ("cg".into(), "Other".into());
+    let header = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(1) };
+    let refused = a.ask(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)).await;
+    assert_eq!(refused.code, response::SYSTEM_BUSY);
+    assert!(refused.remark.unwrap().contains("offsetsMax is 1"));
+    let (group, topic) = ("cg".into(), "Other".into());
+    let header = ResetOffset { topic, group, timestamp: 0, is_force: true, queue_id: -1, offset: None };
+    assert_eq!(
+        a.ask(Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await.code,
+        response::SYSTEM_BUSY
+    );
+    assert_eq!(broker.client().await.ask(heartbeat("b", "cg", "Orders", ("*", 0))).await.code, response::SYSTEM_BUSY);
 }

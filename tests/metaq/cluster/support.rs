@@ -230,16 +230,7 @@ impl Client {
 
     /// Registers as a member of a group that subscribes to `topic`, written in `language`.
     pub async fn join(&self, client: &str, group: &str, topic: &str, language: Language) {
-        let subscription =
-            SubscriptionData { topic: topic.into(), sub_string: "*".into(), ..SubscriptionData::default() };
-        let consumer = ConsumerData {
-            group_name: group.into(),
-            subscription_data_set: vec![subscription],
-            ..ConsumerData::default()
-        };
-        let data =
-            HeartbeatData { client_id: client.into(), consumer_data_set: vec![consumer], ..HeartbeatData::default() };
-        let mut command = Command::request(request::HEART_BEAT).with_body(to_vec(&data));
+        let mut command = heartbeat(client, group, topic, ("*", 0));
         command.language = language;
         self.get(command).await;
     }
@@ -251,6 +242,17 @@ impl Client {
             HeartbeatData { client_id: client.into(), producer_data_set: vec![producer], ..HeartbeatData::default() };
         self.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
     }
+}
+
+/// The heartbeat of a member that subscribes to `tags` of one topic.
+pub fn heartbeat(client: &str, group: &str, topic: &str, (tags, sub_version): (&str, i64)) -> Command {
+    let subscription =
+        SubscriptionData { topic: topic.into(), sub_string: tags.into(), sub_version, ..SubscriptionData::default() };
+    let consumer =
+        ConsumerData { group_name: group.into(), subscription_data_set: vec![subscription], ..ConsumerData::default() };
+    let data =
+        HeartbeatData { client_id: client.into(), consumer_data_set: vec![consumer], ..HeartbeatData::default() };
+    Command::request(request::HEART_BEAT).with_body(to_vec(&data))
 }
 
 /// A send to queue 0, in the form of current clients.

@@ -224,3 +224,24 @@ async fn large_frames_that_do_not_come_hold_bounded_memory() {
     let answers = waiting.answers_until(1).await;
     assert_eq!((answers[&1][0].code, answers[&1][0].ext("queueOffset")), (0, Some("250")));
 }
+
+#[tokio::test]
+async fn the_send_that_makes_a_topic_is_stored_first_though_its_sender_has_left() {
+    let broker = Broker::start("").await;
+    let mut raw = Raw::connect(&broker).await;
+    raw.write(&encoded(send_command("New", "first", &[]).oneway(), 1, Serialization::Json)).await.unwrap();
+    drop(raw);
+    until(&broker.env, async || broker.handle().shared().topic_directory.get("New")).await;
+    assert_eq!(broker.client().await.send("New", "second", &[]).await.queue_offset, 1);
+}
+
+#[tokio::test]
+async fn requests_to_a_client_that_does_not_read_do_not_pile_up() {
+    let broker = Broker::start("").await;
+    let _deaf = Raw::connect(&broker).await;
+    let peer = until(&broker.env, async || broker.handle().shared().connections().values().next().cloned()).await;
+    let large = || Command::request(1).with_body(vec![0; 4 << 20]);
+    (0..16).for_each(|_| peer.send_one_way(large()).unwrap());
+    let refused = peer.call(&*broker.env.clock, large(), std::time::Duration::from_secs(5)).await;
+    assert_eq!(refused.err(), Some(metaq::actors::net::CallError::Busy));
+}

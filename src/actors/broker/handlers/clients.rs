@@ -1,6 +1,6 @@
 //! Heartbeats, group members and queue locks.
 
-use super::{Call, Refused};
+use super::{found_room, Call, Refused};
 use crate::actors::broker::still_master::is_still_master;
 use crate::broker::clients::{on_heartbeat, Connection, HeartbeatTables};
 use crate::broker::pull::check_expression;
@@ -39,7 +39,9 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         };
         on_heartbeat(&mut tables, connection, &data, (shared.now(), shared.wall()), &mut effects)
     };
+    let room = found_room(&effects);
     shared.carry_out_now(effects).await?;
+    room?;
     Ok(Response::success()
         .with_ext(&HeartbeatResponse { is_support_heart_beat_v2: Some(true), is_sub_change: Some(reply.sub_change) }))
 }

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use super::errors::refusal;
 use super::shared::Shared;
 use crate::actors::net::ConnectionHandle;
-use crate::broker::BrokerError;
+use crate::broker::{BrokerError, Effect, Report};
 use crate::proto::remoting::{own_request, request, response, Command, ExtFields, FieldError, HeadError, Response};
 
 /// A request and where it came from.
@@ -57,6 +57,16 @@ pub fn only_on_master(call: &Call, what: &'static str) -> Result<(), Refused> {
         true => Ok(()),
         false => Err(BrokerError::ChangeOnSlave { what }.into()),
     }
+}
+
+/// Refuses a request of which a table has not taken all, as its effects tell.
+fn found_room(effects: &[Effect]) -> Result<(), BrokerError> {
+    effects.iter().try_for_each(|effect| match *effect {
+        Effect::Report(Report::TableFull { setting, limit }) => {
+            Err(BrokerError::TableFull { what: "entries", setting, limit })
+        }
+        _ => Ok(()),
+    })
 }
 
 /// A request that is answered with an error.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Call, Refused};
+use super::{found_room, Call, Refused};
 use crate::actors::broker::errors::store_failure;
 use crate::broker::offsets::{check_commit, Commit, QueueFacts, Who};
 use crate::broker::{BrokerError, QueueKey};
@@ -68,7 +68,9 @@ pub fn update(call: &Call) -> Result<Response, Refused> {
     let mut effects = Vec::new();
     let commit =
         shared.offsets().commit(group, (topic, queue_id), offset, (by, holder.as_deref()), shared.now(), &mut effects);
+    let room = found_room(&effects);
     shared.carry_out(effects);
+    room?;
     let mut response = Response::success();
     match (commit, holder) {
         (Commit::Resetting, _) => response.remark = Some("Offset has been previously reset".to_owned()),

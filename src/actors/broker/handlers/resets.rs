@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use super::{Call, Refused};
+use super::{found_room, Call, Refused};
 use crate::actors::broker::errors::store_failure;
 use crate::actors::broker::shared::{Settings, Shared};
 use crate::actors::net::ConnectionHandle;
@@ -67,7 +67,9 @@ async fn reset_here(
     }
     effects.push(Effect::PersistOffsets);
     shared.wake_for_reset(topic.name(), targets.keys().copied());
+    let room = found_room(&effects);
     shared.carry_out_now(effects).await?;
+    room?;
     Ok(targets)
 }
 

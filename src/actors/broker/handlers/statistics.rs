@@ -1,6 +1,6 @@
 //! Looking into a broker: what it has, how far its groups are, who is connected.
 
-use super::{only_on_master, Call, Refused};
+use super::{found_room, only_on_master, Call, Refused};
 use crate::actors::broker::delay;
 use crate::actors::broker::shared::Shared;
 use crate::broker::admin::progress::{progress, Progress, Wanted};
@@ -195,7 +195,9 @@ pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     for topic in moved.iter().filter_map(|topic| shared.topic_directory.get(topic)) {
         shared.wake_for_reset(topic.name(), 0..topic.queues());
     }
+    let room = found_room(&effects);
     shared.carry_out_now(effects).await?;
+    room?;
     Ok(Response::success())
 }
 

@@ -21,7 +21,7 @@ use crate::broker::send::{EntryCode, SendRequest};
 use crate::broker::BrokerError;
 use crate::proto::message::{names, properties};
 use crate::proto::remoting::requests::SendHeader;
-use crate::proto::remoting::{Command, Head, RawFrame, Response};
+use crate::proto::remoting::{Head, RawFrame, Response};
 use crate::store::{FlushMode, TagsCode};
 use answers::write_answers;
 use batch::SendBatch;
@@ -127,17 +127,13 @@ pub fn take(
         let properties = header.properties.str_in(unescaped);
         let (client_version, peer) = (head.version, connection.peer);
         let incoming = Incoming { header, properties, body: frame.body, client_version, peer };
-        gather(shared, connection, &settings, &incoming, reply)
-    });
-    match taken {
-        Ok(Taken::Yes) => {}
-        Ok(Taken::NeedsTopic) => {
-            // Rare: the topic or group has to be made and saved first, so the send goes its own way.
-            let Ok(command) = Command::decode(frame) else { return };
-            let (shared, peer, flow) = (Arc::clone(shared), connection.peer, connection.flow.clone());
-            output.later(Box::pin(send_to_new_topic(shared, peer, flow, command, reply)));
+        match gather(shared, connection, &settings, &incoming, reply)? {
+            Taken::Yes => Ok(()),
+            Taken::NeedsTopic => send_to_new_topic(shared, &settings, &connection.flow, &incoming, reply, output),
         }
-        Err(error) => reply.write(&mut output.bytes, &send_refusal(&settings.send, &error)),
+    });
+    if let Err(error) = taken {
+        reply.write(&mut output.bytes, &send_refusal(&settings.send, &error));
     }
 }
 

@@ -1,6 +1,5 @@
-//! Sends that go their own way: the topic or group has to be made and saved first.
+//! Sends that go their own way: the topic or group has to be made and saved.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::answers::write_answers;
@@ -9,58 +8,45 @@ use super::Incoming;
 use crate::actors::broker::errors::send_refusal;
 use crate::actors::broker::service::{QueueCache, ReplyTo};
 use crate::actors::broker::shared::{Settings, Shared};
-use crate::actors::net::Answer;
-use crate::broker::flow::{Permit, SessionFlow};
+use crate::actors::net::{Answer, Output};
+use crate::broker::flow::SessionFlow;
 use crate::broker::send::RetryFacts;
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
 use crate::proto::message::names;
-use crate::proto::remoting::requests::SendHeader;
-use crate::proto::remoting::Command;
 
-/// A send whose topic is not there, or that goes to a retry topic.
-pub(super) async fn send_to_new_topic(
-    shared: Arc<Shared>,
-    peer: SocketAddr,
-    flow: SessionFlow,
-    command: Command,
-    reply: ReplyTo,
-) -> Option<Answer> {
-    let settings = shared.settings();
-    let mut sends = SendBatch::default();
-    let permit = match prepare(&shared, &settings, peer, &flow, &command, &mut sends, reply).await {
-        Ok(permit) => permit,
-        Err(error) => return reply.answer(send_refusal(&settings.send, &error)),
-    };
-    let appended = shared.writer.append(std::mem::take(&mut sends.records), true).await.ok();
-    Some(Box::new(move |out: &mut Vec<u8>| {
-        let answers = (&sends.answers[..], &sends.unique_keys[..]);
-        write_answers(out, &shared, &settings, appended.as_ref(), answers, &mut String::new());
-        drop(permit);
-    }) as Answer)
-}
-
-async fn prepare(
-    shared: &Shared,
-    settings: &Settings,
-    peer: SocketAddr,
+/// Takes a send whose topic is not there, or that goes to a retry topic. It goes to the log at once, before the sends behind it,
+/// which find its topic, and whether or not its sender stays. Its answer waits until what it has made is saved.
+pub(super) fn send_to_new_topic(
+    shared: &Arc<Shared>,
+    settings: &Arc<Settings>,
     flow: &SessionFlow,
-    command: &Command,
-    sends: &mut SendBatch,
+    incoming: &Incoming<'_>,
     reply: ReplyTo,
-) -> Result<Permit, BrokerError> {
-    let malformed = |what: String| BrokerError::StoreFailed { what };
-    let ext = command.ext_fields().map_err(|error| malformed(error.to_string()))?;
-    let header = SendHeader::decode(command.code, &ext).map_err(|error| malformed(error.to_string()))?;
-    let properties = header.properties.str();
-    let incoming =
-        Incoming { header, properties: &properties, body: &command.body, client_version: command.version, peer };
+    output: &mut Output,
+) -> Result<(), BrokerError> {
     let permit = flow.acquire(incoming.body.len() + incoming.properties.len())?;
-    let mut effects = Vec::new();
-    let added = create_and_add(shared, settings, &incoming, sends, reply, &mut effects);
+    let (mut sends, mut effects) = (SendBatch { permit: Some(permit), ..SendBatch::default() }, Vec::new());
+    let added = create_and_add(shared, settings, incoming, &mut sends, reply, &mut effects);
     // Also for a send that is refused: the next one finds what this one has made.
-    let saved = shared.carry_out_now(effects).await.map_err(|what| BrokerError::StoreFailed { what });
-    added.and(saved).map(|()| permit)
+    let saved = shared.carry_out_now(effects);
+    let appended = added.map(|()| shared.writer.append(std::mem::take(&mut sends.records), true));
+    let (shared, settings) = (Arc::clone(shared), Arc::clone(settings));
+    output.later(Box::pin(async move {
+        let saved = saved
+            .await
+            .map_err(|what| BrokerError::StoreFailed { what: format!("{what}; the message may or may not be stored") });
+        let appended = match (appended, saved) {
+            (Ok(appended), Ok(())) => appended.await.ok(),
+            (Err(error), _) | (_, Err(error)) => return reply.answer(send_refusal(&settings.send, &error)),
+        };
+        Some(Box::new(move |out: &mut Vec<u8>| {
+            let answers = (&sends.answers[..], &sends.unique_keys[..]);
+            write_answers(out, &shared, &settings, appended.as_ref(), answers, &mut String::new());
+            drop(sends);
+        }) as Answer)
+    }));
+    Ok(())
 }
 
 fn create_and_add(
