@@ -58,13 +58,13 @@ func tags(s *scene) {
 		m := message(topic, fmt.Sprintf("m%d", i)).WithTag(string("ABC"[i%3]))
 		sent(p, toQueue(m, topic, i/3%queues))
 	}
-	// When the last of each queue arrives, all before it have arrived.
 	for queue := range queues {
 		sent(p, toQueue(message(topic, "end").WithTag("C"), topic, queue))
 	}
 	var in inbox
 	s.consume(topic, "A || C", in.take)
-	await("the last of each queue", func() bool { return in.count("end") == queues })
+	// Goroutines overtake each other: the last of a queue may be here before the others.
+	await("all that match", func() bool { return in.count("end") == queues && len(in.all()) >= 20+queues })
 	expectEqual(20+queues, len(in.all()), "messages")
 	for _, got := range in.all() {
 		expect(got.GetTags() != "B", "got a B")
@@ -91,7 +91,7 @@ func sql(s *scene) {
 		Expression: "(TAGS = 'A' AND n BETWEEN 3 AND 14) OR last = TRUE",
 	}
 	s.consumeSelected(s.group(), topic, selector, in.take)
-	await("the last of each queue", func() bool { return in.count("end") == queues })
+	await("all that match", func() bool { return in.count("end") == queues && len(in.all()) >= 6+queues })
 	numbers := slices.DeleteFunc(in.bodies(), func(body string) bool { return body == "end" })
 	slices.Sort(numbers)
 	expectEqual(fmt.Sprint([]string{"m10", "m12", "m14", "m4", "m6", "m8"}), fmt.Sprint(numbers), "bodies")

@@ -152,11 +152,12 @@ def tags(name):
     topic, inbox, producer = scene.topic(), Inbox(), scene.producer()
     for i in range(30):
         send_to_queue(producer, message(topic, f"m{i}", tags="ABC"[i % 3]), i // 3)
-    # When the last of each queue arrives, all before it have arrived.
     for queue in range(QUEUES):
         send_to_queue(producer, message(topic, "end", tags="C"), queue)
     scene.consume(topic, inbox, tags="A || C")
     wait_until(lambda: inbox.bodies().count("end") == QUEUES, lambda: "the last of each queue")
+    # Threads overtake each other: the last of a queue may be here before the others.
+    wait_until(lambda: len(inbox.all()) >= 20 + QUEUES, lambda: "all that match")
     expect_equal(20 + QUEUES, len(inbox.all()), "messages")
     expect("B" not in {got.tags for got in inbox.all()}, "got a B")
 

@@ -79,7 +79,7 @@ async fn tags(scene: Arc<Scene>) {
     }
     send_to_each_queue(&producer, Message::new(&topic, "end").tag("C")).await;
     let (_consumer, inbox) = scene.consume(&topic, "A || C").await;
-    until("the last of each queue", async || inbox.count("end") == QUEUES).await;
+    until("all that match", async || inbox.count("end") == QUEUES && inbox.all().len() >= 20 + QUEUES).await;
     assert_eq!(inbox.all().len(), 20 + QUEUES);
     assert!(inbox.all().iter().all(|message| message.tag() != Some("B")));
 }

@@ -96,7 +96,8 @@ final class ConsumeChecks {
         consumer.subscribe(topic, "A || C");
         Inbox inbox = new Inbox().concurrently(consumer);
         consumer.start();
-        Scene.await("the last of each queue", () -> inbox.count("end") == Scene.QUEUES);
+        // Threads of a concurrent consumer overtake each other: the last of a queue may be here before the others.
+        Scene.await("all that match", () -> inbox.count("end") == Scene.QUEUES && inbox.all().size() >= 20 + Scene.QUEUES);
         Scene.expectEqual(20 + Scene.QUEUES, inbox.all().size(), "messages");
         for (MessageExt message : inbox.all()) {
             Scene.expect(!message.getTags().equals("B"), "got a B");
@@ -118,7 +119,7 @@ final class ConsumeChecks {
             end.putUserProperty("last", "true");
             Scene.sent(producer.send(end, queue));
         }
-        Scene.await("the last of each queue", () -> inbox.count("end") == Scene.QUEUES);
+        Scene.await("all that match", () -> inbox.count("end") == Scene.QUEUES && inbox.all().size() >= 6 + Scene.QUEUES);
         List<String> numbers = inbox.bodies();
         numbers.removeIf(body -> body.equals("end"));
         numbers.sort(null);
