@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::stage::weather;
 use crate::world::World;
 
 /// Members that share a group's messages, many at a time.
@@ -56,6 +57,34 @@ pub const SCHEDULED: Scenario = Scenario {
     },
     play: |world, plan| storm(world, plan, Listening::Scheduled).boxed_local(),
 };
+
+/// Whatever can go wrong together, for heartbeats, locks and commits too.
+pub const SWARM: Scenario = Scenario {
+    name: "swarm_clients",
+    story: "SYNC_FLUSH: any faults at once around the library's producers and members; all is consumed, and no queue has two owners",
+    draft: |d| {
+        d.nameservers(1..=2).brokers(1..=2).swarm_around(&["member-1", "member-2", "producer-0"], 40);
+    },
+    play: |world, plan| swarm(world, plan).boxed_local(),
+};
+
+async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let ways = [Listening::Concurrently(0), Listening::Concurrently(300), Listening::Orderly(Owners::default())];
+    let listening = world.random("plan").pick(&ways);
+    let mut members = ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, listening));
+    let sending = produce(&world, &cluster, "producer-0", COUNT, Duration::from_millis(600));
+    weather(&cluster, &plan).await?;
+    sending.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
+    if let Listening::Orderly(owners) = listening {
+        owners.calm_down();
+    }
+    settle(&world, &cluster).await?;
+    for member in &mut members {
+        member.stop(&world).await;
+    }
+    Ok(())
+}
 
 /// Messages of each producer.
 const COUNT: u64 = 120;

@@ -1,6 +1,6 @@
 //! A broker's clock is set, forwards and back, by hours, while messages wait for their time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use metaq::config::broker::FlushDiskType;
 
 use super::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::checkers::{
-    acknowledged_kept, all_delivered, messages_intact, timed_kept, transactions_as_decided, Promises, Violation,
+    acknowledged_kept, all_delivered, delayed_kept, messages_intact, timed_kept, transactions_as_decided, Promises,
+    Violation,
 };
 use crate::cluster::{Cluster, GROUP};
 use crate::history::{Event, Timed};
@@ -79,23 +80,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     messages_intact(&events)?;
     acknowledged_kept(&events)?;
     timed_kept(&timed, Duration::ZERO)?;
-    delayed_kept(&events)?;
+    delayed_kept(&timed)?;
     not_early_by_the_clock(&timed, &clock)?;
     transactions_as_decided(&of_transactions(&events), Promises::default())?;
     all_delivered(&events, &[GROUP])
-}
-
-/// Every message that was accepted for later is there in the end.
-fn delayed_kept(events: &[Event]) -> Verdict {
-    let found: BTreeSet<u64> = events
-        .iter()
-        .filter_map(|event| if let Event::Found(message, _) = event { Some(*message) } else { None })
-        .collect();
-    let lost = events.iter().find_map(|event| match event {
-        Event::Scheduled(message, _) if !found.contains(message) => Some(*message),
-        _ => None,
-    });
-    lost.map_or(Ok(()), |message| Err(Violation::new("delayed messages are kept", format!("{message} is lost"))))
 }
 
 /// What a broker's clock was set to, in milliseconds ahead of where it began.

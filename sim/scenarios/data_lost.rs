@@ -38,6 +38,9 @@ pub const REPLICATED: Scenario = Scenario {
     draft: |d| {
         replication::members(d);
         d.set("cleanResourceInterval", 1_000);
+        if d.random("role").chance(400) {
+d.set("brokerRole", "SYNC_MASTER");
+}
         d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Data]);
         d.faults(0..=2, &["disk_lost", "lying_disk", "disks_swapped", "bit_rot"]);
     },

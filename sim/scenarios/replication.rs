@@ -10,12 +10,12 @@ use metaq::proto::remoting::requests::GetMaxOffset;
 use metaq::proto::remoting::{request, Command};
 
 use super::slaves::{ask, nothing_lost};
-use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
+use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, synced_kept, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
 use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
-use crate::judge::judge;
+use crate::judge::{judge, unsafe_for};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::{log_length, logs_become_equal, send_junk};
@@ -176,7 +176,7 @@ fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
     offsets_dense(&found)?;
     stored_once(&found)?;
     if plan.may_lose() {
-        return Ok(());
+        return synced_kept(&world.history().timed(), unsafe_for(plan));
     }
     acknowledged_kept(&events)
 }

@@ -50,4 +50,7 @@ fn workload(d: &mut Draft) {
     if random.below(3) == 0 {
         d.delayed(*random.pick(&[20, 300]));
     }
+    if random.below(3) == 0 {
+        d.set("recallMessageEnable", true).timed(300, 500..=20_000).recalled(100);
+    }
 }

@@ -15,6 +15,7 @@ use crate::history::{Event, Timed};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::stage::{weather, Bounds};
 use crate::world::{NodeId, World};
 
 /// Questions come often, so that they meet everything else.
@@ -67,6 +68,32 @@ pub const GROUP_GONE: Scenario = Scenario {
     draft: |d| draft(d, FlushDiskType::SyncFlush),
     play: |world, plan| group_gone(world, plan).boxed_local(),
 };
+
+/// Whatever can go wrong together.
+pub const SWARM: Scenario = Scenario {
+    name: "swarm_transactions",
+    story: "SYNC_FLUSH: any faults at once; each transaction takes effect once, as first decided",
+    draft: |d| {
+        draft(d, FlushDiskType::SyncFlush);
+        d.swarm_around(&["seller-0", "seller-1", "member"], 25);
+    },
+    play: |world, plan| swarm(world, plan).boxed_local(),
+};
+
+async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let library = world.random("plan").chance(300);
+    let habits = Habits { count: 60, pace_ms: 800, never: 30, silent: 300, twice: 200, contradict: 100, library };
+    let database = Database::default();
+    for name in ["seller-0", "seller-1"] {
+        Seller::new(&cluster, name, &database, habits).run(habits.count);
+    }
+    let mut member = Member::start(&world, &cluster, "member", &Listening::Concurrently(0));
+    weather(&cluster, &plan).await?;
+    sold(&world).await;
+    world.sleep(settled() + Bounds::of(&plan).registered).await;
+    judge(&world, &cluster, &mut member, Promises::default()).await
+}
 
 fn draft(d: &mut Draft, flush: FlushDiskType) {
     d.nameservers(1..=1).brokers(1..=2).flush(&[flush]);

@@ -17,8 +17,8 @@ use crate::report::commit;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::trace::Fnv;
 
-/// One run in so many is made twice and compared.
-const AUDIT_EVERY: usize = 50;
+/// One run in so many is made twice and compared. A prime, or some turns of the scenarios would never be among them.
+const AUDIT_EVERY: usize = 47;
 
 /// What to sweep.
 pub struct Campaign {

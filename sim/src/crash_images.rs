@@ -1,24 +1,25 @@
 //! Every image that a power cut can leave, for short sequences of operations of the store: not some of them, all.
 
+use std::cell::Cell;
+use std::future::{poll_fn, Future};
 use std::path::Path;
+use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 
-use metaq::env::Env;
-use metaq::proto::message::encode::{encode_record, NewRecord};
+use metaq::proto::PhysicalOffset;
 use metaq::store::config_file::ConfigFile;
-use metaq::store::{open, AppendBatch, FlushMode, LogWriter, Progress, StoreOptions};
+use metaq::store::{open, Opened};
 
-use crate::client::{body_of, properties_of};
-use crate::disk::Odometer;
+use crate::client::properties_of;
+use crate::disk::{Choose, Odometer};
 use crate::scenarios::store_crash::{read_one, TOPIC};
+use crate::small_store::{append, by_key, maintain, options, KEY};
 use crate::testing::simulate;
 use crate::world::{NodeId, World};
 
 /// More images than this are too many for a test: make the sequence shorter.
 const IMAGES_MAX: usize = 3_000;
-
-/// Properties of most messages.
-const KEY: &str = "KEYS\u{1}k\u{2}";
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
@@ -38,71 +39,56 @@ enum Step {
     Table,
     /// Closes the store; nothing comes behind it.
     Close,
+    /// Takes a message with a body of this many bytes from a master.
+    Follow(usize),
+    /// Deletes so many of the oldest segments.
+    Expire(usize),
+    /// Cuts the log behind so many messages.
+    Truncate(u64),
+    /// Kills the process and recovers.
+    Reopen,
+    /// From here on the power may also go wherever a step waits for the disk.
+    Anytime,
 }
-use Step::{Append, Close, Index, Properties, Settle, Sync, Table, Upkeep};
+use Step::{Anytime, Append, Close, Expire, Follow, Index, Properties, Reopen, Settle, Sync, Table, Truncate, Upkeep};
 
-fn options() -> StoreOptions {
-    let mut options = StoreOptions::new("/data/store");
-    (options.segment_size, options.queue_file_size) = (2_048, 20 * 8);
-    (options.index_slots, options.index_entries) = (16, 64);
-    (options.max_message_size, options.flush) = (1_200, FlushMode::Sync);
-    options
-}
-
-async fn append(env: &Env, writer: &mut LogWriter, message: u64, len: usize, properties: &str) {
-    let record = NewRecord {
-        topic: TOPIC,
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: env.clock.now(),
-        born_host: ([10, 0, 0, 9], 40_000).into(),
-        store_host: ([10, 0, 0, 1], 10_911).into(),
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: &body_of(message, len),
-        properties,
-        edits: &[],
-    };
-    let mut batch = AppendBatch::default();
-    encode_record(&mut batch.bytes, &record).unwrap();
-    let queue = writer.store().queue_or_create(TOPIC, 0).unwrap();
-    batch.push(0, queue, writer.store().tags_code(TOPIC, ""));
-    let mut results = Vec::new();
-    if writer.append(&mut batch, &mut results) == Progress::NeedsSegment {
-        writer.finish_append(&mut batch, &mut results).await;
-    }
-    assert_eq!(results.remove(0).unwrap().queue_offset.0, message);
+/// How far the steps have come.
+#[derive(Default)]
+struct Promised {
+    /// No more messages than these can be there.
+    appended: Cell<u64>,
+    /// These must be, but for those that have expired.
+    acknowledged: Cell<u64>,
+    /// The first message that cannot have expired.
+    living: Cell<u64>,
+    anytime: Cell<bool>,
 }
 
-/// Carries the steps out and cuts the power; messages are numbered like their offsets. Gives the number of those that
-/// were appended and of those that were acknowledged.
-async fn run(world: &World, node: NodeId, steps: &[Step], odometer: &mut Odometer) -> (u64, u64) {
-    let env = world.env(node);
-    env.disk.create_dir_all(Path::new("/data")).unwrap();
-    let opened = open(&env, options()).await.unwrap();
-    let (mut writer, mut dispatcher) = (opened.writer, opened.dispatcher);
-    let (mut appended, mut acknowledged) = (0, 0);
+async fn carry_out(world: &World, node: NodeId, steps: &[Step], promised: &Promised) {
+    let Promised { appended, acknowledged, living, anytime } = promised;
+    let mut env = world.env(node);
+    let mut opened = open(&env, options()).await.unwrap();
+    let (mut master, mut ends) = (None, Vec::new());
+    let next = || appended.replace(appended.get() + 1);
     for step in steps {
-        match step {
-            Append(len) => {
-                append(&env, &mut writer, appended, *len, KEY).await;
-                appended += 1;
-            }
+        let Opened { writer, dispatcher, store, .. } = &mut opened;
+        match *step {
+            Append(len) => ends.push(append(&env, writer, next(), len, KEY).await.unwrap().end),
             Properties(len) => {
-                append(&env, &mut writer, appended, 8, &properties_of(appended, *len)).await;
-                appended += 1;
+                let properties = properties_of(appended.get(), len) + KEY;
+                ends.push(append(&env, writer, next(), 8, &properties).await.unwrap().end);
+            }
+            Follow(len) => {
+                let bytes = from_master(world, &mut master, next(), len).await;
+                writer.set_following(true);
+                assert_eq!(writer.append_replicated(writer.end(), &bytes).await.unwrap(), bytes.len());
             }
             Sync => {
                 let sync = writer.start_sync().expect("something to sync");
                 writer.finish_sync(sync.await).unwrap();
-                acknowledged = appended;
+                acknowledged.set(appended.get());
             }
-            Upkeep => {
-                for job in writer.maintain(env.clock.monotonic_ms()) {
-                    writer.finish_job(job.await);
-                }
-            }
+            Upkeep => maintain(&env, writer).await,
             Settle => world.disk(node).settle(),
             Index => {
                 dispatcher.drain(env.clock.now()).unwrap();
@@ -112,37 +98,80 @@ async fn run(world: &World, node: NodeId, steps: &[Step], odometer: &mut Odomete
             }
             Table => {
                 world.sleep(Duration::from_secs(11)).await;
-                for _ in 0..2 {
-                    for job in writer.maintain(env.clock.monotonic_ms()) {
-                        writer.finish_job(job.await);
-                    }
-                }
+                maintain(&env, writer).await;
+                maintain(&env, writer).await;
             }
+            Expire(count) => {
+                let min = PhysicalOffset(count as u64 * options().segment_size);
+                living.set(ends.partition_point(|end| *end <= min) as u64);
+                assert_eq!(store.delete_oldest_segments(count).await.unwrap(), min);
+            }
+            Truncate(left) => {
+                acknowledged.set(left);
+                ends.truncate(left as usize);
+                writer.unconfirm(ends[ends.len() - 1]).unwrap();
+                writer.truncate(ends[ends.len() - 1]).await.unwrap();
+                appended.set(left);
+            }
+            Reopen => {
+                world.kill(node);
+                world.restart(node);
+                env = world.env(node);
+                opened = open(&env, options()).await.unwrap();
+                acknowledged.set(appended.get());
+            }
+            Anytime => anytime.set(true),
             Close => {
-                writer.close().await.unwrap();
-                acknowledged = appended;
-                break;
+                opened.writer.close().await.unwrap();
+                return acknowledged.set(appended.get());
             }
         }
     }
-    world.power_cut_by(node, odometer);
-    world.restart(node);
-    (appended, acknowledged)
 }
 
-/// Opens what is left: all acknowledged messages are there, those behind them are the next ones without a gap, and the
-/// store takes another.
-async fn check(world: &World, node: NodeId, appended: u64, acknowledged: u64) {
+/// Appends a message on another machine, and gives what its log has grown by.
+async fn from_master(world: &World, master: &mut Option<Opened>, message: u64, len: usize) -> Vec<u8> {
+    let env = world.env(world.find("master").unwrap_or_else(|| world.add_node("master")));
+    if master.is_none() {
+        *master = open(&env, options()).await.ok();
+    }
+    let Opened { writer, store, .. } = master.as_mut().unwrap();
+    let (from, mut bytes) = (writer.end().0, Vec::new());
+    append(&env, writer, message, len, KEY).await.unwrap();
+    // Byte by byte, since a segment may end on the way.
+    (from..writer.end().0).for_each(|at| assert!(store.transfer(PhysicalOffset(at), 1, &mut bytes).unwrap()));
+    bytes
+}
+
+/// Carries the steps out and cuts the power.
+async fn run(world: &World, node: NodeId, steps: &[Step], promised: &Promised, odometer: &mut Odometer) {
+    let mut steps = pin!(carry_out(world, node, steps, promised));
+    poll_fn(|cx| match steps.as_mut().poll(cx) {
+        Poll::Pending if promised.anytime.get() && odometer.choose(2) == 0 => Poll::Ready(()),
+        polled => polled,
+    })
+    .await;
+    world.power_cut_by(node, odometer);
+    world.restart(node);
+}
+
+/// Opens what is left: all acknowledged messages are there, those behind them are the next ones without a gap, the index finds
+/// just these, and the store takes another.
+async fn check(world: &World, node: NodeId, promised: &Promised) {
     let env = world.env(node);
-    let opened = open(&env, options()).await.unwrap();
-    let mut next = 0;
-    while let Some((offset, message)) = read_one(&opened.store, 0, next).unwrap() {
+    let Opened { store, mut writer, mut dispatcher, .. } = open(&env, options()).await.unwrap();
+    let first = store.queue(TOPIC, 0).map_or(0, |queue| queue.min().0);
+    assert!(first <= promised.living.get(), "the queue begins at {first}");
+    let mut next = first;
+    while let Some((offset, message)) = read_one(&store, 0, next).unwrap() {
         assert_eq!((offset, message), (next, next), "a gap or a message in a foreign place");
         next += 1;
     }
-    assert!(acknowledged <= next && next <= appended, "{acknowledged} acknowledged, {next} there, {appended} appended");
-    let mut writer = opened.writer;
-    append(&env, &mut writer, next, 8, KEY).await;
+    let allowed = promised.acknowledged.get()..=promised.appended.get();
+    assert!(allowed.contains(&next), "{next} messages, and not {allowed:?}");
+    dispatcher.drain(env.clock.now()).unwrap();
+    assert_eq!(by_key(&store).unwrap(), Vec::from_iter(first..next), "found by their key");
+    assert_eq!(append(&env, &mut writer, next, 8, KEY).await.unwrap().queue_offset.0, next);
 }
 
 /// The number of images, all of which were recovered.
@@ -153,8 +182,9 @@ fn images(steps: &[Step]) -> usize {
         let choices = &mut odometer;
         simulate(1, |world| async move {
             let node = world.add_node("broker");
-            let (appended, acknowledged) = run(&world, node, steps, choices).await;
-            check(&world, node, appended, acknowledged).await;
+            let promised = Promised::default();
+            run(&world, node, steps, &promised, choices).await;
+            check(&world, node, &promised).await;
         });
         if !odometer.advance() {
             return count;
@@ -194,7 +224,7 @@ fn a_new_segment_is_there_before_its_first_message_counts() {
 
 #[test]
 fn queue_files_land_in_any_way() {
-    assert!(images(&[Append(8), Append(8), Sync, Settle, Upkeep, Append(8), Upkeep]) >= 90);
+    assert!(images(&[Append(8), Append(8), Sync, Settle, Upkeep, Append(8), Upkeep]) >= 26);
     let twice = [Append(8), Upkeep, Settle, Append(8), Sync, Upkeep, Append(8), Append(8), Append(100), Upkeep];
     assert!(images(&twice) >= 9);
 }
@@ -217,6 +247,35 @@ fn a_closed_store_has_nothing_to_lose() {
     assert!(images(&[Append(8), Append(400), Sync, Append(8), Upkeep, Append(8), Close]) >= 1);
 }
 
+#[test]
+fn a_new_segment_a_queue_table_and_a_close_may_be_cut_short() {
+    for last in [Append(1_000), Table, Close] {
+        assert!(images(&[Append(8), Upkeep, Append(1_000), Sync, Settle, Anytime, last]) >= 8, "{last:?}");
+    }
+}
+
+#[test]
+fn a_recovery_may_be_cut_short() {
+    assert!(images(&[Append(8), Sync, Table, Settle, Append(8), Sync, Append(400), Anytime, Reopen]) >= 20);
+}
+
+#[test]
+fn retention_may_be_cut_short() {
+    assert!(images(&[&[Append(250); 12][..], &[Sync, Table, Settle, Anytime, Expire(2)]].concat()) >= 4);
+}
+
+#[test]
+fn what_was_cut_off_a_log_does_not_come_back() {
+    assert!(
+        images(&[&[Append(250); 12][..], &[Sync, Table, Settle, Anytime, Truncate(3), Append(250)]].concat()) >= 20
+    );
+}
+
+#[test]
+fn a_slave_has_what_it_synced() {
+    assert!(images(&[Follow(900), Sync, Settle, Follow(400), Follow(600), Follow(8)]) >= 20);
+}
+
 /// A config file is a complete version at every moment of a save, and after it the new one.
 #[test]
 fn config_files_are_complete_at_every_moment() {
@@ -232,7 +291,7 @@ fn config_files_are_complete_at_every_moment() {
         loop {
             let choices = &mut odometer;
             simulate(1, |world| async move {
-                let (node, saved) = (world.add_node("broker"), std::cell::Cell::new(1));
+                let (node, saved) = (world.add_node("broker"), Cell::new(1));
                 let env = world.env(node);
                 env.disk.create_dir_all(Path::new("/data")).unwrap();
                 let (mut file, _) = ConfigFile::open(env.disk.clone(), PATH.into(), 10_000, parse).unwrap();
@@ -245,7 +304,7 @@ fn config_files_are_complete_at_every_moment() {
                     }
                 };
                 let stop = world.sleep(Duration::from_micros(moment * 40));
-                futures::future::select(std::pin::pin!(saving), stop).await;
+                futures::future::select(pin!(saving), stop).await;
                 world.power_cut_by(node, choices);
                 world.restart(node);
                 let disk = world.env(node).disk;

@@ -12,6 +12,8 @@ use crate::random::Stream;
 pub struct Draft {
     plan: Plan,
     seed: u64,
+    /// Machines of clients that the scenario starts itself, and for how long they work.
+    own_clients: (Vec<String>, u64),
 }
 
 /// Limits of bodies' sizes.
@@ -68,7 +70,7 @@ impl Draft {
             rest_ms: 0,
             expect: Vec::new(),
         };
-        let mut draft = Draft { plan, seed };
+        let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000) };
         draft.flush(&[FlushDiskType::SyncFlush]);
         for (key, values) in SETTINGS {
             let mut random = draft.random(key);
@@ -253,13 +255,14 @@ impl Draft {
 
     fn add(&mut self, mut random: Stream, draw: fn(&mut Draw<'_>) -> Fault) {
         let window = match self.plan.workload_us() {
-            0 => 1_500_000,
+            0 => self.own_clients.1,
             workload => workload,
         };
         // Many early ones, at every scale, since beginnings are where little is settled yet.
         let within = *random.pick(&[window, window, window / 10, window / 100]);
         let at_us = random.below(within.max(1));
-        let roster = self.plan.roster();
+        let mut roster = self.plan.roster();
+        roster.clients.extend_from_slice(&self.own_clients.0);
         let fault = draw(&mut Draw::new(random, &roster));
         self.plan.faults.push(Timed { at_us, fault });
     }
@@ -276,6 +279,15 @@ impl Draft {
                 }
             }
         }
+        self
+    }
+
+    /// A swarm of what SYNC_FLUSH promises to survive, for `seconds`, around clients that the scenario starts itself on these
+    /// machines. Their links suffer, their processes do not.
+    pub fn swarm_around(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
+        self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
+        self.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess]);
+        self.plan.faults.retain(|timed| !matches!(timed.fault, Fault::Client(_)));
         self
     }
 

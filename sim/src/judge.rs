@@ -6,8 +6,9 @@ use std::time::Duration;
 use metaq::env::Canary;
 
 use crate::checkers::{
-    acknowledged_kept, all_delivered, delayed_on_time, follow, handed_back_again, messages_intact, nothing_read_early,
-    nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept, timed_on_time, Violation,
+    acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, follow, handed_back_again, messages_intact,
+    nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept,
+    timed_on_time, Violation,
 };
 use crate::history::{Event, Message};
 use crate::plan::{Client, Expect, Plan};
@@ -18,17 +19,25 @@ use crate::world::World;
 /// Under ASYNC_FLUSH the log is synced every 2 s at most, and a disk may take a while for it.
 const UNSYNCED_FOR: Duration = Duration::from_secs(6);
 
+/// For how long after its answer a crash of its broker may take a message.
+pub fn unsafe_for(plan: &Plan) -> Duration {
+    match plan.may_lose() {
+        true => UNSYNCED_FOR + plan.syncs_held_up(),
+        false => Duration::ZERO,
+    }
+}
+
 /// Runs every checker whose promise the configuration and the faults of the plan leave standing.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     let timed = world.history().timed();
     let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
-    let groups: Vec<&str> = plan.clients.iter().filter_map(group).collect();
+    let groups = plan.groups();
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
     let delayed = delayed(plan);
     messages_intact(&events)?;
-    timed_kept(&timed, if plan.may_lose() { UNSYNCED_FOR } else { Duration::ZERO })?;
+    timed_kept(&timed, unsafe_for(plan))?;
     if !plan.moves_clocks() {
         timed_on_time(&timed, None)?;
     }
@@ -36,12 +45,13 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
         // What was not synced may be gone and its offsets be given out again; what is there must be whole.
         let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
         offsets_dense(&found)?;
-        stored_once(&as_sent(&found, &delayed))?;
-        if plan.syncs_go_on() {
-            synced_kept(&timed, UNSYNCED_FOR)?;
-        }
+        let sent = as_sent(&found, &delayed);
+        stored_once(&sent)?;
+        follow(&sent)?;
+        synced_kept(&timed, unsafe_for(plan))?;
         return all_delivered(&events, &groups);
     }
+    delayed_kept(&timed)?;
     if !plan.moves_clocks() {
         delayed_on_time(&timed)?;
     }
@@ -50,21 +60,12 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     handed_back_again(&events)?;
     let sent = as_sent(&events, &delayed);
     stored_once(&sent)?;
-    if delayed.is_empty() {
-        follow(&sent)?;
-    }
+    follow(&sent)?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
     nothing_skipped(&events)?;
     all_delivered(&events, &groups)?;
     plan.expect.iter().try_for_each(|expect| expected(*expect, plan, world, &events, acknowledged))
-}
-
-fn group(client: &Client) -> Option<&str> {
-    match client {
-        Client::Consumer { group, .. } => Some(group),
-        Client::Producer { .. } => None,
-    }
 }
 
 /// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.
@@ -73,12 +74,20 @@ fn delayed(plan: &Plan) -> BTreeSet<Message> {
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// What is said of undelayed messages where they were sent to. One that was handed back lies in its group's retry queue as
+/// What is said of messages where they were sent to; each copy of a delayed one counts as a message of its own.
+/// One that was handed back lies in its group's retry queue as
 /// well, also if its consumer was told of an error: a failed sync says nothing about what it was to cover.
 fn as_sent(events: &[Event], delayed: &BTreeSet<Message>) -> Vec<Event> {
     let handed_back = |event: &&Event| event.place().is_some_and(|(queue, _)| queue.topic.starts_with("%RETRY%"));
-    let is_delayed = |event: &&Event| event.message().is_some_and(|message| delayed.contains(&message));
-    events.iter().filter(|event| !handed_back(event) && !is_delayed(event)).cloned().collect()
+    let mut events: Vec<Event> = events.iter().filter(|event| !handed_back(event)).cloned().collect();
+    for event in &mut events {
+        if let Event::Consumed(_, message, (_, offset)) | Event::Found(message, (_, offset)) = event {
+            if delayed.contains(message) {
+                *message += (*offset + 1) * 1_000_000_000;
+            }
+        }
+    }
+    events
 }
 
 fn expected(expect: Expect, plan: &Plan, world: &World, events: &[Event], acknowledged: u64) -> Verdict {

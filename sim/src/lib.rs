@@ -33,6 +33,7 @@ pub mod runner;
 pub mod scenarios;
 pub mod show;
 pub mod shrink;
+mod small_store;
 pub mod stage;
 pub mod store_process;
 pub mod sweep;

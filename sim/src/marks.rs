@@ -30,6 +30,7 @@ pub const ALL: &[&str] = &[
     "a connection was reset",
     "bytes came for a connection that nobody holds",
     "a sync failed",
+    "damaged queues hid messages of a whole log",
     "a write found the disk full",
     "the log got another segment",
     "a queue got another file",

@@ -246,6 +246,15 @@ impl Plan {
         self.faults.iter().map(end).max().unwrap_or_default()
     }
 
+    /// The groups of its consumers.
+    pub fn groups(&self) -> Vec<&str> {
+        let groups = self.clients.iter().filter_map(|client| match client {
+            Client::Consumer { group, .. } => Some(group.as_str()),
+            Client::Producer { .. } => None,
+        });
+        groups.collect()
+    }
+
     /// Number of messages to be sent.
     pub fn operations(&self) -> usize {
         self.clients.iter().map(|client| client.sends().len()).sum()
@@ -256,23 +265,30 @@ impl Plan {
         !self.is_sync_flush() && self.harms().any(Harm::takes_unsynced)
     }
 
-    /// True if nothing keeps a broker that runs from its syncs.
-    pub fn syncs_go_on(&self) -> bool {
-        let holds_up = |fault: &Fault| match fault {
+    /// For how long, at most, faults keep a master that runs from its syncs.
+    pub fn syncs_held_up(&self) -> Duration {
+        let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
-            Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) => false,
-            Fault::Disk(_) | Fault::Clock(_) | Fault::Data(_) => true,
+            Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) => false,
+            Fault::Disk(_) | Fault::Data(_) => true,
         };
-        !self.faults.iter().map(|timed| &timed.fault).chain(&self.lasting).any(holds_up)
+        self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }
 
-    /// True if a clock is set or goes wrong.
+    /// True if a master's clock is set or goes wrong.
     pub fn moves_clocks(&self) -> bool {
         self.harms().any(|harm| harm == Harm::Time)
     }
 
     fn harms(&self) -> impl Iterator<Item = Harm> + '_ {
-        self.faults.iter().map(|timed| &timed.fault).chain(&self.lasting).map(|fault| fault.kind().harm)
+        self.of_masters().map(|fault| fault.kind().harm)
+    }
+
+    /// The faults that may hit a master. What befalls another machine releases it from no promise.
+    fn of_masters(&self) -> impl Iterator<Item = &Fault> {
+        let masters = self.roster().brokers;
+        let all = self.faults.iter().map(|timed| &timed.fault).chain(&self.lasting);
+        all.filter(move |fault| fault.machine().is_none_or(|machine| masters.contains(&machine)))
     }
 }
 

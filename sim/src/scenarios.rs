@@ -88,6 +88,8 @@ mod slaves;
 mod stalls;
 #[path = "../scenarios/store_crash.rs"]
 pub(crate) mod store_crash;
+#[path = "../scenarios/store_damaged.rs"]
+mod store_damaged;
 #[path = "../scenarios/swarm.rs"]
 mod swarm;
 #[path = "../scenarios/timers.rs"]
@@ -235,6 +237,9 @@ pub const ALL: &[Scenario] = &[
     transactions::CUT,
     transactions::GROUP_GONE,
     transactions::LIBRARY,
+    transactions::SWARM,
+    client_groups::SWARM,
+    store_damaged::DAMAGED,
     swarm::NETWORK,
     swarm::SYNC,
     swarm::EVERYTHING,

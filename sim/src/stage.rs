@@ -4,11 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::checkers::Violation;
+use crate::checkers::{delayed_soon, Violation};
 use crate::cluster::{Cluster, START_LIMIT};
-use crate::faults;
+use crate::faults::{self, ClockFault, Fault};
+use crate::history::Event;
 use crate::judge::judge;
-use crate::plan::Plan;
+use crate::plan::{Client, Plan};
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
 use crate::workload::{all_take_messages, Workload};
@@ -63,15 +64,44 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
     world.note(NodeId::WORLD, "healing", &[], "");
     faults::heal(&world);
+    catch_up_clocks(&world, &plan);
     if !plan.lasting.is_empty() {
         go_on_without(&cluster, &plan, bounds).await?;
     }
     routes_are_true(&cluster, bounds.registered).await?;
     let all: Vec<usize> = (0..plan.brokers).collect();
     all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
+    world.history().add(NodeId::WORLD, Event::Healed);
     world.sleep(bounds.delivered).await;
     cluster.find_all().await;
-    judge(&plan, &world, acknowledged)
+    judge(&plan, &world, acknowledged)?;
+    if plan.may_lose() || plan.moves_clocks() {
+        return Ok(());
+    }
+    delayed_soon(&world.history().timed(), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
+}
+
+/// A timed message comes when its broker's clock shows its time, which may be an hour away once that was set back.
+fn catch_up_clocks(world: &World, plan: &Plan) {
+    if !plan.clients.iter().flat_map(Client::sends).any(|send| send.timer_ms > 0) {
+        return;
+    }
+    for timed in &plan.faults {
+        let (machine, behind_ms) = match &timed.fault {
+            Fault::Clock(ClockFault::ClockJump { machine, by_ms: by_ms @ ..0 }) => (machine, -by_ms),
+            Fault::Clock(ClockFault::ClockSwing { machine, most_ms, .. }) => (machine, *most_ms),
+            _ => continue,
+        };
+        world.find(machine).into_iter().for_each(|node| world.shift_clock(node, behind_ms));
+    }
+}
+
+/// Lets all of the plan's faults happen, heals the world, and waits until every broker is found again.
+pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
+    begin_faults(&cluster.world, plan);
+    cluster.world.sleep(plan.faults_end()).await;
+    faults::heal(&cluster.world);
+    routes_are_true(cluster, Bounds::of(plan).registered).await
 }
 
 /// Arranges the plan's faults, counted from now.

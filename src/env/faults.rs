@@ -212,8 +212,14 @@ impl std::fmt::Debug for Canaries {
 pub enum BuggifySite {
     /// The log writer commits a batch on its own instead of gathering more.
     ShortBatch,
-    /// The log writer yields before it commits.
+    /// The log writer waits some milliseconds before it commits.
     LateFlush,
+    /// Queue entries and the checkpoint are written right behind a batch.
+    EarlyUpkeep,
+    /// A pull gets one message, however many there are.
+    ShortPull,
+    /// A waiting pull wakes for nothing.
+    SpuriousWakeUp,
 }
 
 /// Decides which planted bugs are on and when rare behaviour happens.

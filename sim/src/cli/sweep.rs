@@ -121,7 +121,7 @@ fn with_swarms(scenarios: Vec<&'static str>) -> Vec<&'static str> {
     if scenarios.len() < 2 {
         return scenarios;
     }
-    let swarms = ["swarm", "everything", "swarm_slaves"].into_iter().cycle();
+    let swarms = ["swarm", "everything", "swarm_slaves", "swarm_transactions", "swarm_clients"].into_iter().cycle();
     scenarios.into_iter().zip(swarms).flat_map(|(one, any)| [one, any]).collect()
 }
 

@@ -222,6 +222,7 @@ impl DiskFault {
                 disk.limit_files(Some(limit.amount as usize));
                 world.later(lasts, move |world| {
                     disk.limit_files(None);
+                    world.end_excuse(node);
                     restart(world, node);
                 });
             }
@@ -230,11 +231,13 @@ impl DiskFault {
                 disk.fail_new_names(true);
                 world.later(lasts, move |world| {
                     disk.fail_new_names(false);
+                    world.end_excuse(node);
                     restart(world, node);
                 });
             }
             DiskFault::WriteBackFails { .. } => {
                 world.excuse(node);
+                // The excuse lasts: a later life may be the first to sync the file, and hear of it.
                 disk.fail_write_back();
                 world.later(lasts, move |world| restart(world, node));
             }
@@ -252,6 +255,7 @@ impl DiskFault {
                 fail(&disk, calls.count);
                 world.later(lasts, move |world| {
                     fail(&disk, 0);
+                    world.end_excuse(node);
                     restart(world, node);
                 });
             }
@@ -267,13 +271,17 @@ impl DiskFault {
                 disk.fail_syncs_with(*count, pages);
                 world.later(lasts, move |world| {
                     world.disk(node).fail_syncs(0);
+                    world.end_excuse(node);
                     restart(world, node);
                 });
             }
             DiskFault::DiskFull { free_kib, .. } => {
                 world.excuse(node);
                 disk.leave_free(free_kib << 10);
-                world.later(lasts, move |world| world.disk(node).set_capacity(DriveSettings::SSD.capacity));
+                world.later(lasts, move |world| {
+                    disk.set_capacity(DriveSettings::SSD.capacity);
+                    world.end_excuse(node);
+                });
             }
         }
         true
@@ -288,7 +296,7 @@ fn restart(world: &World, node: NodeId) {
     world.boot(node);
 }
 
-/// Makes every disk a good one. Brokers whose disk failed in their present life are restarted.
+/// Makes every disk a good one. Brokers whose disk still fails are restarted.
 pub(super) fn heal(world: &World) {
     for node in world.nodes_by_name().into_values() {
         let disk = world.disk(node);

@@ -113,6 +113,12 @@ impl Fault {
         kind(tag).expect("every variant has a row in its family's KINDS")
     }
 
+    /// The machine that it befalls, if it names one.
+    pub fn machine(&self) -> Option<String> {
+        let value = serde_json::to_value(self).expect("faults are plain data");
+        Some(value.as_object()?.values().next()?.get("machine")?.as_str()?.to_owned())
+    }
+
     /// The loss of a machine that nobody will bring back.
     pub fn lost_for_good(machine: String) -> Fault {
         Fault::Process(ProcessFault::Kill { machine, down_us: FOR_GOOD.as_micros() as u64 })

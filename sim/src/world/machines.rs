@@ -141,17 +141,24 @@ impl World {
 
     /// From now on a node's process may end by itself, or refuse to start: its disk is to blame.
     pub fn excuse(&self, node: NodeId) {
-        self.change(node, |n| n.excused = true);
+        self.change(node, |n| n.excuses += 1);
+    }
+
+    /// Ends one [`World::excuse`]: only the process that has met the fault may still fail of it.
+    pub fn end_excuse(&self, node: NodeId) {
+        let life = self.incarnation(node);
+        self.change(node, |n| (n.excuses, n.excused_life) = (n.excuses.saturating_sub(1), Some(life)));
     }
 
     /// True if a node's process may end by itself.
     pub fn is_excused(&self, node: NodeId) -> bool {
-        self.with(node, |n| n.excused)
+        let life = self.incarnation(node);
+        self.with(node, |n| n.excuses > 0 || n.excused_life == Some(life))
     }
 
-    /// Ends [`World::excuse`]; true if there was one.
+    /// Ends every [`World::excuse`]; true if there was one.
     pub fn take_excuse(&self, node: NodeId) -> bool {
-        self.change(node, |n| std::mem::take(&mut n.excused))
+        self.change(node, |n| std::mem::take(&mut n.excuses) > 0)
     }
 
     /// Anything that a node's disk had may be gone: if its process does not start from what is left, somebody puts an empty

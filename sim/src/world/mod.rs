@@ -101,8 +101,10 @@ struct Node {
     stop: Option<oneshot::Sender<()>>,
     /// True once it has stopped as it was asked to.
     stopped: bool,
-    /// True if a fault allows its process to end or to refuse to start.
-    excused: bool,
+    /// Faults that are on and allow its process to end or to refuse to start.
+    excuses: u32,
+    /// The life of its process in which the last of them ended.
+    excused_life: Option<u64>,
     doubted: bool,
 }
 
@@ -211,7 +213,8 @@ impl World {
                 program: None,
                 stop: None,
                 stopped: false,
-                excused: false,
+                excuses: 0,
+                excused_life: None,
                 doubted: false,
             },
         );

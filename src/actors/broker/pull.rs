@@ -20,7 +20,7 @@ use crate::broker::pull::{self, Chosen, Expressions, PullRequest, Read, ReadStat
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::config::broker::BrokerConfig;
-use crate::env::{Canary, ConnectionId, Millis};
+use crate::env::{BuggifySite, Canary, ConnectionId, Millis};
 use crate::proto::filter::Filter;
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, ExtSink, Head, Response, ResponseFrame};
@@ -342,7 +342,9 @@ impl Puller {
         let Ok(id) = queue.add_waiter(from, wakes) else { return Ok(false) };
         let _parked = Parked::new(queue, id, Arc::clone(&self.shared));
         // Who resets a group counts first and wakes then: one of the two sees the other.
-        if self.shared.resets.load(Ordering::SeqCst) != self.resets_seen {
+        if self.shared.resets.load(Ordering::SeqCst) != self.resets_seen
+            || self.shared.env.buggify(BuggifySite::SpuriousWakeUp)
+        {
             return Ok(false);
         }
         let timer = self.shared.env.clock.sleep(Duration::from_millis(left));
@@ -435,12 +437,16 @@ impl Incoming<'_> {
             false => config.short_polling_time_ms as i64,
         };
         let hold_ms = pull::hold_ms(&settings.pull, hold_ms);
+        let mut limits = limits(&self.header, config);
+        if shared.env.buggify(BuggifySite::ShortPull) {
+            limits.records = limits.records.min(1);
+        }
         let puller = Puller {
             shared: Arc::clone(shared),
             queue,
             queue_id: request.queue_id,
             from: self.header.queue_offset,
-            limits: limits(&self.header, config),
+            limits,
             filter,
             sub_version: request.own_expression().is_none().then_some(request.sub_version),
             reply: self.reply,

@@ -302,13 +302,16 @@ impl State {
         if at_once || self.writer.as_ref().is_some_and(LogWriter::wants_sync) {
             self.start_sync(myself);
         } else if must_sync && !std::mem::replace(&mut self.commit_queued, true) {
-            myself.cast(LogMessage::Commit)?;
+            match self.env.buggify(BuggifySite::LateFlush) {
+                true => drop(myself.send_after(Duration::from_millis(5), || LogMessage::Commit)),
+                false => myself.cast(LogMessage::Commit)?,
+            }
         }
         if self.options.flush == FlushMode::Async {
             self.dispatch.notify();
         }
         self.signal.notify();
-        if self.writer.as_ref().is_some_and(LogWriter::wants_upkeep) {
+        if self.writer.as_ref().is_some_and(LogWriter::wants_upkeep) || self.env.buggify(BuggifySite::EarlyUpkeep) {
             self.start_jobs(myself);
         }
         Ok(())

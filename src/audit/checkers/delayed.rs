@@ -10,12 +10,24 @@ const NAME: &str = "delayed messages are kept and on time";
 /// Brokers count whole milliseconds of their own clock.
 const PRECISION: Duration = Duration::from_millis(1);
 
-/// Every message that was accepted for later is stored in the end, and nobody got it before its time, counted from the
-/// beginning of its sending.
+/// Every message that was accepted for later is stored in the end, whatever clocks did.
+pub fn delayed_kept(history: &[Timed]) -> Result<(), Violation> {
+    let events = || history.iter().map(|(_, event)| event);
+    let found: BTreeSet<u64> =
+        events().filter(|event| matches!(event, Event::Found(..))).filter_map(Event::message).collect();
+    events().try_for_each(|event| match event {
+        Event::Scheduled(message, _) if !found.contains(message) => {
+            Err(Violation::new(NAME, format!("{message} was accepted for later and is lost")))
+        }
+        _ => Ok(()),
+    })
+}
+
+/// [`delayed_kept`], and nobody got a message before its time, counted from the beginning of its sending.
 pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
+    delayed_kept(history)?;
     let mut sent: BTreeMap<u64, Duration> = BTreeMap::new();
     let mut consumed: BTreeMap<u64, Duration> = BTreeMap::new();
-    let mut found = BTreeSet::new();
     for (at, event) in history {
         match event {
             Event::Sending(message) => {
@@ -24,17 +36,11 @@ pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
             Event::Consumed(_, message, _) => {
                 consumed.entry(*message).or_insert(*at);
             }
-            Event::Found(message, _) => {
-                found.insert(*message);
-            }
             _ => {}
         }
     }
     for (_, event) in history {
         let Event::Scheduled(message, delay) = event else { continue };
-        if !found.contains(message) {
-            return Err(Violation::new(NAME, format!("{message} was accepted for later and is lost")));
-        }
         let due = sent.get(message).copied().unwrap_or_default() + *delay;
         if let Some(at) = consumed.get(message).filter(|at| **at + PRECISION <= due) {
             let (at, due) = (at.as_secs_f64(), due.as_secs_f64());

@@ -31,7 +31,7 @@ use std::fmt;
 
 pub use confirmed::nothing_read_early;
 pub use dead::dead_letters;
-pub use delayed::delayed_on_time;
+pub use delayed::{delayed_kept, delayed_on_time};
 pub use delivered::all_delivered;
 pub use filtered::{filtered, Wants};
 pub use follow::follow;
