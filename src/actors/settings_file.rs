@@ -14,17 +14,37 @@ pub struct SettingsFile {
     path: PathBuf,
 }
 
+/// A file is written as it was read, so comments in an encoding that nobody names keep their bytes.
+enum Encoding {
+    Utf8,
+    Latin1,
+}
+
+impl Encoding {
+    fn encode(self, text: String) -> io::Result<Vec<u8>> {
+        let byte = |c| u8::try_from(c).map_err(|_| io::Error::other(format!("it is not UTF-8 and cannot hold `{c}`")));
+        match self {
+            Encoding::Utf8 => Ok(text.into_bytes()),
+            Encoding::Latin1 => text.chars().map(byte).collect(),
+        }
+    }
+}
+
 impl SettingsFile {
     /// The file at `path`, which need not be there.
     pub fn new(disk: Arc<dyn Disk>, path: PathBuf) -> SettingsFile {
         SettingsFile { disk, path }
     }
 
-    /// The text of a settings file.
+    /// The text of a settings file. One that is not UTF-8 is read as Java reads it, as Latin-1.
     ///
     /// # Errors
-    /// If it is not there, cannot be read, is longer than [`BYTES_MAX`], or is no UTF-8.
+    /// If it is not there, cannot be read, or is longer than [`BYTES_MAX`].
     pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<String> {
+        SettingsFile::read_with_encoding(disk, path).map(|(text, _)| text)
+    }
+
+    fn read_with_encoding(disk: &dyn Disk, path: &Path) -> io::Result<(String, Encoding)> {
         let file = disk.open(path, OpenMode::Read)?;
         let len = file.len()?;
         if len > BYTES_MAX as u64 {
@@ -33,7 +53,10 @@ impl SettingsFile {
         let mut bytes = vec![0; len as usize];
         let read = file.read_at(0, &mut bytes)?;
         bytes.truncate(read);
-        String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+        Ok(match String::from_utf8(bytes) {
+            Ok(text) => (text, Encoding::Utf8),
+            Err(error) => (error.into_bytes().into_iter().map(char::from).collect(), Encoding::Latin1),
+        })
     }
 
     /// The same; nothing if the file is not there.
@@ -71,7 +94,11 @@ impl SettingsFile {
             _ => Path::new("."),
         };
         self.disk.create_dir_all(directory)?;
-        let text = properties::edited(&SettingsFile::read_if_there(&*self.disk, &path)?, changes);
+        let (text, encoding) = match SettingsFile::read_with_encoding(&*self.disk, &path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Encoding::Utf8),
+            read => read?,
+        };
+        let bytes = encoding.encode(properties::edited(&text, changes))?;
         let mut new = path.clone().into_os_string();
         new.push(".tmp");
         let new = PathBuf::from(new);
@@ -80,7 +107,7 @@ impl SettingsFile {
             _ => {}
         }
         let file = self.disk.open(&new, OpenMode::CreateNew)?;
-        file.write_at(0, text.as_bytes())?;
+        file.write_at(0, &bytes)?;
         if self.disk.exists(&path) {
             self.disk.copy_permissions(&path, &new)?;
         }

@@ -156,8 +156,8 @@ pub struct BrokerArgs {
     /// Settings file with RocketMQ's broker.conf keys
     #[arg(short = 'c', long = "config", value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// NameServers, separated by `;`
-    #[arg(short = 'n', long = "namesrv", value_name = "HOST:PORT", env = "NAMESRV_ADDR")]
+    /// NameServers, separated by `;`; else `namesrvAddr` of the settings, else NAMESRV_ADDR
+    #[arg(short = 'n', long = "namesrv", value_name = "HOST:PORT")]
     pub nameservers: Option<String>,
     /// Folder for its store; else `storePathRootDir` of the settings
     #[arg(long, value_name = "DIR")]

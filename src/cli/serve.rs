@@ -29,6 +29,11 @@ const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
 pub fn up(args: UpArgs) -> Result<ExitCode> {
+    for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
+        if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
+            tell!("warning: `up` takes `{key}` from {flag}, not from --set");
+        }
+    }
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
@@ -114,6 +119,7 @@ fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -
     }
     apply_changed(&mut config, &args.set)?;
     apply_sets(&mut config, &args.set)?;
+    resolve_own_names(&mut config)?;
     config.listen_port = member_port(address, id)?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
@@ -233,6 +239,7 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
         };
     }
     apply_sets(&mut config, &args.set)?;
+    config.apply_environment(|name| std::env::var(name).ok());
     config.check_role().map_err(UsageError)?;
     if args.print {
         say!("{}", config.to_properties().trim_end());
@@ -246,6 +253,7 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
         config.broker_ip1 = address.ip().to_string();
     }
     config.listen_port = address.port();
+    resolve_own_names(&mut config)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
@@ -330,6 +338,19 @@ fn resolve(address: &str) -> Result<SocketAddr> {
         _ => UsageError(format!("`{address}` is no HOST:PORT that can be found: {error}")),
     })?;
     addresses.next().with_context(|| format!("`{address}` has no address"))
+}
+
+/// Records and message ids hold the broker's address as numbers, so a host name is looked up here, once. IPv4 goes first:
+/// that is what a broker listens on unless it is told otherwise.
+fn resolve_own_names(config: &mut BrokerConfig) -> Result<()> {
+    for (key, host) in [("brokerIP1", &mut config.broker_ip1), ("brokerIP2", &mut config.broker_ip2)] {
+        if !host.is_empty() {
+            let found = (host.as_str(), 0).to_socket_addrs().ok().and_then(|all| all.min_by_key(SocketAddr::is_ipv6));
+            let unknown = || format!("{key} `{host}` is no IP address, and no host name that can be found");
+            *host = found.with_context(unknown)?.ip().to_string();
+        }
+    }
+    Ok(())
 }
 
 /// ` -n …`, where tools would look elsewhere for the NameServer.

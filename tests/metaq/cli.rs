@@ -167,6 +167,34 @@ fn unknown_settings_are_warned_of_with_the_nearest_known_one() {
 }
 
 #[test]
+fn the_environment_names_name_servers_only_if_nothing_else_does() {
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("broker.conf");
+    std::fs::write(&file, "namesrvAddr=file:1\n").unwrap();
+    for (args, wins) in
+        [(&[][..], "env"), (&["-c", text(&file)], "file"), (&["-c", text(&file), "-n", "flag:1"], "flag")]
+    {
+        let shown =
+            metaq(&["broker", "-p", "--data", text(directory.path())]).args(args).env("NAMESRV_ADDR", "env:1").output();
+        let shown = String::from_utf8(shown.unwrap().stdout).unwrap();
+        assert!(shown.contains(&format!("namesrvAddr={wins}")), "{shown}");
+    }
+}
+
+#[test]
+fn a_broker_starts_with_a_host_name_and_without_an_idle_limit() {
+    let directory = TempDir::new().unwrap();
+    let mut args = vec!["broker", "--data", text(directory.path()), "--listen", "127.0.0.1:0"];
+    args.extend(["--set", "brokerIP1=localhost", "--set", "serverChannelMaxIdleTimeSeconds=0"]);
+    let mut broker = Process::start(&args);
+    assert!(broker.line("broker").contains("clients are told 127.0.0.1:"));
+    broker.line("ready");
+    broker.signal(libc::SIGTERM);
+    let ended = broker.ended();
+    assert!(ended.code == Some(0) && !ended.says("panicked"), "{ended:?}");
+}
+
+#[test]
 fn a_wrong_command_line_is_told_with_code_2() {
     for (args, what) in [
         (["up", "--set", "listenPort"].as_slice(), "`--set listenPort` is no KEY=VALUE"),
@@ -196,7 +224,6 @@ fn a_settings_file_that_cannot_be_used_is_named() {
     let files = [
         (directory.path().join("missing.conf"), "cannot be read: No such file"),
         (directory.path().to_owned(), "cannot be read: Is a directory"),
-        (path("latin.conf", b"brokerName=\xE4x"), "cannot be read: invalid utf-8"),
         (path("value.conf", b"listenPort=x"), "`x` is no value for `listenPort`"),
         (path("long.conf", &vec![b'#'; (1 << 20) + 1]), "1048577 bytes"),
     ];

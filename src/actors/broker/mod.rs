@@ -338,7 +338,10 @@ async fn listen(
     let config = &shared.settings().config;
     let options = ListenerOptions {
         connections_max: config.sessions_max,
-        idle_max: Duration::from_secs(config.server_channel_max_idle_time_seconds),
+        idle_max: match config.server_channel_max_idle_time_seconds {
+            0 => Duration::MAX,
+            seconds => Duration::from_secs(seconds),
+        },
         large_frame_bytes_max: config.in_flight_bytes_per_broker,
     };
     let service = Arc::new(BrokerService::new(Arc::clone(shared)));

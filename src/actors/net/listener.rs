@@ -270,9 +270,9 @@ impl<S: Service> State<S> {
 
     fn sweep(&self) {
         let now = self.env.clock.monotonic().as_millis() as u64;
-        let idle_max = self.options.idle_max.as_millis() as u64;
         for session in self.sessions.values() {
-            if now.saturating_sub(session.last_active.load(Ordering::Relaxed)) > idle_max {
+            let idle = Duration::from_millis(now.saturating_sub(session.last_active.load(Ordering::Relaxed)));
+            if idle > self.options.idle_max {
                 session.handle.close();
             }
         }

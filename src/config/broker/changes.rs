@@ -45,6 +45,10 @@ const RUNTIME_KEYS: &[&str] = &[
     "regionId",
 ];
 
+/// Keys that say where the store is and how it is cut into files: with another value the next start would not find it.
+const STORE_KEYS: [&str; 4] =
+    ["storePathRootDir", "storePathCommitLog", "mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
+
 /// RocketMQ's keys that tune what this broker does not have: thread pools, its locks, its buffers. They are taken
 /// without effect, so that an existing `broker.conf` starts.
 const WITHOUT_EFFECT: [&str; 24] = [
@@ -133,6 +137,9 @@ pub enum UpdateError {
     /// A value does not fit.
     #[error(transparent)]
     Value(#[from] SetError),
+    /// The store that is there would not open.
+    #[error("the store's paths and file sizes cannot be changed by request: its files would not be found again")]
+    Store,
     /// Role and id do not go together.
     #[error("{0}")]
     Role(String),
@@ -188,6 +195,9 @@ impl BrokerConfig {
                 Err(error @ SetError::UnknownKey { .. }) => update.ignored.push(Warning::Unknown(error)),
                 Err(error) => return Err(error.into()),
             }
+        }
+        if keys::merged(self, &changed, &STORE_KEYS) != *self {
+            return Err(UpdateError::Store);
         }
         changed.check_role().map_err(UpdateError::Role)?;
         *self = changed;

@@ -189,3 +189,30 @@ async fn requests_on_their_way_are_bounded() {
     assert_eq!(gone.unwrap().code, 1, "its consumer left");
     assert_eq!(broker.handle().shared().other_flow.used(), 0);
 }
+
+#[tokio::test]
+async fn no_request_makes_the_next_start_miss_the_store() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    for text in [
+        "storePathRootDir=/other",
+        "storePathCommitLog=/other",
+        "mappedFileSizeCommitLog=8192",
+        "mappedFileSizeConsumeQueue=200",
+    ] {
+        assert_eq!(update(&client, text).await.code, 1, "{text}");
+    }
+    assert_eq!(update(&client, "mappedFileSizeCommitLog=4194304").await.code, 0, "as it is");
+}
+
+#[tokio::test]
+async fn a_settings_file_that_is_not_utf_8_keeps_its_bytes() {
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("broker.conf");
+    std::fs::write(&file, b"# \xd6\xf7\xbb\x85\ntraceOn=true\n").unwrap();
+    let broker = Broker::start(&format!("brokerConfigPath={}\n", file.display())).await;
+    let client = broker.client().await;
+    assert_eq!(update(&client, "traceOn=false").await.code, 0);
+    assert_eq!(update(&client, "regionId=东").await.code, 1);
+    assert_eq!(std::fs::read(&file).unwrap(), b"# \xd6\xf7\xbb\x85\ntraceOn=false\n");
+}
