@@ -34,6 +34,8 @@ pub enum BrokerError {
          {body_bytes_max}B, msg properties length limit 32KB."
     )]
     MessageIllegal { body_bytes_max: u32 },
+    #[error("the message is illegal: {what}")]
+    Unstorable { what: &'static str },
     #[error("batch request does not support retry group {topic}")]
     BatchToRetryTopic { topic: String },
     #[error("the batch body cannot be read: {what}")]
@@ -257,9 +259,11 @@ impl BrokerError {
             | CommitGroupNotExist { .. }
             | ResetGroupNotExist { .. }
             | GroupConfigMissing { .. } => code::SUBSCRIPTION_GROUP_NOT_EXIST,
-            MessageIllegal { .. } | TimerIllegal { .. } | BatchToRetryTopic { .. } | BatchBody { .. } => {
-                code::MESSAGE_ILLEGAL
-            }
+            MessageIllegal { .. }
+            | Unstorable { .. }
+            | TimerIllegal { .. }
+            | BatchToRetryTopic { .. }
+            | BatchBody { .. } => code::MESSAGE_ILLEGAL,
             Rejected
             | Overload
             | TopicBeingDeleted { .. }

@@ -111,6 +111,14 @@ impl Permit {
         Ok(())
     }
 
+    /// Counts `bytes` more that are in memory already, also beyond the budgets: the next requests are refused for them.
+    pub fn overdraw(&mut self, bytes: usize) {
+        for budget in [&self.flow.session, &self.flow.broker] {
+            budget.shared.used.fetch_add(bytes, Ordering::Relaxed);
+        }
+        self.bytes += bytes;
+    }
+
     /// Gives `bytes` of it back.
     pub fn shrink(&mut self, bytes: usize) {
         let bytes = bytes.min(self.bytes);

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{keys, properties};
 use crate::proto::message::DelayLevels;
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 pub use super::keys::SetError;
 pub use changes::{Update, UpdateError, Warning};
@@ -88,7 +89,7 @@ settings! {
     register_broker_timeout_ms: u64 = 24_000;
     /// Register with a zlib body.
     compressed_register: bool = false;
-    /// Seconds without traffic until a connection is closed.
+    /// Seconds without traffic until a connection is closed; 0: never.
     server_channel_max_idle_time_seconds: u64 = 120;
     /// The region stamped on messages.
     region_id: String = "DefaultRegion".to_owned();
@@ -306,6 +307,13 @@ impl BrokerConfig {
         text
     }
 
+    /// The most bytes of a body: `maxMessageSize`, as far as a frame can bring the record to a consumer.
+    pub fn body_bytes_max(&self) -> u32 {
+        /// For the record's other fields, its properties and the frame's header.
+        const AROUND: usize = 64 << 10;
+        self.max_message_size.min((MAX_FRAME_LEN - AROUND) as u32)
+    }
+
     /// The port for slaves.
     pub fn ha_port(&self) -> u16 {
         if self.ha_listen_port == 0 {
@@ -342,6 +350,15 @@ impl BrokerConfig {
     /// Whether the whole broker may be written.
     pub fn is_writable(&self) -> bool {
         self.broker_permission & crate::proto::body::permission::WRITE != 0
+    }
+
+    /// The bits of a topic's permission that routes show, so that clients leave a broker that is being drained.
+    pub fn route_permission(&self) -> i32 {
+        if self.is_readable() && self.is_writable() {
+            !0
+        } else {
+            self.broker_permission
+        }
     }
 
     /// What role and id together may not be, with which a broker does not start. The text is the reason.

@@ -260,6 +260,11 @@ impl State {
         shared.set_settings(Settings { stored, ..Settings::new(config, shared.advertised, &shared.role) });
         shared.set_retention();
         shared.store.set_memory_window(memory_window(&shared.settings().config, &shared.env));
+        if shared.settings().config.route_permission() != current.config.route_permission() {
+            let mut effects = Vec::new();
+            shared.topics().changed(shared.wall(), &mut effects);
+            shared.carry_out(effects);
+        }
         Ok(update)
     }
 

@@ -76,6 +76,8 @@ struct ToldTopics {
     changes: u64,
     /// By the broker of this id: a NameServer takes what a slave says for read-only, so a master has to say it all again.
     broker_id: u64,
+    /// With these bits of their permissions.
+    permission: i32,
 }
 
 /// A registration that a NameServer has taken.
@@ -476,17 +478,19 @@ impl Service for Notices {
 }
 
 /// The request, and which topics are known after it: it brings those that changed since what was `told` under the same
-/// broker id, if a registration can say that much, else all.
+/// broker id and permission, if a registration can say that much, else all.
 fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopics) {
     let settings = shared.settings();
     let (config, broker_id) = (&settings.config, shared.role.broker_id());
-    let (topics, complete, changes) = {
+    let permission = config.route_permission();
+    let (mut topics, complete, changes) = {
         let table = shared.topics();
-        let told = told.filter(|told| told.broker_id == broker_id);
+        let told = told.filter(|told| (told.broker_id, told.permission) == (broker_id, permission));
         let changed = told.and_then(|told| table.changed_since(told.changes));
         let complete = changed.is_none();
         (changed.unwrap_or_else(|| table.snapshot()), complete, table.changes())
     };
+    topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
     let version = topics.data_version;
     let body = RegisterBrokerBody::new(topics, version);
     let body = if config.compressed_register { body.encode_compressed() } else { body.encode() };
@@ -505,5 +509,5 @@ fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopi
         })
         .with_body(body);
     let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
-    (command, ToldTopics { changes, broker_id })
+    (command, ToldTopics { changes, broker_id, permission })
 }

@@ -73,7 +73,7 @@ impl Settings {
             trace_on: config.trace_on,
             stamps: stamps(&config.region_id, config.trace_on, &config.broker_cluster_name),
             address: address.clone(),
-            body_bytes_max: config.max_message_size,
+            body_bytes_max: config.body_bytes_max(),
             writable: config.is_writable(),
             role: role.clone(),
             accept_from: Millis(config.start_accept_send_request_timestamp),

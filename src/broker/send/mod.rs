@@ -119,7 +119,7 @@ impl SendRules {
         let found = Found::scan(request.properties);
         let dead_letter = self.is_dead_letter(request, retry)?;
         if topic.is_compaction() && found.keys.is_none() {
-            return Err(self.illegal());
+            return Err(BrokerError::Unstorable { what: "a compacted topic needs KEYS" });
         }
         let half = self.is_half(request, &found)?;
         self.check_body(request.body)?;
@@ -145,7 +145,7 @@ impl SendRules {
         } else if half {
             if found.has_timer {
                 // It would have to wait twice: for its producer and for its time.
-                return Err(self.illegal());
+                return Err(BrokerError::Unstorable { what: "a transaction's message cannot have a time of delivery" });
             }
             plan.target = Target::Half;
             let (real_topic, real_queue_id) = (request.topic, queue_id.to_string());
@@ -174,7 +174,7 @@ impl SendRules {
         let found = Found::scan(request.properties);
         let transaction = sys_flag::transaction_type(request.sys_flag) != sys_flag::TRANSACTION_NONE;
         if found.level > 0 || transaction || found.transaction || found.has_timer {
-            return Err(self.illegal());
+            return Err(BrokerError::Unstorable { what: "a batch cannot be delayed, timed or part of a transaction" });
         }
         self.check_body(request.body)?;
         self.check_properties(request.properties)?;
@@ -184,7 +184,7 @@ impl SendRules {
         let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name) && !RESERVED.contains(&name);
         let shared: Vec<_> = properties::iterate(request.properties).filter(|(name, _)| is_shared(name)).collect();
         if shared.len() > SHARED_MAX {
-            return Err(self.illegal());
+            return Err(BrokerError::Unstorable { what: "a batch's header may have 16 properties for its items" });
         }
         let mut appended = self.stamps.clone();
         for (at, (name, value)) in shared.iter().enumerate() {
@@ -204,7 +204,7 @@ impl SendRules {
         })
     }
 
-    /// The refusal of a message or property text that is too long, empty, or both.
+    /// The refusal of a message or property text that is too long.
     pub fn illegal(&self) -> BrokerError {
         BrokerError::MessageIllegal { body_bytes_max: self.body_bytes_max }
     }
@@ -212,17 +212,18 @@ impl SendRules {
     /// Whether properties may be stored: recovery takes zeros in them for a part of a record that was never written.
     pub fn check_properties(&self, properties: &str) -> Result<(), BrokerError> {
         match memchr::memchr(0, properties.as_bytes()).is_some() {
-            true => Err(self.illegal()),
+            true => Err(BrokerError::Unstorable { what: "its properties hold a zero byte" }),
             false => Ok(()),
         }
     }
 
     /// Whether a body may be stored: RocketMQ fails on an empty one with a null pointer.
     pub fn check_body(&self, body: &[u8]) -> Result<(), BrokerError> {
-        if body.is_empty() || body.len() > self.body_bytes_max as usize {
-            return Err(self.illegal());
+        match body.len() {
+            0 => Err(BrokerError::Unstorable { what: "its body is empty" }),
+            len if len > self.body_bytes_max as usize => Err(self.illegal()),
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     fn check_topic(&self, request: &SendRequest<'_>, topic: &TopicView, random: u64) -> Result<i32, BrokerError> {
@@ -275,7 +276,7 @@ impl SendRules {
             return Err(BrokerError::TransactionForbidden { address: self.address.clone() });
         }
         if !found.transaction || !found.has_group {
-            return Err(self.illegal());
+            return Err(BrokerError::Unstorable { what: "a transaction's message needs TRAN_MSG=true and PGROUP" });
         }
         Ok(true)
     }

@@ -430,7 +430,8 @@ impl TopicTable {
         self.changes.add(name);
     }
 
-    fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {
+    /// Has the table saved and registered under a new version, without which RocketMQ's NameServers do not look at it.
+    pub fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {
         // A slave's version is its master's: what it makes for itself does not count.
         if self.role.takes_writes() {
             self.version.next(wall);

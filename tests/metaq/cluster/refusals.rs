@@ -49,6 +49,7 @@ const ROWS: &[Row] = &[
     (request::PULL_MESSAGE, &[("expressionType", "ODD")], 23, "parse the consumer's subscription failed"),
     (request::PULL_MESSAGE, &[("sysFlag", "0")], 24, "the consumer's group info not exist"),
     // Offsets.
+    (request::CLONE_GROUP_OFFSET, &[("destGroup", "a b")], 29, ILLEGAL),
     (request::UPDATE_CONSUMER_OFFSET, &[("consumerGroup", "unknown")], 26, "Group unknown not exist!"),
     (request::UPDATE_CONSUMER_OFFSET, &[("topic", "unknown")], 17, "Topic unknown not exist!"),
     (request::UPDATE_CONSUMER_OFFSET, &[("queueId", "-1")], 29, "queueId[-1] is illegal"),

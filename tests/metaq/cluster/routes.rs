@@ -46,6 +46,14 @@ async fn clients_find_the_broker_by_its_routes() {
     client.join("c1", "cg", "Orders", Language::Java).await;
     assert_eq!(route("%RETRY%cg").await.queue_datas[0].read_queue_nums, 1);
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
+
+    // A broker is drained by taking it out of the routes of producers.
+    for permission in [4, 6] {
+        client
+            .get(Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("brokerPermission={permission}")))
+            .await;
+        until(&env, async || (route("Orders").await.queue_datas[0].perm == permission).then_some(())).await;
+    }
     drop(broker.restarted().await);
     nameserver.stop().await;
 }

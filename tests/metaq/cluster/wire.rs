@@ -245,3 +245,35 @@ async fn requests_to_a_client_that_does_not_read_do_not_pile_up() {
     let refused = peer.call(&*broker.env.clock, large(), std::time::Duration::from_secs(5)).await;
     assert_eq!(refused.err(), Some(metaq::actors::net::CallError::Busy));
 }
+
+fn batch_of(items: usize, shared: &str) -> Command {
+    let item = [&23_u32.to_be_bytes()[..], &[0; 12], &1_u32.to_be_bytes(), b"x\0\0"].concat();
+    let mut command = send_command("Orders", "", &[("shared", shared)]).with_body(item.repeat(items));
+    command.code = request::SEND_BATCH_MESSAGE;
+    command.ext.set("m", "true");
+    command
+}
+
+/// Every item gets the header's properties, so a small request can stand for gigabytes.
+#[tokio::test]
+async fn a_batch_counts_for_what_it_becomes() {
+    let broker = Broker::start("inFlightBytesPerSession=1000000\n").await;
+    let (client, shared) = (broker.client().await, "v".repeat(30_000));
+    client.send("Orders", "first", &[]).await;
+    let refused = client.ask(batch_of(1_000, &shared)).await;
+    assert!(refused.code == 13 && refused.remark.as_ref().unwrap().contains("grows by"), "{refused:?}");
+    let mut raw = Raw::connect(&broker).await;
+    let both = [1, 2].map(|number| encoded(batch_of(1_000, &shared[..1_000]), number, Serialization::Json));
+    raw.write(&both.concat()).await.unwrap();
+    let answers = raw.answers_until(1).await;
+    assert_eq!((answers[&1][0].code, answers[&2][0].code), (0, 2), "the first one has used up the budget");
+}
+
+#[tokio::test]
+async fn the_largest_message_that_is_taken_can_be_pulled() {
+    let broker = Broker::start("maxMessageSize=16777216\nmappedFileSizeCommitLog=33554432\n").await;
+    let (client, most) = (broker.client().await, (16 << 20) - (64 << 10));
+    assert_eq!(client.ask(send_command("Orders", &"x".repeat(most + 1), &[])).await.code, 13);
+    client.send("Orders", &"x".repeat(most), &[("long", &"v".repeat(32_500))]).await;
+    assert_eq!(client.wait_messages("cg", "Orders", 0).await[0].body.len(), most);
+}

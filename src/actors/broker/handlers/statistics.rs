@@ -10,7 +10,7 @@ use crate::broker::admin::{clients, offsets, progress as consumption, topics};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::{BrokerError, Effect};
 use crate::ha::replicas::{SlaveId, SlaveView};
-use crate::proto::message::system;
+use crate::proto::message::{names, system};
 use crate::proto::remoting::requests::{
     CloneGroupOffset, GetBrokerConsumeStats, GetConsumeStats, GetConsumerConnectionList, GetProducerConnectionList,
     GetTopicStatsInfo, QueryConsumeQueue, QueryConsumeTimeSpan, QueryCorrectionOffset, QuerySubscriptionByConsumer,
@@ -178,6 +178,7 @@ pub fn correction_offsets(call: &Call) -> Result<Response, Refused> {
 pub async fn clone_offsets(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = CloneGroupOffset::decode(&ext)?;
+    names::validate_group(&header.dest_group).map_err(BrokerError::from)?;
     only_on_master(call, "its offsets are")?;
     let shared = &call.shared;
     let mut effects = Vec::new();

@@ -38,6 +38,9 @@ struct Spare {
     bytes: usize,
 }
 
+/// Bytes that the records of a client batch may have more than its body. RocketMQ allows 64 KiB over `maxMessageSize`.
+const BATCH_GROWTH_MAX: usize = 16 << 20;
+
 /// Batches that are kept, at most.
 const SPARE_BATCHES_MAX: usize = 256;
 /// Bytes of their records' buffers, at most.
@@ -197,7 +200,7 @@ impl SendBatch {
         let plan = settings.send.plan_batch(&request, topic, shared.env.rng.next_u64())?;
         let QueueHandles { queue, counters } =
             queues.get(shared, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
-        let group = self.records.next_group();
+        let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + incoming.body.len());
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
         for item in batch::items(incoming.body) {
             let item = item.map_err(|error| BrokerError::BatchBody { what: error.to_string() })?;
@@ -229,8 +232,15 @@ impl SendBatch {
             };
             let start = self.records.bytes.len();
             encode_record(&mut self.records.bytes, &record).map_err(|_| settings.send.illegal())?;
+            if self.records.bytes.len() > as_sent + BATCH_GROWTH_MAX {
+                let what = "with the header's properties in each item the batch grows by more than 16 MiB";
+                return Err(BrokerError::Unstorable { what });
+            }
             let item = self.records.push_to_group(start, Arc::clone(&queue), tags_code(planned.entry_code), group);
             (item.unique, item.keys) = (unique, Some(key_hashes(plan.topic, Some(planned.unique_key), planned.keys)));
+        }
+        if let Some(permit) = &mut self.permit {
+            permit.overdraw(self.records.bytes.len().saturating_sub(as_sent));
         }
         let start = self.unique_keys.len();
         self.unique_keys.push_str(plan.unique_key.unwrap_or_default());
