@@ -8,10 +8,10 @@ use futures::future::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use crate::checkers::Violation;
-use crate::client::Asker;
+use crate::client::{Asker, Producer};
 use crate::cluster::Cluster;
 use crate::model::{Answer, Request};
-use crate::plan::Plan;
+use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::world::World;
@@ -41,6 +41,8 @@ struct Story {
     /// Acknowledged in the topic's present life, and in former ones.
     living: BTreeSet<u64>,
     dead: BTreeSet<u64>,
+    /// Accepted for later in the topic's present life, which may end before their time.
+    waiting: BTreeSet<u64>,
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -49,16 +51,18 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let asker = Asker::new(&world, cluster.admin, &address, &cluster.broker_name(0));
     let random = world.random("lives");
     let (living, dead) = (BTreeSet::new(), BTreeSet::new());
-    let mut story = Story { world, cluster, asker, random, living, dead };
+    let mut story = Story { world, cluster, asker, random, living, dead, waiting: BTreeSet::new() };
     for _ in 0..LIVES {
         story.until_done(Request::MakeTopic(TOPIC.to_owned())).await?;
         story.perhaps_dies().await;
+        story.send_for_later().await;
         story.send().await;
         story.perhaps_dies().await;
         story.read().await?;
         story.until_done(Request::DeleteTopic(TOPIC.to_owned())).await?;
         let gone = std::mem::take(&mut story.living);
         story.dead.extend(gone);
+        story.dead.append(&mut story.waiting);
         story.perhaps_dies().await;
         story.is_gone().await?;
     }
@@ -104,6 +108,17 @@ impl Story {
                 self.living.insert(message);
             }
         }
+    }
+
+    /// Sends one with a delay level or a time, and sometimes lets what waits become due.
+    async fn send_for_later(&mut self) {
+        let (delay_level, timer_ms) = *self.random.pick(&[(1, 0), (0, 1_500)]);
+        let send = Send { message: self.world.next_message(), delay_level, timer_ms, ..Send::default() };
+        let nameservers = self.cluster.nameserver_addresses();
+        if Producer::new(self.world.clone(), self.cluster.admin, &nameservers, TOPIC).send(&send).await {
+            self.waiting.insert(send.message);
+        }
+        self.world.sleep(Duration::from_millis(*self.random.pick(&[0, 0, 900, 3_000]))).await;
     }
 
     /// Reads the topic from its beginning.

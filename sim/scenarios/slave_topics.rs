@@ -9,10 +9,12 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::{DeleteTopicInBroker, PullHeader, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::slaves::{trouble, COPIED};
-use crate::checkers::Violation;
+use super::slaves::{begin_in_sync, promote_newest, trouble, COPIED};
+use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
 use crate::cluster::Cluster;
+use crate::history::{Event, Queue};
+use crate::net::Barred;
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::replicas::logs_become_equal;
@@ -31,6 +33,17 @@ pub const AGAIN: Scenario = Scenario {
         d.set("slaveReadEnable", true).fault(0..=3, "trouble", trouble);
     },
     play: |world, plan| play(world, plan).boxed_local(),
+};
+
+/// The deletion lies beyond the end of the promoted log, among positions that are given out again.
+pub const PROMOTED: Scenario = Scenario {
+    name: "promotion_topic_again",
+    story: "a slave hears that a topic was deleted, but gets no more of the log, and is promoted; what the new topic of that \
+            name is sent then is kept over a crash",
+    draft: |d| {
+        d.slaves(1..=1);
+    },
+    play: |world, plan| promoted(world, plan).boxed_local(),
 };
 
 const TOPIC: &str = "again";
@@ -68,6 +81,33 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         world.boot(slave.node);
     }
     shows_the_same(&cluster).await
+}
+
+async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
+    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("topics"));
+    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
+    world.network().bar_port(master, BROKER_PORT + 1, Some(Barred::Refused));
+    world.network().reset_connections(master, slave);
+    make(&cluster).await?;
+    send_some(&cluster, &mut random).await;
+    delete(&cluster).await?;
+    world.sleep(Duration::from_millis(random.below(20_000))).await;
+    world.kill(master);
+    promote_newest(&mut cluster).await?;
+    let (since, registered) = (world.now(), Bounds::of(&plan).registered);
+    make(&cluster).await?;
+    send_some(&cluster, &mut random).await;
+    world.power_cut(slave);
+    world.boot(slave);
+    world.sleep(registered).await;
+    for id in 0..QUEUES {
+        let queue = Queue::new(&cluster.broker_name(0), TOPIC, id);
+        for (offset, message) in shown(&cluster, slave, TOPIC, id).await.unwrap_or_default() {
+            world.history().add(cluster.admin, Event::Found(message, (queue.clone(), offset)));
+        }
+    }
+    let later = world.history().timed().into_iter().filter(|(at, _)| *at >= since);
+    acknowledged_kept(&later.map(|(_, event)| event).collect::<Vec<_>>())
 }
 
 async fn make(cluster: &Cluster) -> Verdict {

@@ -48,9 +48,9 @@ impl Summary {
         }
     }
 
-    /// True if every run repeated itself.
+    /// True if every run repeated itself, and none failed.
     pub fn is_good(&self) -> bool {
-        self.differed.is_empty()
+        self.differed.is_empty() && self.failed.is_empty()
     }
 
     /// One line.

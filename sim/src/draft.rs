@@ -40,6 +40,11 @@ const SETTINGS: &[(&str, &[u64])] = &[
     ("accessMessageInMemoryMaxRatio", &[40, 0]),
 ];
 
+/// Whether a setting is one of those that every plan draws. Others are part of a scenario's story.
+pub fn is_drawn(key: &str) -> bool {
+    SETTINGS.iter().any(|(drawn, _)| *drawn == key)
+}
+
 /// What brokers are set to unless a plan says otherwise.
 pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
     // A full disk must not cost messages that are not old.
@@ -122,7 +127,7 @@ impl Draft {
 
     /// Takes back the settings that were drawn: intervals are RocketMQ's, and files still small.
     pub fn usual(&mut self) -> &mut Draft {
-        self.plan.settings.retain(|set, _| SETTINGS.iter().all(|(key, _)| key != set));
+        self.plan.settings.retain(|set, _| !is_drawn(set));
         self
     }
 

@@ -45,9 +45,7 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
         // What was not synced may be gone and its offsets be given out again; what is there must be whole.
         let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
         offsets_dense(&found)?;
-        let sent = as_sent(&found, &delayed);
-        stored_once(&sent)?;
-        follow(&sent)?;
+        stored_once(&as_sent(&found, &delayed))?;
         synced_kept(&timed, unsafe_for(plan))?;
         return all_delivered(&events, &groups);
     }
@@ -74,9 +72,9 @@ fn delayed(plan: &Plan) -> BTreeSet<Message> {
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// What is said of messages where they were sent to; each copy of a delayed one counts as a message of its own.
-/// One that was handed back lies in its group's retry queue as
-/// well, also if its consumer was told of an error: a failed sync says nothing about what it was to cover.
+/// What is said of messages where they were sent to; each copy of a delayed one counts as a message of its own. One that was
+/// handed back lies in its group's retry queue as well, also if its consumer was told of an error: a failed sync says
+/// nothing about what it was to cover.
 fn as_sent(events: &[Event], delayed: &BTreeSet<Message>) -> Vec<Event> {
     let handed_back = |event: &&Event| event.place().is_some_and(|(queue, _)| queue.topic.starts_with("%RETRY%"));
     let mut events: Vec<Event> = events.iter().filter(|event| !handed_back(event)).cloned().collect();

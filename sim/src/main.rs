@@ -234,6 +234,7 @@ fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool) -> anyhow::R
             small.lock().unwrap_or_else(PoisonError::into_inner).push(made);
         }
     });
+    anyhow::ensure!(!hunts.is_empty(), "no planted bug has `{only}` in its name: sim/canaries.txt lists them");
     let small = small.into_inner().unwrap_or_else(PoisonError::into_inner);
     match (json, shrink) {
         (true, true) => println!("{}", serde_json::to_string_pretty(&small)?),

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use metaq::env::Canary;
 use serde::{Deserialize, Serialize};
 
 use crate::marks;
@@ -93,12 +94,16 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     for line in &report.matters {
         let _ = writeln!(text, "  {line}");
     }
-    let canaries: String = plan.canaries.iter().map(|canary| format!(" --canary {canary:?}")).collect();
-    let canaries = if which.ends_with(".json") { String::new() } else { canaries };
+    let canaries = flags(&plan.canaries);
     for (what, command) in [("replay", "replay"), ("shrink", "shrink"), ("why", "why"), ("look", "show")] {
         let _ = writeln!(text, "  {what:<7} cargo run -p sim -- {command} {which}{canaries}");
     }
     text
+}
+
+/// Planted bugs as they stand on a command line.
+pub fn flags(canaries: &BTreeSet<Canary>) -> String {
+    canaries.iter().map(|canary| format!(" --canary {canary:?}")).collect()
 }
 
 /// Events shown of a failure at most.

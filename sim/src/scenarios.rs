@@ -166,6 +166,7 @@ pub const ALL: &[Scenario] = &[
     lost_masters::SWAPPED,
     slave_reads::READS,
     slave_topics::AGAIN,
+    slave_topics::PROMOTED,
     clients::LOCKS,
     clients::MEMBERS,
     clients::DEAD_LETTERS,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Mutex;
 
+use crate::draft::is_drawn;
 use crate::plan::{Client, Plan, Quality};
 use crate::sweep::{child_of_plan, in_parallel, ChildRun};
 
@@ -42,9 +43,6 @@ struct Shrinker<'a> {
     cpu_ms: AtomicU64,
     best: Plan,
 }
-
-/// Settings without which a plan is another one.
-const NEEDED: [&str; 1] = ["flushDiskType"];
 
 /// Shrinks a plan; `None` if it does not fail.
 pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> Option<Shrunk> {
@@ -204,13 +202,13 @@ impl Shrinker<'_> {
         while self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
     }
 
+    /// What a scenario sets stays: its waits count on it, and without it the same checker may object for another reason.
     fn usual_settings(&mut self) {
-        let keys: Vec<String> =
-            self.best.settings.keys().filter(|key| !NEEDED.contains(&key.as_str())).cloned().collect();
+        let keys: Vec<String> = self.best.settings.keys().filter(|key| is_drawn(key)).cloned().collect();
         self.minimise(keys.len(), &|plan, kept| {
             let mut plan = plan.clone();
             let gone = |key: &String| !kept.iter().any(|index| keys[*index] == *key);
-            plan.settings.retain(|key, _| NEEDED.contains(&key.as_str()) || !gone(key));
+            plan.settings.retain(|key, _| !is_drawn(key) || !gone(key));
             plan
         });
         if self.best.quirks {

@@ -157,6 +157,14 @@ pub enum Canary {
     NoGivenUpTopic,
     /// A question that nobody was there to hear counts as one.
     UnaskedCounts,
+    /// What waited for its time is delivered although its topic was deleted meanwhile.
+    DueIntoDeletedTopic,
+    /// A promoted slave remembers a topic's deletion at a position that its log has not reached.
+    DeletionBeyondTheLog,
+    /// The delay scheduler looks at its levels once a minute.
+    DelayScannedSeldom,
+    /// The timer sleeps seconds too long.
+    TimerOversleeps,
     /// Some runs fail although nothing is wrong.
     FailOnPurpose,
     /// Random numbers come from the machine that runs the simulation: no run can be repeated.

@@ -9,6 +9,7 @@ use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 use super::handle::Store;
 use super::paths;
+use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 
 impl Store {
@@ -31,7 +32,7 @@ impl Store {
             true => self.env.disk.remove_dir_all(&its_own),
             false => Ok(()),
         };
-        let had_messages = removed.iter().any(|queue| queue.next() > 0);
+        let had_messages = removed.iter().any(|queue| queue.next() > 0) || self.has_waiting_messages();
         self.note_deleted(topic, had_messages.then_some(log_end)).await?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
         self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("sync the queues' directory"))?;
@@ -81,9 +82,23 @@ impl Store {
         PhysicalOffset(self.deleted_topics.lock().await.ends().of(topic))
     }
 
+    /// The log goes on from `end` otherwise than it did at the master, where topics may have been deleted behind that: what
+    /// comes to lie there now is not theirs.
+    pub async fn end_deletions_at(&self, end: PhysicalOffset) -> Result<(), StoreError> {
+        let mut deleted = self.deleted_topics.lock().await;
+        deleted.on_recovered(self.log.min(), end.0);
+        deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
+    }
+
     /// Writes down which topics are deleted, if that could not be done at once or has changed with the log.
     pub(crate) async fn save_deleted_topics(&self) -> io::Result<()> {
         self.deleted_topics.lock().await.save(self.log.min()).await
+    }
+
+    /// Whether the log holds messages that wait or have waited for a time, and so may be any topic's.
+    fn has_waiting_messages(&self) -> bool {
+        let queues = [system::SCHEDULE_TOPIC, system::TIMER_TOPIC].into_iter().flat_map(|topic| self.queues_of(topic));
+        queues.into_iter().any(|queue| queue.next() > queue.min().0)
     }
 
     fn abandon(&self, queues: &[Arc<ConsumeQueue>]) {

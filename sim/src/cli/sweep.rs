@@ -12,7 +12,7 @@ use anyhow::bail;
 use metaq::env::Canary;
 use sim::campaign::{seed_of, Campaign, Summary};
 use sim::files;
-use sim::report::{commit, failure};
+use sim::report::{commit, failure, flags};
 use sim::scenarios;
 use sim::sweep::{sweep, ChildRun};
 
@@ -68,7 +68,7 @@ impl Sweep {
             } else {
                 failed.fetch_add(1, Ordering::Relaxed);
                 println!("{} {}: {}", run.scenario, run.seed, run.line);
-                println!("    cargo run -p sim -- replay {} {}", run.scenario, run.seed);
+                println!("    cargo run -p sim -- replay {} {}{}", run.scenario, run.seed, flags(canaries));
             }
         });
         let (passed, failed) = (passed.into_inner(), failed.into_inner());

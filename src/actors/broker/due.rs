@@ -9,7 +9,8 @@ use super::shared::Shared;
 use crate::actors::log_writer::Durability;
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::{DueError, DueMessage};
-use crate::proto::message::properties::Edit;
+use crate::env::Canary;
+use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{NewRecord, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, StoreError, Trouble};
@@ -20,7 +21,7 @@ const APPEND_BYTES: usize = 4 << 20;
 const REPLACED_MAX: usize = 4;
 
 /// A message that is due.
-pub trait Due {
+pub trait Due: Sync {
     /// Properties of the record that its copy does not have, or has anew.
     const REPLACED: &'static [&'static str] = &[];
 
@@ -108,7 +109,7 @@ impl Deliveries {
         let mut delivery = Delivery::new(makes_room);
         for due in due {
             let is_held = due.series().is_some_and(|series| held.contains(&series));
-            let prepared = if is_held { Err(Outcome::Failed) } else { self.prepare(&due, &mut delivery) };
+            let prepared = if is_held { Err(Outcome::Failed) } else { self.prepare(&due, &mut delivery).await };
             match prepared {
                 Ok(()) => delivery.due.push(due),
                 Err(outcome) => {
@@ -128,7 +129,7 @@ impl Deliveries {
     }
 
     /// Encodes the record that a due message becomes.
-    fn prepare<D: Due>(&mut self, due: &D, delivery: &mut Delivery<D>) -> Result<(), Outcome> {
+    async fn prepare<D: Due>(&mut self, due: &D, delivery: &mut Delivery<D>) -> Result<(), Outcome> {
         let unmoved = |unmoved| match unmoved {
             Unmoved::Now(error) => {
                 crate::sometimes!("a due message could not be delivered at once");
@@ -141,6 +142,13 @@ impl Deliveries {
         self.added.clear();
         let message = due.resolve(&record, &mut self.added).map_err(Outcome::Never)?;
         let properties = record.properties();
+        // Not by `message`: a record that is only put again would lie behind the deletion then.
+        let topic = properties::find(&properties, properties::REAL_TOPIC).unwrap_or_default();
+        if due.position() < self.shared.store.deleted_at(topic).await
+            && !self.shared.env.canary(Canary::DueIntoDeletedTopic)
+        {
+            return Err(Outcome::Never(DueError::TopicDeleted));
+        }
         let mut edits = [Edit::Append(&self.added); REPLACED_MAX + 1];
         for (edit, name) in edits.iter_mut().zip(D::REPLACED) {
             *edit = Edit::Remove(name);

@@ -255,6 +255,9 @@ impl PromotionArguments {
     /// Whatever the old master still says of its log and of its tables is older from now on.
     async fn begin_epoch(&self) -> Result<(), String> {
         let (shared, id) = (&self.shared, self.shared.role.broker_id());
+        if !shared.env.canary(Canary::DeletionBeyondTheLog) {
+            shared.store.end_deletions_at(shared.store.end()).await.map_err(|error| error.to_string())?;
+        }
         shared.ha.begin_epoch(shared.store.end(), id).await.map_err(|error| error.to_string())?;
         shared.topics().promote();
         shared.groups().promote();

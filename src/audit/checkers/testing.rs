@@ -7,13 +7,14 @@ use super::Violation;
 use crate::audit::history::{Event, Place, Queue, Timed};
 
 fn place(text: &str) -> Place {
-    let (queue, offset) = text.strip_prefix('q').and_then(|rest| rest.split_once(':')).expect("a place is like q0:5");
-    (Queue::new("broker", "topic", queue.parse().expect("a queue")), offset.parse().expect("an offset"))
+    let (name, offset) = text.split_once(':').expect("a place is like q0:5");
+    (queue(name), offset.parse().expect("an offset"))
 }
 
 fn queue(text: &str) -> Queue {
-    let id = text.strip_prefix('q').and_then(|id| id.parse().ok()).expect("a queue is like q0");
-    Queue::new("broker", "topic", id)
+    let id =
+        text.strip_prefix(['q', 'r']).and_then(|id| id.parse().ok()).expect("a queue is like q0, one of retries r0");
+    Queue::new("broker", if text.starts_with('r') { "%RETRY%g" } else { "topic" }, id)
 }
 
 /// The events of a history in words.

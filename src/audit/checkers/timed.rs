@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Violation;
 use crate::audit::history::{Event, Timed};
+use crate::proto::message::names;
 
 const KEPT: &str = "timed messages are kept";
 const ONCE: &str = "timed messages come once";
@@ -36,6 +37,8 @@ fn read(history: &[Timed]) -> Story {
             Event::Recalling(message) => drop(story.recalling.insert(*message)),
             Event::Recalled(message) => drop(story.recalled.insert(*message)),
             Event::Consumed(_, message, _) => drop(story.consumed.entry(*message).or_insert(*at)),
+            // A consumer that hands a message back makes a copy of it.
+            Event::Found(_, (queue, _)) if names::is_retry_topic(&queue.topic) => {}
             Event::Found(message, _) => *story.found.entry(*message).or_default() += 1,
             Event::Down(_) => story.downs.push(*at),
             _ => {}
@@ -124,6 +127,7 @@ mod tests {
             &[
                 ("", "nothing happened"),
                 ("send 1, timed 1 5, found 1 q0:0", "once"),
+                ("send 1, timed 1 5, found 1 q0:0, back g 1, found 1 r0:0", "and once among the retries"),
                 ("send 1, timed 1 5, recalling 1, recalled 1", "taken back"),
                 ("send 1, timed 1 5, recalling 1", "nobody knows whether it is taken back"),
                 ("send 1, timed 1 5, recalling 1, found 1 q0:0", "nor here"),

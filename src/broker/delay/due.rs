@@ -45,6 +45,9 @@ pub enum DueError {
     /// The copy does not fit the store as it is set up now.
     #[error("its record is too large for this store")]
     TooLarge,
+    /// The topic that it was sent to was deleted since.
+    #[error("its topic was deleted")]
+    TopicDeleted,
     /// Its producer took it back.
     #[error("it was taken back")]
     Recalled,
@@ -62,6 +65,7 @@ impl DueError {
             DueError::Damaged => "its record is damaged",
             DueError::NoCopy => "its record cannot be copied",
             DueError::TooLarge => "its record is too large for this store",
+            DueError::TopicDeleted => "its topic was deleted",
             DueError::Recalled => "it was taken back",
         }
     }

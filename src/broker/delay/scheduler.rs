@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::broker::{Effect, Report};
 use crate::env::Millis;
 use crate::proto::body::DataVersion;
+use crate::proto::message::delay_levels::LEVELS_MAX;
 use crate::proto::message::DelayLevels;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
@@ -115,11 +116,15 @@ impl DelayScheduler {
         ranges: impl Fn(i32) -> Option<QueueRange>,
         out: &mut Vec<Effect>,
     ) -> DelayScheduler {
+        // A table that was made shorter leaves queues behind, and what waits there keeps the time that it was given.
+        let mut beyond = (table.max() + 1..=LEVELS_MAX as i32).rev();
+        let level_max =
+            beyond.find(|level| ranges(*level).is_some_and(|range| range.min < range.max)).unwrap_or(table.max());
         let mut scheduler = DelayScheduler {
             levels: Vec::new(),
             unknown: saved
                 .iter()
-                .filter(|(level, _)| !(1..=table.max()).contains(*level))
+                .filter(|(level, _)| !(1..=level_max).contains(*level))
                 .map(|(l, o)| (*l, *o))
                 .collect(),
             version,
@@ -128,7 +133,7 @@ impl DelayScheduler {
             moves: 0,
             dirty: false,
         };
-        for level in 1..=table.max() {
+        for level in 1..=level_max {
             let saved_progress = saved.get(&level).copied().unwrap_or_default();
             let range = ranges(level);
             let bounds = range.unwrap_or(QueueRange { min: QueueOffset(0), max: QueueOffset(0) });
@@ -141,7 +146,7 @@ impl DelayScheduler {
                 }));
                 scheduler.dirty = true;
             }
-            let delay_ms = table.delay_ms(level).unwrap_or(0);
+            let delay_ms = table.delay_ms(level).filter(|_| level <= table.max()).unwrap_or(i64::MAX);
             let ever_used = saved.contains_key(&level) || range.is_some();
             scheduler.levels.push(Level { delay_ms, progress, ever_used, ..Level::default() });
         }

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use self::log::LogReader;
 use self::queues::QueueChecker;
 pub use self::report::{CheckReport, Finding, Severity};
-use super::checkpoint::CHECKPOINT_LEN;
+use super::checkpoint::{Checkpoint, CHECKPOINT_LEN};
 use super::index::IndexGeometry;
 use crate::env::{DirEntry, Disk};
 use crate::proto::message::DelayLevels;
@@ -75,7 +75,8 @@ fn check_checkpoint(disk: &dyn Disk, path: &Path, report: &mut CheckReport) -> i
             let what = format!("{} bytes, a checkpoint has {CHECKPOINT_LEN}", metadata.len);
             report.damage_if_closed(path, 0, what);
         }
-        Ok(_) => {}
+        // Any content will do, but a broker does not start without reading it.
+        Ok(_) => drop(Checkpoint::load(disk, path)?),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             report.add(Severity::Note, path, 0, "there is none: after a crash recovery reads the whole log");
         }

@@ -134,9 +134,7 @@ impl LogWriter {
         if let Some(index) = &self.store.index {
             index.feed.cut(end);
         }
-        let mut deleted = self.store.deleted_topics.lock().await;
-        deleted.on_recovered(self.store.log.min(), end);
-        deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
+        self.store.end_deletions_at(PhysicalOffset(end)).await
     }
 
     /// What says how long queues are, and up to where the log is synced, says so no more: it would be believed.

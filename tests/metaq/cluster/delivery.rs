@@ -139,3 +139,13 @@ async fn a_waiting_pull_goes_by_the_latest_subscription() {
     .await;
     assert_eq!(messages(&answer.body)[0].body, "b");
 }
+
+#[tokio::test]
+async fn what_waits_in_a_level_that_was_removed_comes_at_its_time() {
+    let broker = Broker::start("messageDelayLevel=1s 2s\n").await;
+    let sent = broker.env.clock.now();
+    broker.client().await.send("Orders", "later", &[("DELAY", "2")]).await;
+    let broker = broker.restarted_with("messageDelayLevel=1s\n").await;
+    let came = broker.client().await.wait_messages("cg", "Orders", 0).await;
+    assert!(came[0].stored.since(sent) >= 2_000, "it came early");
+}

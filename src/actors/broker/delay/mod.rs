@@ -292,7 +292,10 @@ impl State {
         let Some(next) = levels.filter_map(|level| delays.wake_of(level)).min() else { return };
         if self.armed.is_none_or(|armed| next < armed) {
             self.armed = Some(next);
-            let wait = next.since(self.shared.now());
+            let mut wait = next.since(self.shared.now());
+            if self.shared.env.canary(Canary::DelayScannedSeldom) {
+                wait = wait.next_multiple_of(60_000);
+            }
             myself.send_after(Duration::from_millis(wait), move || DelayMessage::Wake { at: next });
         }
     }

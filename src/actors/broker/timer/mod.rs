@@ -18,7 +18,7 @@ use super::due::Deliveries;
 use super::shared::Shared;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::Timer;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::system;
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::TimerLog;
@@ -168,7 +168,8 @@ impl State {
     fn wake_at(&mut self, myself: &ActorRef<TimerMessage>, at: Millis) {
         if self.wake_armed.is_none_or(|armed| at < armed) {
             self.wake_armed = Some(at);
-            let wait = Duration::from_millis(at.since(self.shared.now()));
+            let late_ms = if self.shared.env.canary(Canary::TimerOversleeps) { 4_000 } else { 0 };
+            let wait = Duration::from_millis(at.since(self.shared.now()) + late_ms);
             myself.send_after(wait, move || TimerMessage::Wake { at });
         }
     }
