@@ -27,30 +27,27 @@ impl Store {
             now = now.plus(i64::from(u32::MAX));
         }
         let segments = self.segment_facts()?;
-        let mut effects = Vec::new();
-        guard.on_pass(
-            &Observation {
-                now,
-                local_hour: local_hour(now, self.env.clock.local_offset_seconds()),
-                log: disk.space(&self.options.commit_log_dir).ok(),
-                queues: disk.space(&self.options.root).ok(),
-                no_space: self.no_space.swap(false, Ordering::AcqRel),
-                segments: &segments,
-            },
-            &mut effects,
-        );
+        let spaces = || (disk.space(&self.options.commit_log_dir).ok(), disk.space(&self.options.root).ok());
+        let (log, queues) = spaces();
+        let (local_hour, no_space) =
+            (local_hour(now, self.env.clock.local_offset_seconds()), self.no_space.swap(false, Ordering::AcqRel));
+        let seen = Observation { now, local_hour, log, queues, no_space, segments: &segments };
+        let (mut effects, mut deleted) = (Vec::new(), Ok(()));
+        guard.on_pass(&seen, &mut effects);
+        if let Some(&RetentionEffect::DeleteSegments { count, min, reason }) = effects.last() {
+            tracing::info!(count, min = min.0, ?reason, kept_from = self.pinned().map(|at| at.0), "deleting segments");
+            deleted = self.delete_oldest_segments(count).await.map(drop);
+            let (log, queues) = spaces();
+            guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
+        }
         for effect in effects {
             match effect {
                 RetentionEffect::StopWrites(refusal) => self.set_disk_full(Some(refusal.to_string())),
-                RetentionEffect::ResumeWrites if self.env.canary(Canary::FullForEver) => {}
-                RetentionEffect::ResumeWrites => self.set_disk_full(None),
-                RetentionEffect::DeleteSegments { count, min, reason } => {
-                    tracing::info!(count, min = min.0, ?reason, "deleting segments");
-                    self.delete_oldest_segments(count).await?;
-                }
+                RetentionEffect::ResumeWrites if !self.env.canary(Canary::FullForEver) => self.set_disk_full(None),
+                RetentionEffect::ResumeWrites | RetentionEffect::DeleteSegments { .. } => {}
             }
         }
-        Ok(())
+        deleted
     }
 
     /// The segments, oldest first, up to the one that is being written.

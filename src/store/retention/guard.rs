@@ -159,7 +159,9 @@ impl DiskGuard {
         }
     }
 
-    fn decide_writes(&mut self, seen: &Observation<'_>, out: &mut Vec<RetentionEffect>) {
+    /// Whether writes are taken. To be asked again once segments are deleted: one that is made ahead may lift a small disk over
+    /// the limit for as long as a deletion takes.
+    pub fn decide_writes(&mut self, seen: &Observation<'_>, out: &mut Vec<RetentionEffect>) {
         let limit_percent = self.policy.warning_percent;
         let resume_percent = self.policy.resume_percent();
         let partitions = [(seen.log, &self.log_directory), (seen.queues, &self.queue_directory)];

@@ -54,6 +54,9 @@ impl LogWriter {
             let reason = "this broker is a slave: only its master takes messages".into();
             return refuse_rest(batch, results, &StoreError::Refused { refusal: Refusal::Following, reason });
         }
+        if !batch.makes_room && self.reaches_reserve(batch) {
+            return Progress::NeedsSegment;
+        }
         let stored = self.store.env.clock.now().max(self.last_store_time);
         self.joinable = self.unconfirmed.len();
         let progress = self.append_items(&mut batch.bytes, &batch.items, results, stored);
@@ -122,6 +125,15 @@ impl LogWriter {
         }
         self.write_run(&run, bytes, items, results)?;
         Ok(Progress::Done)
+    }
+
+    /// Until there is a next segment, the last sixteenth of this one is for copies of what waits in older ones. If it filled up
+    /// and the disk had no room for another, those could never be deleted, and so there would never be room.
+    fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
+        let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
+        let reserve = active.end() - self.store.options.segment_size / 16;
+        self.position + batch.bytes.len() as u64 > reserve
+            && self.store.pinned().is_some_and(|pinned| pinned.0 < active.base())
     }
 
     /// Whether `size` more bytes, and the filler behind them, fit the active segment.

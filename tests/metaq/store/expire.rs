@@ -221,3 +221,33 @@ async fn a_segment_that_cannot_fit_is_not_tried_with_every_send() {
     assert!(!running.writer.wants_upkeep());
     assert!(running.send("T", 0, b"x").await.unwrap_err().retryable());
 }
+
+#[tokio::test]
+async fn room_stays_for_copies_of_what_waits_when_no_segment_can_be_made() {
+    let world = World::new(FlushMode::Async);
+    let mut running = filled(&world, 200).await;
+    running.store.pin(Some(PhysicalOffset(0)));
+    world.disk.faults.allocations_fail.store(true, Ordering::Relaxed);
+    while running.send("T", 0, b"x").await.is_ok() {}
+    let left = SEGMENT - running.store.end().0 % SEGMENT;
+    assert!((SEGMENT / 16..SEGMENT / 8).contains(&left), "{left} bytes are left");
+    running.store.pin(None);
+    running.send("T", 0, b"x").await.unwrap();
+}
+
+#[tokio::test]
+async fn sends_go_on_as_soon_as_a_pass_has_made_room() {
+    let world = World::new(FlushMode::Async);
+    let mut running = filled(&world, 200).await;
+    world.disk.faults.segments_max.store(running.store.segment_facts().unwrap().len() + 1, Ordering::Relaxed);
+    let settings = RetentionSettings {
+        disk_space_clean_forcibly_ratio: 70,
+        disk_space_warning_level_ratio: 75,
+        ..RetentionSettings::default()
+    };
+    let policy = RetentionPolicy::new(&settings, &mut Vec::new());
+    let mut guard = DiskGuard::new(policy, world.path("commitlog"), world.path("consumequeue"));
+    running.store.clean(&mut guard).await.unwrap();
+    assert!(running.store.min().0 > 0);
+    running.send("T", 0, b"x").await.unwrap();
+}

@@ -274,6 +274,8 @@ pub struct Faults {
     pub queues_full: AtomicBool,
     /// No file can be put in another's place, by EDQUOT.
     pub quota_used_up: AtomicBool,
+    /// The log's disk holds so many segments, if this is not 0.
+    pub segments_max: AtomicUsize,
     /// A directory cannot be opened for its sync.
     pub no_descriptors: AtomicBool,
     /// A bad sector in the commit log.
@@ -352,8 +354,15 @@ impl Disk for TestDisk {
         self.inner.sync_dir(path)
     }
 
-    /// Half full, whatever the machine's is.
-    fn space(&self, _: &Path) -> io::Result<Space> {
+    /// Half full, whatever the machine's is, unless it is to be small.
+    fn space(&self, path: &Path) -> io::Result<Space> {
+        let total = self.faults.segments_max.load(Ordering::Relaxed) as u64 * SEGMENT;
+        if total > 0 && path.ends_with("commitlog") {
+            return Ok(Space {
+                total,
+                available: total.saturating_sub(self.inner.read_dir(path)?.len() as u64 * SEGMENT),
+            });
+        }
         Ok(Space { total: 1 << 30, available: 1 << 29 })
     }
 
