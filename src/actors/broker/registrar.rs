@@ -22,6 +22,7 @@ use crate::env::{LogLimit, Millis};
 use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
 use crate::proto::body::small::KvTable;
 use crate::proto::body::{from_slice, RegisterBrokerBody};
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
 use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, UnregisterBroker};
 use crate::proto::remoting::{request, response, Command, Head, RawFrame};
 
@@ -493,7 +494,9 @@ fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopi
     topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
     let version = topics.data_version;
     let body = RegisterBrokerBody::new(topics, version);
-    let body = if config.compressed_register { body.encode_compressed() } else { body.encode() };
+    // Some 80,000 topics are more than a frame unless they are compressed, and no route would lead here any more.
+    let plain = (!config.compressed_register).then(|| body.encode()).filter(|plain| plain.len() < MAX_FRAME_LEN - 4096);
+    let (compressed, body) = (plain.is_none(), plain.unwrap_or_else(|| body.encode_compressed()));
     let command = Command::request(request::REGISTER_BROKER)
         .with_ext(&RegisterBroker {
             broker_name: config.broker_name.as_str().into(),
@@ -501,7 +504,7 @@ fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopi
             cluster_name: config.broker_cluster_name.as_str().into(),
             ha_server_addr: shared.ha_address.to_string().into(),
             broker_id: broker_id as i64,
-            compressed: config.compressed_register,
+            compressed,
             body_crc32: (crc32fast::hash(&body) & 0x7FFF_FFFF) as i32,
             heartbeat_timeout_millis: None,
             enable_acting_master: Some(false),

@@ -81,3 +81,11 @@ async fn of_a_locked_queue_nobody_but_its_holder_commits() {
     assert_eq!((lock(&again, "a", 1).await, commit(&again, 5).await), (1, response::SUCCESS));
     assert_eq!(committed(&b).await, 5);
 }
+
+#[tokio::test]
+async fn a_lock_takes_no_more_than_its_share_of_memory() {
+    let broker = Broker::start("").await;
+    let body = LockBatchRequestBody { client_id: "c".repeat(513), ..LockBatchRequestBody::default() };
+    let refused = broker.client().await.ask(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))).await;
+    assert_eq!(refused.code, response::INVALID_PARAMETER);
+}

@@ -165,3 +165,22 @@ async fn a_change_is_registered_by_itself() {
     let (repaired, complete) = make("Next").await.pop().unwrap();
     assert!(complete && repaired.len() == all.len() + 2, "what was refused is repaired by the next");
 }
+
+#[tokio::test]
+async fn a_broker_registers_topics_that_are_more_than_a_frame() {
+    let (env, directory) = (real::env(), TempDir::new().unwrap());
+    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+    let nameserver =
+        NameServerHandle::start(&env, NameServerSettings::default(), any_port, directory.path()).await.unwrap();
+    let broker = Broker::start(&format!("namesrvAddr={}\n", nameserver.address())).await;
+    let (shared, name) = (broker.handle().shared(), |number: u32| format!("%RETRY%{number:0240}"));
+    for number in 0..28_000 {
+        shared.topics().ensure(&name(number), 1, false, 0, shared.wall(), &mut Vec::new()).unwrap();
+    }
+    shared.carry_out(vec![metaq::broker::Effect::Register]);
+    let (asker, route) = (
+        Client::connect(&env, nameserver.address()).await,
+        Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", &name(27_999)),
+    );
+    until(&env, async || (asker.ask(route.clone()).await.code == 0).then_some(())).await;
+}

@@ -11,7 +11,10 @@ use crate::proto::body::{
     MessageQueue,
 };
 use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient};
-use crate::proto::remoting::Response;
+use crate::proto::remoting::{response, Response};
+
+/// `locksMax` counts locks; this bounds what each of them takes, in memory and in its file.
+const LOCK_NAME_BYTES_MAX: usize = 512;
 
 /// 34. The group and its retry topic are saved before the answer: the client goes on to ask for their route.
 pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
@@ -78,6 +81,14 @@ pub fn consumer_list(call: &Call) -> Result<Response, Refused> {
 pub async fn lock_batch(call: &Call) -> Result<Response, Refused> {
     let body: LockBatchRequestBody = from_slice(&call.command.body)?;
     let shared = &call.shared;
+    let topics = body.mq_set.iter().map(|queue| &queue.topic);
+    if let Some(long) =
+        topics.chain([&body.consumer_group, &body.client_id]).find(|name| name.len() > LOCK_NAME_BYTES_MAX)
+    {
+        let remark =
+            format!("a topic, group or client id of {} bytes: a lock's have {LOCK_NAME_BYTES_MAX} at most", long.len());
+        return Err(Refused(Response::error(response::INVALID_PARAMETER, remark)));
+    }
     if !shared.role.takes_writes() || !is_still_master(shared).await {
         return Ok(Response::success().with_body(to_vec(&LockBatchResponseBody::default())));
     }
