@@ -9,10 +9,10 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::slaves::{ask, begin_in_sync, bring_back, lose_master, promote_newest, COPIED};
+use super::slaves::{ask, begin_in_sync, bring_back, hold_log, lose_master, promote_newest, COPIED};
 use super::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::checkers::{
-    acknowledged_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
+    acknowledged_kept, delayed_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
     transactions_as_decided, Promises, Violation,
 };
 use crate::cluster::{Cluster, GROUP};
@@ -27,14 +27,14 @@ use crate::stage::Bounds;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
 
-/// Half messages and messages with a time of their own.
+/// Half messages, delayed ones, and such with a time of their own.
 pub const WAITING: Scenario = Scenario {
     name: "promotion_waiting",
-    story: "SYNC_MASTER: a slave takes the place of a master at which half messages and timed messages wait; all are decided \
-            and delivered there, once, none too early, and what was confirmed is not lost",
+    story: "SYNC_MASTER: a slave takes the place of a master at which half, delayed and timed messages wait, whose tables \
+            may be ahead of its log; all are decided and delivered there, none too early, and what was confirmed is not lost",
     draft: |d| {
         members(d);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[100]).timed(600, 500..=40_000).recalled(100);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[100]).delayed(200).timed(600, 500..=40_000).recalled(100);
         d.set("transactionCheckInterval", INTERVAL_MS).set("transactionTimeOut", TIMEOUT_MS);
         d.set("transactionCheckMax", CHECKS_MAX);
     },
@@ -90,6 +90,10 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = Workload::start(&cluster, &plan);
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let master = cluster.brokers[0];
+    if world.random("log").chance(500) {
+        hold_log(&cluster);
+        world.sleep(Duration::from_millis(world.random("held").below(15_000))).await;
+    }
     let trouble = lose_master(&cluster, &mut random);
     world.sleep(Duration::from_millis(random.below(6_000))).await;
     promote_newest(&mut cluster).await?;
@@ -110,6 +114,7 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     nothing_read_early(&events)?;
     offsets_dense(&events)?;
     judge_timed(&world.history().timed())?;
+    delayed_kept(&world.history().timed())?;
     transactions_as_decided(&of_transactions(&events), Promises::default())
 }
 

@@ -9,12 +9,11 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::{DeleteTopicInBroker, PullHeader, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::slaves::{begin_in_sync, promote_newest, trouble, COPIED};
+use super::slaves::{begin_in_sync, hold_log, promote_newest, trouble, COPIED};
 use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
 use crate::cluster::Cluster;
 use crate::history::{Event, Queue};
-use crate::net::Barred;
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::replicas::logs_become_equal;
@@ -39,9 +38,9 @@ pub const AGAIN: Scenario = Scenario {
 pub const PROMOTED: Scenario = Scenario {
     name: "promotion_topic_again",
     story: "a slave hears that a topic was deleted, but gets no more of the log, and is promoted; what the new topic of that \
-            name is sent then is kept over a crash",
+            name is sent then is shown by the other slave too, and kept over a crash",
     draft: |d| {
-        d.slaves(1..=1);
+        d.slaves(1..=2);
     },
     play: |world, plan| promoted(world, plan).boxed_local(),
 };
@@ -85,18 +84,19 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("topics"));
-    let (master, slave) = (cluster.brokers[0], cluster.slaves[0].node);
-    world.network().bar_port(master, BROKER_PORT + 1, Some(Barred::Refused));
-    world.network().reset_connections(master, slave);
+    let master = cluster.brokers[0];
+    hold_log(&cluster);
     make(&cluster).await?;
     send_some(&cluster, &mut random).await;
     delete(&cluster).await?;
     world.sleep(Duration::from_millis(random.below(20_000))).await;
     world.kill(master);
     promote_newest(&mut cluster).await?;
-    let (since, registered) = (world.now(), Bounds::of(&plan).registered);
+    let (since, registered, slave) = (world.now(), Bounds::of(&plan).registered, cluster.brokers[0]);
+    cluster.slaves.retain(|other| other.node != master);
     make(&cluster).await?;
     send_some(&cluster, &mut random).await;
+    shows_the_same(&cluster).await?;
     world.power_cut(slave);
     world.boot(slave);
     world.sleep(registered).await;

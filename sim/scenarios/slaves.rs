@@ -12,7 +12,7 @@ use metaq::proto::body::{
     TopicConfigSerializeWrapper,
 };
 use metaq::proto::remoting::requests::{
-    PromoteBroker, SendHeader, SendNames, UpdateAndCreateTopic, UpdateConsumerOffset,
+    PromoteBroker, SendHeader, SendNames, Standing, UpdateAndCreateTopic, UpdateConsumerOffset,
 };
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
@@ -25,7 +25,7 @@ use crate::client::{body_of, Producer, Remote};
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
-use crate::net::LinkState;
+use crate::net::{Barred, LinkState};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::replicas::logs_become_equal;
@@ -208,6 +208,15 @@ pub(super) fn lose_master(cluster: &Cluster, random: &mut Stream) -> Lost {
     Lost::Dead
 }
 
+/// The master's log reaches no slave any more, and its tables still do.
+pub(super) fn hold_log(cluster: &Cluster) {
+    let (network, master) = (cluster.world.network(), cluster.brokers[0]);
+    network.bar_port(master, BROKER_PORT + 1, Some(Barred::Refused));
+    for slave in &cluster.slaves {
+        network.reset_connections(master, slave.node);
+    }
+}
+
 /// Promotes the slave whose log is newest, as `metaq broker promote` does.
 pub(super) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
     let world = cluster.world.clone();
@@ -337,26 +346,34 @@ async fn call(cluster: &Cluster, node: NodeId, command: Command) -> Option<Comma
 /// A slave holds an offset against a lower one of its master for a minute; this is less by the time that a look may take.
 const KEPT: Duration = Duration::from_secs(55);
 
-/// Looks at a slave's offsets all the time: within one life of its process none goes back that is younger than [`KEPT`].
+/// Looks at a slave's offsets all the time: within one life of its process none goes back that is younger than [`KEPT`],
+/// but for those that it began with, and when it comes to follow a promoted master.
 pub(super) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
-    let (mut life, mut seen) = (0, BTreeMap::new());
+    let (mut life, mut state_version, mut seen) = (0, 0, BTreeMap::new());
     loop {
         world.sleep(Duration::from_millis(500)).await;
         let before = world.incarnation(node);
         let Some(now) = offsets(&cluster, node).await else { continue };
+        let standing = ask(&cluster, node, Command::request(own_request::GET_STANDING)).await;
+        let Some(standing) = standing.and_then(|answer| Standing::decode(&answer.ext_fields().ok()?).ok()) else {
+            continue;
+        };
         if before != world.incarnation(node) {
             continue;
         }
-        if std::mem::replace(&mut life, before) != before {
+        let is_new = std::mem::replace(&mut life, before) != before;
+        let follows_another = std::mem::replace(&mut state_version, standing.state_version) != standing.state_version
+            && !standing.is_master;
+        if is_new || follows_another {
             seen.clear();
         }
         for (queue, offset) in now {
-            let (was, since) = *seen.entry(queue).or_insert((offset, world.now()));
+            let (was, kept_until) = *seen.entry(queue).or_insert((offset, Duration::ZERO));
             if offset != was {
-                seen.insert(queue, (offset, world.now()));
+                seen.insert(queue, (offset, world.now() + KEPT));
             }
-            if offset < was && world.now() < since + KEPT {
+            if offset < was && world.now() < kept_until {
                 let finding = format!("{}: queue {queue} went from {was} to {offset}", world.name(node));
                 world.violated(Violation::new(NEVER_BACK, finding));
             }

@@ -81,6 +81,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::LostMasterGoesOn, "disk_swap", &[KEPT, EARLY, DENSE, DELIVERED, COPIED]),
     row(Canary::SlaveDeletesByItsOwnEnd, "slave_topics_again", &[SHOWN]),
     row(Canary::DeletionBeyondTheLog, "promotion_topic_again", &[KEPT]),
+    row(Canary::DeletionOfAnotherEpoch, "promotion_topic_again", &[SHOWN]),
+    row(Canary::ProgressAheadOfLog, "promotion_waiting", &[ON_TIME, AS_DECIDED]),
     row(Canary::KeptOffsetsForgotten, "slave_reads", &["what is committed at a slave stays"]),
     row(Canary::TimerTooEarly, "clock_jumps", &["timed messages are not early by their broker's clock"]),
     row(Canary::TimerForgetsCopies, "promotion_waiting", &["timed messages come once"]),

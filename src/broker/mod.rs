@@ -15,6 +15,7 @@ pub mod errors;
 pub mod flow;
 pub mod groups;
 pub mod locks;
+pub mod log_progress;
 pub mod metadata_sync;
 pub mod modules;
 pub mod offsets;

@@ -161,6 +161,10 @@ pub enum Canary {
     DueIntoDeletedTopic,
     /// A promoted slave remembers a topic's deletion at a position that its log has not reached.
     DeletionBeyondTheLog,
+    /// The same of a slave that follows the promoted one.
+    DeletionOfAnotherEpoch,
+    /// A slave takes its master's progress with delayed messages and transactions before it has the log that bears it out.
+    ProgressAheadOfLog,
     /// The delay scheduler looks at its levels once a minute.
     DelayScannedSeldom,
     /// The timer sleeps seconds too long.

@@ -9,6 +9,7 @@ use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 use super::handle::Store;
 use super::paths;
+use crate::env::Canary;
 use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
 
@@ -87,6 +88,19 @@ impl Store {
     pub async fn end_deletions_at(&self, end: PhysicalOffset) -> Result<(), StoreError> {
         let mut deleted = self.deleted_topics.lock().await;
         deleted.on_recovered(self.log.min(), end.0);
+        deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
+    }
+
+    /// A slave hears that its master writes in `epoch`, by its log or by its tables, whichever comes first. What a master of
+    /// another epoch deleted beyond this log's end may lie in a part that is lost; the present one tells what still holds.
+    pub async fn expect_deletions_of(&self, epoch: Option<i32>) -> Result<(), StoreError> {
+        let mut deleted = self.deleted_topics.lock().await;
+        if epoch.is_some()
+            && std::mem::replace(&mut deleted.epoch, epoch) != epoch
+            && !self.env.canary(Canary::DeletionOfAnotherEpoch)
+        {
+            deleted.on_recovered(self.log.min(), self.log.end());
+        }
         deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
     }
 

@@ -60,6 +60,8 @@ pub(crate) struct DeletedTopics {
     /// What the file holds.
     saved: Ends,
     file: ConfigFile,
+    /// On a slave: the epoch of the master's log to which positions beyond the own log's end belong.
+    pub(crate) epoch: Option<i32>,
 }
 
 impl DeletedTopics {
@@ -76,7 +78,7 @@ impl DeletedTopics {
         });
         let (file, loaded) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
         let ends = loaded.into_value().unwrap_or_default();
-        Ok(DeletedTopics { saved: ends.clone(), ends, file })
+        Ok(DeletedTopics { saved: ends.clone(), ends, file, epoch: None })
     }
 
     pub(crate) fn ends(&self) -> &Ends {

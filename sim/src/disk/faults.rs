@@ -271,7 +271,7 @@ impl Drive {
         let open = std::mem::take(&mut state.faults.open);
         state.faults = DiskFaults { open, ..DiskFaults::default() };
         // A failed write-back that nobody has heard of would strike whoever syncs that file next.
-        state.tree.files().into_iter().for_each(|file| lock(file).error_told = true);
+        state.tree.files().for_each(|file| lock(file).error_told = true);
         state.stalled_until = Duration::ZERO;
     }
 

@@ -25,7 +25,6 @@ use crate::proto::body::{
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::{self, Windows};
 use crate::store::epoch::EpochFile;
-use crate::store::recovery::Exit;
 use crate::store::{self, paths, Deduplication, Opened, Store, StoreError};
 
 /// The config files, each with what it holds.
@@ -69,7 +68,9 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
             longest_ms: table.values().map(of_topic).max().unwrap_or(0),
         };
         writer.set_deduplication(sent_lately(env, store, config, &windows)?);
-        if report.exit == Exit::Unclean && !env.canary(Canary::OffsetsAboveEnd) {
+        writer.forget_sends_to_deleted_topics().await;
+        // After a clean stop too: it may have been that of a slave.
+        if !env.canary(Canary::OffsetsAboveEnd) {
             tables.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
         }
     }

@@ -316,6 +316,8 @@ impl PromotionArguments {
         shared.carry_out(effects);
         // Until the timer knows what waits.
         shared.store.pin(Some(PhysicalOffset(0)));
+        // What was lowered, before new messages take those places.
+        let _ = self.delay.cast(DelayMessage::Save);
         let _ = self.delay.cast(DelayMessage::Wake { at: shared.now() });
         let _ = self.timer.cast(TimerMessage::Wake { at: shared.now() });
     }

@@ -321,10 +321,11 @@ impl Shared {
     /// `haMasterAddress` may say.
     pub fn follow(&self, master: &Master) {
         *lock(&self.followed) = Some(master.clone());
-        if self.settings().config.ha_master_address.is_empty() {
-            let (ha_address, address) = (master.ha_address.clone(), Some(master.address.clone()));
-            self.replica.follow(Some(Leader { ha_address, address }));
-        }
+        let leader = match self.settings().config.ha_master_address.as_str() {
+            "" => Leader { ha_address: master.ha_address.clone(), address: Some(master.address.clone()) },
+            set => Leader { ha_address: set.to_owned(), address: None },
+        };
+        self.replica.follow(Some(leader));
         if let Some(actor) = self.metadata_sync.get() {
             // An actor that is gone means that the broker is stopping.
             let _ = actor.cast(MetadataSyncMessage::Follow { address: master.address.clone() });
@@ -526,7 +527,7 @@ impl Shared {
     }
 
     fn dropped(&self, topic: &str, removed: Result<Vec<Arc<ConsumeQueue>>, StoreError>) -> Result<(), String> {
-        self.writer.remind();
+        self.writer.topic_deleted();
         let removed = removed.map_err(|error| format!("the queues of {topic} were not removed: {error}"))?;
         for queue in removed {
             for waiter in queue.take_waiters() {

@@ -21,6 +21,7 @@ impl Following {
     /// Compares this log with the master's and takes back what the master does not have.
     pub(super) async fn meet(&self, master: &MasterHandshake) -> Result<(), End> {
         let store = self.ha.store();
+        store.expect_deletions_of(master.epochs.last().map(|epoch| epoch.number)).await?;
         let end = store.end();
         let epochs = self.ha.epochs();
         match epochs.parting(end, &master.epochs, master.end) {

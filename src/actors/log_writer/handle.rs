@@ -129,9 +129,9 @@ impl LogWriterHandle {
         let _ = self.actor.cast(LogMessage::NumberOn(expired));
     }
 
-    /// Somebody else has changed the store: an idle writer takes up its upkeep, as after any message.
-    pub fn remind(&self) {
-        let _ = self.actor.cast(LogMessage::Commit);
+    /// A topic was deleted: its sends are forgotten, and an idle writer takes up its upkeep, as after any message.
+    pub fn topic_deleted(&self) {
+        let _ = self.actor.cast(LogMessage::TopicDeleted);
     }
 
     /// Sends that are in this table are answered with what they got first, from the next one on.

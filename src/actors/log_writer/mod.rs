@@ -68,6 +68,8 @@ pub enum LogMessage {
         /// It.
         table: Box<Deduplication>,
     },
+    /// Somebody has deleted a topic's queues.
+    TopicDeleted,
     /// Prepare the next segment, write gathered queue entries, save the checkpoint.
     Maintain,
     /// A piece of that work has ended.
@@ -208,6 +210,12 @@ impl Actor for LogWriterActor {
             LogMessage::SetDeduplication { table } => {
                 if let Some(writer) = &mut state.writer {
                     writer.set_deduplication(*table);
+                    writer.forget_sends_to_deleted_topics().await;
+                }
+            }
+            LogMessage::TopicDeleted => {
+                if let Some(writer) = &mut state.writer {
+                    writer.forget_sends_to_deleted_topics().await;
                 }
             }
             LogMessage::Maintain => {

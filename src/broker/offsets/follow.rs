@@ -10,11 +10,24 @@ use std::collections::BTreeMap;
 
 use crate::env::Millis;
 use crate::proto::body::ConsumerOffsetSerializeWrapper as Wrapper;
+use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 
 use super::{Effect, Lowered, OffsetTable};
 
 /// How long an offset that is higher than the master's stays at least, in ms.
 pub const KEEP_MS: i64 = 60_000;
+
+/// Who tells a slave its offsets, compared with the last time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Teller {
+    /// The same process.
+    Same,
+    /// The same master after a restart, in which it may have lost its latest offsets.
+    Restarted,
+    /// A promoted one, or the first since this slave began. Its offsets count: what is higher here may be from before a reset,
+    /// or name messages that a promotion has left behind, and would have a group skip others.
+    Unknown,
+}
 
 /// What a slave's table knows of its master.
 #[derive(Debug, Default)]
@@ -26,20 +39,37 @@ pub(super) struct Following {
 }
 
 impl OffsetTable {
-    /// Takes over the offsets of a slave's master; `anew` if another process tells than the last time. `now` is monotonic
-    /// time.
-    pub fn follow(&mut self, master: Wrapper, anew: bool, now: Millis, out: &mut Vec<Effect>) {
+    /// Takes over the offsets of a slave's master, but for the progress of transactions, which waits for the log
+    /// ([`log_progress`](crate::broker::log_progress)). `now` is monotonic time.
+    pub fn follow(&mut self, master: Wrapper, teller: Teller, now: Millis, out: &mut Vec<Effect>) {
         let until = now.plus(KEEP_MS);
         let was_away = !std::mem::replace(&mut self.following.hears, true);
         self.following.heard = true;
-        if anew || was_away {
-            for position in self.groups.values_mut().flat_map(BTreeMap::values_mut).flat_map(BTreeMap::values_mut) {
-                if anew {
-                    position.keep(super::Commit::Stored, Some(until));
+        if teller != Teller::Same || was_away {
+            for (group, topics) in &mut self.groups {
+                for (topic, queues) in topics {
+                    let keeps = match teller {
+                        Teller::Same => false,
+                        Teller::Restarted => true,
+                        // It may have lost its disk.
+                        Teller::Unknown => !master.offset_table.contains_key(&Wrapper::key(topic, group)),
+                    };
+                    for position in queues.values_mut() {
+                        position.keep(super::Commit::Stored, keeps.then_some(until));
+                        position.keep_at_most(until);
+                    }
                 }
-                position.keep_at_most(until);
             }
         }
+        self.version = master.data_version.unwrap_or(self.version);
+        self.follow_some(&master, now, out);
+        if teller == Teller::Same && self.forget_missing(&master, now) {
+            self.updated();
+        }
+    }
+
+    /// Takes over some offsets of a slave's master, and leaves all others.
+    pub fn follow_some(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
         let mut changed = false;
         for (key, queues) in &master.offset_table {
             let Some((topic, group)) = Wrapper::split_key(key) else { continue };
@@ -50,10 +80,6 @@ impl OffsetTable {
                 }
             }
         }
-        if !anew {
-            changed |= self.forget_missing(&master, now);
-        }
-        self.version = master.data_version.unwrap_or(self.version);
         if changed {
             self.updated();
         }
@@ -139,7 +165,8 @@ impl OffsetTable {
         let before = self.count;
         self.groups.retain(|group, topics| {
             topics.retain(|topic, queues| {
-                let told = master.offset_table.contains_key(&Wrapper::key(topic, group));
+                let told =
+                    **group == *TRANS_CONSUMER_GROUP || master.offset_table.contains_key(&Wrapper::key(topic, group));
                 told || queues.values().any(|position| position.committed().is_none() || position.is_kept(now))
             });
             !topics.is_empty()
@@ -151,6 +178,7 @@ impl OffsetTable {
 
 #[cfg(test)]
 mod tests {
+    use super::Teller::{Restarted, Same, Unknown};
     use super::*;
     use crate::broker::offsets::{Commit, Who};
     use crate::broker::role::Role;
@@ -166,8 +194,8 @@ mod tests {
         OffsetTable::load(table(offsets), 500, 1000).with_role(Role::slave(1))
     }
 
-    fn follow(slave: &mut OffsetTable, offsets: &[(&str, i64)], anew: bool, now: Millis) {
-        slave.follow(table(offsets), anew, now, &mut Vec::new());
+    fn follow(slave: &mut OffsetTable, offsets: &[(&str, i64)], teller: Teller, now: Millis) {
+        slave.follow(table(offsets), teller, now, &mut Vec::new());
     }
 
     fn commit(slave: &mut OffsetTable, group: &str, offset: i64, now: Millis) {
@@ -182,12 +210,12 @@ mod tests {
     #[test]
     fn a_slave_has_its_masters_offsets_also_when_they_are_reset() {
         let mut slave = slave(&[]);
-        follow(&mut slave, &[("g", 5), ("h", 9)], true, NOW);
+        follow(&mut slave, &[("g", 5), ("h", 9)], Restarted, NOW);
         assert_eq!((at(&slave, "g"), at(&slave, "h")), (Some(5), Some(9)));
         assert!(slave.take_dirty());
-        follow(&mut slave, &[("g", 5), ("h", 9)], false, NOW);
+        follow(&mut slave, &[("g", 5), ("h", 9)], Same, NOW);
         assert!(!slave.take_dirty(), "nothing to write");
-        follow(&mut slave, &[("g", 2)], false, NOW);
+        follow(&mut slave, &[("g", 2)], Same, NOW);
         assert_eq!((at(&slave, "g"), at(&slave, "h")), (Some(2), None), "a reset, and a deleted group");
     }
 
@@ -195,18 +223,18 @@ mod tests {
     #[test]
     fn what_groups_committed_here_stays_until_the_master_knows() {
         let mut slave = slave(&[("g", 100)]);
-        follow(&mut slave, &[("g", 100)], true, NOW);
+        follow(&mut slave, &[("g", 100)], Restarted, NOW);
         slave.master_is_away(NOW);
         commit(&mut slave, "g", 200, NOW);
         let hour = NOW.plus(3_600_000);
         assert_eq!(slave.kept(None, 1_000, hour).0.offset_table, table(&[("g", 200)]).offset_table);
-        follow(&mut slave, &[("g", 100)], true, hour);
+        follow(&mut slave, &[("g", 100)], Restarted, hour);
         assert_eq!(at(&slave, "g"), Some(200));
-        follow(&mut slave, &[("g", 100)], false, hour.plus(KEEP_MS - 1));
+        follow(&mut slave, &[("g", 100)], Same, hour.plus(KEEP_MS - 1));
         assert_eq!(at(&slave, "g"), Some(200));
-        follow(&mut slave, &[("g", 210)], false, hour.plus(KEEP_MS - 1));
+        follow(&mut slave, &[("g", 210)], Same, hour.plus(KEEP_MS - 1));
         assert_eq!(at(&slave, "g"), Some(210));
-        follow(&mut slave, &[("g", 150)], false, hour.plus(KEEP_MS - 1));
+        follow(&mut slave, &[("g", 150)], Same, hour.plus(KEEP_MS - 1));
         assert_eq!(at(&slave, "g"), Some(150), "the master had it, and was reset");
     }
 
@@ -214,16 +242,16 @@ mod tests {
     #[test]
     fn what_is_kept_is_kept_over_the_next_absence() {
         let mut slave = slave(&[("g", 100)]);
-        follow(&mut slave, &[("g", 100)], true, NOW);
+        follow(&mut slave, &[("g", 100)], Restarted, NOW);
         slave.master_is_away(NOW);
         commit(&mut slave, "g", 200, NOW);
-        follow(&mut slave, &[("g", 100)], true, NOW);
+        follow(&mut slave, &[("g", 100)], Restarted, NOW);
         let (soon, hour) = (NOW.plus(5_000), NOW.plus(3_600_000));
         slave.master_is_away(soon);
         slave.master_is_away(hour);
         assert_eq!(slave.kept(None, 1_000, hour).0.offset_table, table(&[("g", 200)]).offset_table);
-        follow(&mut slave, &[("g", 100)], true, hour);
-        follow(&mut slave, &[("g", 100)], false, hour.plus(KEEP_MS));
+        follow(&mut slave, &[("g", 100)], Restarted, hour);
+        follow(&mut slave, &[("g", 100)], Same, hour.plus(KEEP_MS));
         slave.master_is_away(hour.plus(KEEP_MS));
         assert_eq!(at(&slave, "g"), Some(100), "but no longer than a master that is there wants it");
         assert!(slave.kept(None, 1_000, hour.plus(KEEP_MS)).0.offset_table.is_empty());
@@ -232,20 +260,29 @@ mod tests {
     #[test]
     fn a_lower_offset_counts_in_the_end() {
         let mut slave = slave(&[("g", 100)]);
-        follow(&mut slave, &[("g", 90)], true, NOW);
+        follow(&mut slave, &[("g", 90)], Restarted, NOW);
         assert_eq!(at(&slave, "g"), Some(100), "a restarted master has lost its last commits");
-        follow(&mut slave, &[("g", 90)], false, NOW.plus(KEEP_MS));
+        follow(&mut slave, &[("g", 90)], Same, NOW.plus(KEEP_MS));
         assert_eq!(at(&slave, "g"), Some(90), "or somebody wants it so");
+    }
+
+    #[test]
+    fn a_slave_that_was_away_offers_no_offset_from_before_a_reset() {
+        let mut slave = slave(&[("reset", 100), ("lost", 7)]);
+        commit(&mut slave, "here", 50, NOW);
+        follow(&mut slave, &[("reset", 1), ("here", 40)], Unknown, NOW);
+        assert_eq!(slave.kept(None, 1_000, NOW).0.offset_table, table(&[("here", 50), ("lost", 7)]).offset_table);
+        assert_eq!(at(&slave, "reset"), Some(1));
     }
 
     #[test]
     fn a_commit_beside_a_living_master_is_kept_for_a_while() {
         let mut slave = slave(&[("g", 100)]);
-        follow(&mut slave, &[("g", 100)], true, NOW);
+        follow(&mut slave, &[("g", 100)], Restarted, NOW);
         commit(&mut slave, "g", 120, NOW);
-        follow(&mut slave, &[("g", 110)], false, NOW.plus(KEEP_MS - 1));
+        follow(&mut slave, &[("g", 110)], Same, NOW.plus(KEEP_MS - 1));
         assert_eq!(at(&slave, "g"), Some(120));
-        follow(&mut slave, &[("g", 110)], false, NOW.plus(KEEP_MS));
+        follow(&mut slave, &[("g", 110)], Same, NOW.plus(KEEP_MS));
         assert_eq!(at(&slave, "g"), Some(110));
     }
 
@@ -271,7 +308,7 @@ mod tests {
     fn an_empty_slave_does_not_say_that_a_group_is_new() {
         let mut slave = slave(&[]);
         assert!(!slave.knows_who_is_new());
-        follow(&mut slave, &[], true, NOW);
+        follow(&mut slave, &[], Restarted, NOW);
         assert!(slave.knows_who_is_new());
     }
 }

@@ -21,6 +21,7 @@ use super::topics::TopicView;
 use super::{BrokerError, Effect, QueueKey, Report};
 
 use follow::Following;
+pub use follow::Teller;
 use position::Position;
 pub use position::{Commit, Who, RESET_GUARD_MS};
 pub use reset::{reset_target, ResetRequest};

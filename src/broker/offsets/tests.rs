@@ -191,7 +191,7 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
     table.reset("g", ("t", 0), 40, &mut Vec::new());
     let file = Wrapper::parse(&table.snapshot(WALL).print()).unwrap();
     let mut slave = OffsetTable::new(500, 100).with_role(Role::slave(1));
-    slave.follow(file.clone(), true, NOW, &mut Vec::new());
+    slave.follow(file.clone(), Teller::Restarted, NOW, &mut Vec::new());
     let mut restarted = OffsetTable::load(file, 500, 100);
     for table in [&mut restarted, &mut slave] {
         let late = table.commit("g", ("t", 0), 110, (Who::Member(&a), None), NOW, &mut Vec::new());
@@ -203,7 +203,7 @@ fn off_7_a_reset_survives_a_restart_and_goes_to_slaves() {
     assert!(restarted.changes() > before, "slaves are told that it is over");
     let taken_up = restarted.snapshot(WALL);
     assert!(taken_up.reset_table.is_empty());
-    slave.follow(taken_up, false, NOW, &mut Vec::new());
+    slave.follow(taken_up, Teller::Same, NOW, &mut Vec::new());
     let commit = slave.commit("g", ("t", 0), 41, (Who::Member(&b), None), NOW, &mut Vec::new());
     assert_eq!(commit, Commit::Stored);
 }

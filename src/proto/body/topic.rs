@@ -123,6 +123,9 @@ pub struct TopicConfigSerializeWrapper {
 pub struct DeletedTopics {
     /// Topics that were deleted, and where the master's log ended then.
     pub deleted: BTreeMap<String, u64>,
+    /// The epoch of that log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub epoch: Option<i32>,
 }
 
 /// Answer of our own GET_EXPIRED_QUEUES (70009).

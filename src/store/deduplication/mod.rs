@@ -11,7 +11,7 @@
 mod rebuild;
 
 use std::collections::hash_map::DefaultHasher;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 use std::sync::Arc;
 
@@ -29,6 +29,8 @@ pub const WINDOW_MS_MAX: i64 = 7 * 24 * 3_600_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UniqueSend {
     key: (u64, u64),
+    /// The hash of its topic's name.
+    topic: u64,
     window_ms: u32,
     /// The queue that its answer names: not where the record lies if the message waits for something.
     queue_id: u32,
@@ -48,12 +50,12 @@ pub struct Repeated {
 impl UniqueSend {
     /// A send to a queue of `topic`, remembered for `window_ms`; `None` if the topic has no window.
     pub fn new(topic: &str, unique_key: &str, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
-        UniqueSend::known_by((topic, unique_key), window_ms, queue_id)
+        UniqueSend::known_by(topic, unique_key, window_ms, queue_id)
     }
 
     /// The same of a half message. It is none of the topic's messages: a transaction is known by its producers' group, too.
     pub fn half(group: &str, topic: &str, unique_key: &str, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
-        UniqueSend::known_by((topic, unique_key, group), window_ms, queue_id)
+        UniqueSend::known_by(topic, (unique_key, group), window_ms, queue_id)
     }
 
     /// The same with a time of its own.
@@ -61,15 +63,23 @@ impl UniqueSend {
         UniqueSend { out_ms: Some(out_ms), ..self }
     }
 
-    fn known_by(name: impl Hash, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
+    fn known_by(topic: &str, name: impl Hash, window_ms: i64, queue_id: i32) -> Option<UniqueSend> {
         let window_ms = u32::try_from(window_ms.min(WINDOW_MS_MAX)).ok().filter(|window| *window > 0)?;
-        let half = |number: u8| {
-            let mut hasher = DefaultHasher::new();
-            (number, &name).hash(&mut hasher);
-            hasher.finish()
-        };
-        Some(UniqueSend { key: (half(0), half(1)), window_ms, queue_id: u32::try_from(queue_id).ok()?, out_ms: None })
+        let half = |number: u8| hash((number, topic, &name));
+        Some(UniqueSend {
+            key: (half(0), half(1)),
+            topic: hash(topic),
+            window_ms,
+            queue_id: u32::try_from(queue_id).ok()?,
+            out_ms: None,
+        })
     }
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 /// A stored send.
@@ -154,6 +164,18 @@ impl Deduplication {
         let (queue, len) = (Arc::clone(&item.queue), item.len as u32);
         let (offset, physical) = (stored.queue_offset, stored.physical);
         self.push(Entry { send, queue, offset, physical, len, stored: stored.store_time });
+    }
+
+    /// Forgets the sends to each of these topics that were stored before its deletion.
+    pub(super) fn forget_deleted(&mut self, deletions: &BTreeMap<Arc<str>, PhysicalOffset>) {
+        let deleted_at: BTreeMap<u64, PhysicalOffset> =
+            deletions.iter().map(|(topic, at)| (hash(&**topic), *at)).collect();
+        for (entry, place) in self.entries.iter().zip(self.first..) {
+            let is_gone = deleted_at.get(&entry.send.topic).is_some_and(|at| entry.physical < *at);
+            if is_gone && self.places.get(&entry.send.key) == Some(&place) {
+                self.places.remove(&entry.send.key);
+            }
+        }
     }
 
     fn find(&self, item: &AppendItem, now: Millis) -> Option<&Entry> {

@@ -102,6 +102,13 @@ impl LogWriter {
         self.deduplication = table;
     }
 
+    /// Messages that wait for a topic go with it, although their own queues stay: who sends one again has it stored.
+    pub async fn forget_sends_to_deleted_topics(&mut self) {
+        if !self.deduplication.is_empty() {
+            self.deduplication.forget_deleted(&self.store.deletions().await);
+        }
+    }
+
     /// Where the next record goes, or the filler before it.
     pub fn end(&self) -> PhysicalOffset {
         PhysicalOffset(self.position)

@@ -120,3 +120,18 @@ async fn the_window_is_built_again_past_damage_and_with_what_was_passed_on() {
     let broker = broker.restarted_after(damage).await;
     assert_eq!(broker.client().await.send("Orders", "a", &passed_on).await.queue_offset, 0);
 }
+
+#[tokio::test]
+async fn what_waited_for_a_deleted_topic_is_stored_when_it_is_sent_again() {
+    let mut broker = Broker::start("deduplicationWindowMs=600000\n").await;
+    let (mut places, later) = (Vec::new(), [("UNIQ_KEY", "k"), ("DELAY", "18")]);
+    for restarts in [false, false, true] {
+        let delete = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "Orders");
+        broker.client().await.get(delete).await;
+        if restarts {
+            broker = broker.restarted().await;
+        }
+        places.push(broker.client().await.send("Orders", "a", &later).await.queue_offset);
+    }
+    assert_eq!(places, [0, 1, 2]);
+}

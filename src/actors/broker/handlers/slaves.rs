@@ -88,9 +88,9 @@ pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
     if shared.role.is_slave() {
         return Err(BrokerError::NotAMaster.into());
     }
-    let deleted = shared.store.deletions().await;
+    let (deleted, epoch) = (shared.store.deletions().await, shared.ha.epochs().last().map(|epoch| epoch.number));
     let deleted = deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)).collect();
-    Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted })))
+    Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted, epoch })))
 }
 
 /// 70009
@@ -123,6 +123,7 @@ pub fn standing(call: &Call) -> Response {
     Response::success().with_ext(&Standing {
         is_master: shared.role.takes_writes(),
         is_changing: shared.role.is_changing(),
+        end: shared.store.end().0 as i64,
         state_version: match shared.role.takes_writes() {
             true => shared.topics().version().state_version,
             // Not that of its tables, which a promotion that came to nothing has raised as well.

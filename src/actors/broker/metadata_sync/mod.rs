@@ -4,6 +4,8 @@
 //! One question is under way at a time, in a task of its own; what it brings is taken over here, one after the other with
 //! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
 
+mod copy;
+
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,25 +17,20 @@ use super::delay::DelayMessage;
 use super::registrar::RegistrarMessage;
 use super::shared::Shared;
 use super::timer::ApacheProgress;
-use crate::actors::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
-use crate::broker::metadata_sync::{rest_ms, Marks, Tables, ASK_EVERY_MS, HOLD_MS, RETRY_MS};
+use crate::actors::net::OwnedConnection;
+use crate::broker::log_progress::{HeldProgress, LogProgress};
+use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
+use crate::broker::offsets::Teller;
 use crate::env::Canary;
-use crate::ha::group::ReplicaGroup;
-use crate::proto::body::{
-    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, DeletedTopics, ExpiredQueues,
-    KvTable, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
-};
-use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
-use crate::proto::remoting::requests::MetadataMarks;
-use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
 
-/// How long a connection attempt may take.
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
-/// How long the answer to a question for changes may take, and how long a table.
-const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
-const TABLE_LIMIT: Duration = Duration::from_secs(10);
+use copy::{copy, Copied};
+pub use copy::{header, marks};
+
+/// How often the log is looked at while progress waits for it.
+const RELEASE_LOOK: Duration = Duration::from_millis(200);
 
 /// What the actor is told.
 pub enum MetadataSyncMessage {
@@ -54,34 +51,13 @@ pub enum MetadataSyncMessage {
         /// What it brought.
         outcome: anyhow::Result<Box<Copied>>,
     },
+    /// Look whether the log has come that some progress waits for.
+    Release,
     /// Take nothing over any more, until there is another one to follow.
     Stop {
         /// Told when that is so.
         done: oneshot::Sender<()>,
     },
-}
-
-/// What a question brought.
-pub struct Copied {
-    /// Serves the next question.
-    connection: OwnedConnection,
-    /// How far the master's tables were when it answered; `None` of an Apache master.
-    marks: Option<Marks>,
-    /// The connection was made for this question.
-    connected: bool,
-    /// How long the tables took.
-    took: Duration,
-    /// Where the master's log begins, if it says so.
-    log_min: Option<PhysicalOffset>,
-    group: Option<ReplicaGroup>,
-    topics: Option<TopicConfigSerializeWrapper>,
-    deleted: Option<DeletedTopics>,
-    /// With where the own log began when they were asked for.
-    expired: Option<(ExpiredQueues, PhysicalOffset)>,
-    groups: Option<SubscriptionGroupWrapper>,
-    offsets: Option<ConsumerOffsetSerializeWrapper>,
-    delays: Option<DelayOffsetSerializeWrapper>,
-    timed: Option<ApacheProgress>,
 }
 
 /// See the module's text.
@@ -109,6 +85,11 @@ pub struct State {
     incarnation: Option<u64>,
     /// What an Apache master has delivered of timed messages; kept once the log is here that has the copies.
     timed: Option<ApacheProgress>,
+    /// Some master has told this process its offsets.
+    has_heard: bool,
+    held: HeldProgress,
+    /// A `Release` is on its way.
+    release_armed: bool,
     /// Where the own log began when the master last told of its expired queues.
     numbered_at: Option<PhysicalOffset>,
     copying: Trouble,
@@ -132,6 +113,9 @@ impl Actor for MetadataSync {
             seen: None,
             incarnation: None,
             timed: None,
+            has_heard: false,
+            held: HeldProgress::default(),
+            release_armed: false,
             numbered_at: None,
             copying: Trouble::default(),
         })
@@ -151,7 +135,12 @@ impl Actor for MetadataSync {
                 state.asked(&myself, outcome).await;
             }
             MetadataSyncMessage::Ask { .. } | MetadataSyncMessage::Asked { .. } => {}
+            MetadataSyncMessage::Release => {
+                state.release_armed = false;
+                state.release(&myself);
+            }
             MetadataSyncMessage::Stop { done } => {
+                state.release_last(&myself);
                 if !state.arguments.shared.env.canary(Canary::StaleOffsetsPushed) {
                     state.round += 1;
                 }
@@ -172,6 +161,7 @@ impl State {
         tracing::info!(master = address, "this slave takes topics, groups and offsets from its master");
         self.master = Some(address);
         (self.connection, self.seen, self.timed) = (None, None, None);
+        self.release_last(myself);
         self.round += 1;
         self.ask(myself);
     }
@@ -193,6 +183,7 @@ impl State {
             Ok(copied) => self.take_over(*copied).await,
             Err(_) => {
                 self.seen = None;
+                self.release_last(myself);
                 let now = self.arguments.shared.now();
                 self.arguments.shared.offsets().master_is_away(now);
                 // Perhaps it is gone for good, and another one takes its place.
@@ -200,8 +191,36 @@ impl State {
                 Duration::from_millis(RETRY_MS)
             }
         };
+        self.release(myself);
         let round = self.round;
         myself.send_after(pause, move || MetadataSyncMessage::Ask { round });
+    }
+
+    /// Takes over the progress that the log bears out by now, for good: no power cut and no other master takes that part away.
+    fn release(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        let (shared, mut effects) = (&self.arguments.shared, Vec::new());
+        let safe = match shared.env.canary(Canary::ProgressAheadOfLog) {
+            true => PhysicalOffset(u64::MAX),
+            false => shared.store.confirmed().min(shared.store.flushed()),
+        };
+        while let Some(LogProgress { delays, transactions, .. }) = self.held.release(safe) {
+            if let Some(transactions) = transactions {
+                shared.offsets().follow_some(&transactions, shared.now(), &mut effects);
+            }
+            if delays.is_some_and(|delays| shared.delays().follow(delays)) {
+                let _ = self.arguments.delay.cast(DelayMessage::Save);
+            }
+        }
+        shared.carry_out(effects);
+        if !self.held.is_empty() && !std::mem::replace(&mut self.release_armed, true) {
+            myself.send_after(RELEASE_LOOK, || MetadataSyncMessage::Release);
+        }
+    }
+
+    /// The log may go on otherwise than it did at who told this progress.
+    fn release_last(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        self.release(myself);
+        self.held = HeldProgress::default();
     }
 
     /// Before it is replaced, and before a promotion: what the copied log does not cover would be left out for good.
@@ -227,12 +246,23 @@ impl State {
             expired,
             groups,
             offsets,
-            delays,
+            progress,
             timed,
         } = copied;
         let incarnation = marks.map(|marks| marks.incarnation);
         // An Apache master does not say whether it was restarted: it may have been whenever its connection ended.
         let anew = if marks.is_some() { incarnation != self.incarnation } else { connected };
+        let promoted = group
+            .as_ref()
+            .is_some_and(|group| group.state_version != self.arguments.shared.replica_group.get().state_version);
+        let teller = match anew {
+            false => Teller::Same,
+            true if promoted || !self.has_heard => Teller::Unknown,
+            true => Teller::Restarted,
+        };
+        if anew {
+            self.held = HeldProgress::default();
+        }
         let mut effects = Vec::new();
         self.keep_log(log_min);
         if let Some(deleted) = deleted {
@@ -250,10 +280,11 @@ impl State {
             shared.groups().follow(groups, anew, &mut effects);
         }
         if let Some(offsets) = offsets {
-            shared.offsets().follow(offsets, anew, shared.now(), &mut effects);
+            shared.offsets().follow(offsets, teller, shared.now(), &mut effects);
+            self.has_heard = true;
         }
-        if delays.is_some_and(|delays| shared.delays().follow(delays)) {
-            let _ = self.arguments.delay.cast(DelayMessage::Save);
+        if let Some(progress) = progress {
+            self.held.hold(progress);
         }
         if timed.is_some() {
             self.timed = timed;
@@ -268,9 +299,7 @@ impl State {
             None => Duration::from_millis(ASK_EVERY_MS),
         }
     }
-}
 
-impl State {
     /// What waits in the log for its time the master knows: what it still has stays here too.
     fn keep_log(&self, log_min: Option<PhysicalOffset>) {
         let shared = &self.arguments.shared;
@@ -283,165 +312,17 @@ impl State {
     async fn delete(&self, deleted: DeletedTopics) {
         let shared = &self.arguments.shared;
         shared.knows_deletions.store(true, Ordering::Release);
+        if let Err(error) = shared.store.expect_deletions_of(deleted.epoch).await {
+            tracing::error!(%error, "the deletions of a former master are still on disk");
+        }
         for (topic, deleted_at) in deleted.deleted {
+            // A slave that was away may see the topic before and after, and never without.
+            if shared.store.deleted_at(&topic).await.0 < deleted_at && self.seen.is_none() {
+                shared.offsets().remove_topic(&topic);
+            }
             if let Err(why) = shared.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await {
                 tracing::error!(why, "a topic that the master has deleted is still here");
             }
         }
-    }
-}
-
-/// Waits for changes and copies the tables that have changed.
-async fn copy(
-    shared: &Shared,
-    address: &str,
-    connection: Option<OwnedConnection>,
-    seen: Option<Marks>,
-    numbered_at: Option<PhysicalOffset>,
-) -> anyhow::Result<Copied> {
-    let known = connection.filter(|connection| !connection.is_closed());
-    let connected = known.is_none();
-    let connection = match known {
-        Some(connection) => connection,
-        None => OwnedConnection(connect(&shared.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?),
-    };
-    let clock = &*shared.env.clock;
-    let question = MetadataMarks { broker_id: shared.role.broker_id() as i64, ..header(seen) };
-    let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
-    let answer = connection.call(clock, waiting.with_body(to_vec(&shared.replica_group.get())), WAIT_LIMIT).await?;
-    let marks = match answer.code {
-        response::SUCCESS => Some(marks(&MetadataMarks::decode(&answer.ext_fields()?)?)),
-        response::REQUEST_CODE_NOT_SUPPORTED => None,
-        code => anyhow::bail!("{address} refuses with code {code}: {}", answer.remark.unwrap_or_default()),
-    };
-    let group = marks.and_then(|_| from_slice(&answer.body).ok());
-    let log_min = log_min(shared, &connection, &answer).await?;
-    let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
-    let begun = clock.monotonic();
-    let (topics, groups, offsets) = (
-        pages(shared, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?,
-        pages(shared, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
-        pages(shared, &connection, wanted.offsets, request::GET_ALL_CONSUMER_OFFSET).await?,
-    );
-    let delays = table(shared, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
-    // A master of ours keeps it in its log.
-    let timed = match marks {
-        Some(_) => None,
-        None => ApacheProgress::ask(&connection, clock, TABLE_LIMIT).await?,
-    };
-    // A log that begins anew has missed records, of some queues all; and a deletion takes the numbers of a newer topic.
-    let own_min = shared.store.min();
-    let has_missed =
-        marks.is_some() && log_min > Some(PhysicalOffset(0)) && (wanted.topics || numbered_at != Some(own_min));
-    let expired = table(shared, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
-    // Behind the topics: whatever is missing among them has been noted as deleted.
-    let deleted = table(shared, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
-    let took = clock.monotonic().saturating_sub(begun);
-    Ok(Copied {
-        connection,
-        marks,
-        connected,
-        took,
-        log_min,
-        group,
-        topics,
-        deleted,
-        expired,
-        groups,
-        offsets,
-        delays,
-        timed,
-    })
-}
-
-/// Where the master's log begins, as its answer to the question for changes says; an Apache master is asked for it.
-async fn log_min(
-    shared: &Shared,
-    connection: &ConnectionHandle,
-    answer: &Command,
-) -> anyhow::Result<Option<PhysicalOffset>> {
-    if answer.code == response::SUCCESS {
-        let told = MetadataMarks::decode(&answer.ext_fields()?)?.min_phy_offset;
-        return Ok(u64::try_from(told).ok().map(PhysicalOffset));
-    }
-    let facts: Option<KvTable> = table(shared, connection, true, request::GET_BROKER_RUNTIME_INFO).await?;
-    let told = facts.and_then(|facts| facts.table.get("commitLogMinOffset")?.parse().ok());
-    Ok(told.map(PhysicalOffset))
-}
-
-/// Copies one table, if it is wanted, in pages. An Apache master does not know of pages: it gives all, or cuts the connection
-/// when all is more than a frame. A table that cannot be read is reported and keeps no other away (REP-6).
-async fn pages<T: Paged>(
-    shared: &Shared,
-    connection: &ConnectionHandle,
-    wanted: bool,
-    code: i32,
-) -> anyhow::Result<Option<T>> {
-    let mut pages = Pages::new(code, PAGE_BYTES);
-    let mut next = wanted.then(|| pages.first());
-    while let Some(command) = next.take() {
-        let answer = connection.call(&*shared.env.clock, command, TABLE_LIMIT).await?;
-        if answer.code != response::SUCCESS || answer.body.is_empty() {
-            tracing::debug!(code, answer = answer.code, remark = answer.remark, "the master has no such table");
-            return Ok(None);
-        }
-        next = match pages.take(&answer) {
-            Ok(next) => next,
-            Err(error) => {
-                tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
-                return Ok(None);
-            }
-        };
-    }
-    Ok(pages.into_table())
-}
-
-/// Copies one table, if it is wanted, in one frame. One that cannot be read is reported and keeps no other away (REP-6).
-async fn table<T: serde::de::DeserializeOwned>(
-    shared: &Shared,
-    connection: &ConnectionHandle,
-    wanted: bool,
-    code: i32,
-) -> anyhow::Result<Option<T>> {
-    if !wanted {
-        return Ok(None);
-    }
-    let answer = connection.call(&*shared.env.clock, Command::request(code), TABLE_LIMIT).await?;
-    // An Apache master without delayed messages has no progress to tell.
-    if answer.code != response::SUCCESS || answer.body.is_empty() {
-        tracing::debug!(code, answer = answer.code, remark = answer.remark, "the master has no such table");
-        return Ok(None);
-    }
-    match from_slice(&answer.body) {
-        Ok(table) => Ok(Some(table)),
-        Err(error) => {
-            tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
-            Ok(None)
-        }
-    }
-}
-
-/// As it goes over the wire: the bits of each count.
-pub fn header(marks: Option<Marks>) -> MetadataMarks {
-    let Marks { incarnation, topics, groups, offsets, delays } = marks.unwrap_or_default();
-    MetadataMarks {
-        incarnation: incarnation as i64,
-        topics: topics as i64,
-        groups: groups as i64,
-        offsets: offsets as i64,
-        delays: delays as i64,
-        min_phy_offset: 0,
-        broker_id: 0,
-    }
-}
-
-/// See [`header`].
-pub fn marks(header: &MetadataMarks) -> Marks {
-    Marks {
-        incarnation: header.incarnation as u64,
-        topics: header.topics as u64,
-        groups: header.groups as u64,
-        offsets: header.offsets as u64,
-        delays: header.delays as u64,
     }
 }

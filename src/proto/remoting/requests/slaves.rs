@@ -60,6 +60,8 @@ ext_fields! {
         is_changing: bool = "changing" or false,
         /// Each promotion raises it. Who is no master tells that of the last one it knew.
         state_version: i64 = "stateVersion" or 0,
+        /// Where its log ends.
+        end: i64 = "end" or 0,
     }
 }
 
