@@ -52,6 +52,12 @@ pub enum OpenError {
         /// Where the next one does.
         found: u64,
     },
+    /// The store had a log, and has none. To begin a new one would set back the offsets of all groups, for good.
+    #[error("this store had messages, but {} holds no file of the commit log", .directory.display())]
+    LogMissing {
+        /// Where it was looked for.
+        directory: PathBuf,
+    },
     /// The device cannot give back what was written.
     #[error("cannot read {} at byte {at}: {error}", .path.display())]
     Unreadable {
@@ -88,6 +94,10 @@ impl OpenError {
         let queue = |path: &Path| path.components().any(|part| part.as_os_str() == "consumequeue");
         match self {
             OpenError::Locked { .. } => Some("stop that broker, or choose another folder with --data DIR"),
+            OpenError::LogMissing { .. } => Some(
+                "see whether storePathCommitLog is right and its disk is mounted; to go on without the messages, remove \
+                 the files queueTable and queueTable.bak from the store's folder",
+            ),
             OpenError::Unreadable { path, .. } if queue(path) => {
                 Some("move the file's folder away and start again: the queue is built again from the log")
             }

@@ -119,10 +119,14 @@ impl Recovery<'_> {
     /// Takes up the index files that can be trusted, and says from where on records are to be indexed.
     fn load_index(&self, recovered: &Recovered) -> Result<(Option<IndexService>, u64), OpenError> {
         let end = recovered.end.at;
+        let directory = paths::index_dir(&self.options.root);
         if !self.options.index_enabled {
+            // A later start with the index would not know that these files went through a crash.
+            if self.exit == Exit::Unclean && self.env.disk.exists(&directory) {
+                self.env.disk.remove_dir_all(&directory).map_err(OpenError::io("remove", &directory))?;
+            }
             return Ok((None, end));
         }
-        let directory = paths::index_dir(&self.options.root);
         let mut options = IndexOptions::new(directory.clone());
         options.geometry = IndexGeometry::new(self.options.index_slots, self.options.index_entries);
         options.utc_offset_seconds = self.env.clock.local_offset_seconds();

@@ -57,6 +57,10 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
     let mut deleted_topics = DeletedTopics::open(env, &options.root)?;
     let mut repairs = Vec::new();
     let segments = segments::load(env, &options, &mut repairs).await?;
+    // A log without a file ends where its first will begin: at 0, or where a slave's master begins.
+    if segments.len() == 0 && table.as_ref().is_some_and(|table| !table.log_end.is_multiple_of(options.segment_size)) {
+        return Err(OpenError::LogMissing { directory: options.commit_log_dir });
+    }
     let (root, files_max) = (options.root.clone(), options.open_queue_files_max);
     let files = QueueFiles::new(Arc::clone(&env.disk), root, options.queue_file_size, files_max);
     let queues = Queues::new(usize::MAX);
@@ -131,6 +135,11 @@ fn check_options(options: &StoreOptions) -> Result<(), OpenError> {
     }
     if options.queue_file_size == 0 || !options.queue_file_size.is_multiple_of(CQ_UNIT_SIZE as u64) {
         return wrong("mappedFileSizeConsumeQueue has to be a multiple of 20");
+    }
+    if options.commit_log_dir != options.root.join("commitlog")
+        && options.commit_log_dir.to_string_lossy().contains(',')
+    {
+        return wrong("storePathCommitLog names several folders, and metaq has one: move all files of the log into it");
     }
     if options.max_record_size() + BLANK_SIZE as u64 > options.segment_size {
         tracing::warn!(

@@ -161,12 +161,15 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Whether a sector with a part of the record's properties, which no checksum covers, was never written. `at` is where
-/// the record begins in its file.
+/// Whether a part of the record's properties, which no checksum covers, was never written: a sector, which a power cut
+/// leaves out, or the end, which a write that broke off does. `at` is where the record begins in its file.
 ///
 /// Files are zeros before they are written, and a client's properties hold no zero byte. A tear anywhere else shows: in
 /// the body by its checksum, in a length or the head because the lengths do not add up any more.
 fn is_torn(record: &RecordView<'_>, at: u64) -> bool {
+    if record.properties_bytes().last() == Some(&0) {
+        return true;
+    }
     let bytes = record.bytes();
     let properties = bytes.len() - record.properties_bytes().len();
     let mut from = if record.properties_bytes().is_empty() { bytes.len() } else { properties };

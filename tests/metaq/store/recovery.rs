@@ -4,10 +4,11 @@ use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
+use metaq::env::Millis;
 use metaq::store::recovery::{Exit, Repair};
 use metaq::store::{FlushMode, OpenError};
 
-use super::support::{logged, Running, World, SEGMENT, START};
+use super::support::{logged, message, Running, World, SEGMENT, START};
 
 /// Overwrites bytes of a file.
 fn overwrite(world: &World, relative: &str, at: u64, bytes: &[u8]) {
@@ -186,6 +187,52 @@ async fn records_behind_a_torn_one_never_come_back() {
     let running = world.open().await;
     assert_eq!(running.firsts("T", 0), [bodies(0..3), bodies(200..201)].concat());
     assert_eq!(running.range("T", 0), (0, 4));
+}
+
+/// No checksum covers the properties, and what is missing of them may be less than a sector.
+#[tokio::test]
+async fn a_record_whose_write_broke_off_in_its_last_bytes_is_torn() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    send(&mut running, 0, 0..3).await;
+    running.send_with(&message("T", 0, &[3; 50], "KEYS\u{1}order\u{2}")).await.unwrap();
+    let end = running.store.end().0;
+    kill(running);
+    overwrite(&world, "commitlog/00000000000000000000", end - 3, &[0; 3]);
+    assert_eq!(world.open().await.firsts("T", 0), bodies(0..3));
+}
+
+/// A disk that is not mounted, or a slip in `storePathCommitLog`.
+#[tokio::test]
+async fn a_store_does_not_begin_anew_because_its_log_is_elsewhere() {
+    let mut world = World::new(FlushMode::Sync);
+    let mut running = world.open().await;
+    send(&mut running, 0, 0..9).await;
+    running.close().await;
+    let right = std::mem::replace(&mut world.options.commit_log_dir, world.directory.path().join("elsewhere"));
+    assert!(matches!(world.try_open().await, Err(OpenError::LogMissing { .. })));
+    world.options.commit_log_dir = world.path("one,two");
+    assert!(matches!(world.try_open().await, Err(OpenError::Options { .. })));
+    world.options.commit_log_dir = right;
+    assert_eq!(world.open().await.firsts("T", 0), bodies(0..9));
+}
+
+#[tokio::test]
+async fn an_index_that_is_off_does_not_outlive_a_crash() {
+    let mut world = World::new(FlushMode::Sync);
+    let mut running = world.open().await;
+    running.send_with(&message("T", 0, b"kept", "KEYS\u{1}order\u{2}")).await.unwrap();
+    running.sync().await.unwrap();
+    running.dispatcher.drain(Millis(START)).unwrap();
+    assert!(!world.files("index").is_empty());
+    kill(running);
+    world.options.index_enabled = false;
+    world.open().await.close().await;
+    assert!(!world.path("index").exists());
+    world.options.index_enabled = true;
+    let mut running = world.open().await;
+    running.dispatcher.drain(Millis(START)).unwrap();
+    assert_eq!(running.query("T", "order"), [b"kept"]);
 }
 
 /// The log lost records that queues, and perhaps the table of their lengths, still know.
