@@ -12,7 +12,7 @@ use metaq::proto::remoting::{request, response, Command};
 use super::slaves::{begin_in_sync, hold_log, promote_newest, trouble, COPIED};
 use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, HA_PORT};
 use crate::history::{Event, Queue};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
@@ -40,7 +40,11 @@ pub const PROMOTED: Scenario = Scenario {
     story: "a slave hears that a topic was deleted, but gets no more of the log, and is promoted; what the new topic of that \
             name is sent then is shown by the other slave too, and kept over a crash",
     draft: |d| {
-        d.slaves(1..=2);
+        d.slaves(1..=2).set("slaveReadEnable", true);
+        // What was written for the old master must not keep the other slave from the new one.
+        if d.random("pinned").below(2) == 0 {
+            d.set("haMasterAddress", format!("broker-0:{HA_PORT}"));
+        }
     },
     play: |world, plan| promoted(world, plan).boxed_local(),
 };

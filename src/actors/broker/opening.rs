@@ -22,6 +22,7 @@ use crate::proto::body::{
     ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig,
     TopicConfigSerializeWrapper,
 };
+use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::{self, Windows};
 use crate::store::epoch::EpochFile;
@@ -131,8 +132,11 @@ async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut Tables, ope
     crate::sometimes!("a start parked what a promotion left behind");
     opened.writer.unconfirm(at)?;
     // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of
-    // delays again.
+    // delays and of transactions again.
     tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
+    let (file, offsets) = &mut tables.offsets;
+    offsets.offset_table.retain(|key, _| key.rsplit_once('@').is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
+    file.save(offsets).await.map_err(anyhow::Error::msg)?;
     let (file, delays) = &mut tables.delays;
     *delays = DelayOffsetSerializeWrapper::default();
     file.save(delays).await.map_err(anyhow::Error::msg)?;

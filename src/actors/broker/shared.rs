@@ -318,12 +318,13 @@ impl Shared {
     }
 
     /// The NameServers name this master of the broker's name; a slave follows it. Where its log comes from
-    /// `haMasterAddress` may say.
+    /// `haMasterAddress` may say, until a promotion replaces the master that it was written for.
     pub fn follow(&self, master: &Master) {
         *lock(&self.followed) = Some(master.clone());
+        let replaced = lock(&self.shunned).as_ref().is_some_and(|(left, _)| left.address != master.address);
         let leader = match self.settings().config.ha_master_address.as_str() {
-            "" => Leader { ha_address: master.ha_address.clone(), address: Some(master.address.clone()) },
-            set => Leader { ha_address: set.to_owned(), address: None },
+            set if !set.is_empty() && !replaced => Leader { ha_address: set.to_owned(), address: None },
+            _ => Leader { ha_address: master.ha_address.clone(), address: Some(master.address.clone()) },
         };
         self.replica.follow(Some(leader));
         if let Some(actor) = self.metadata_sync.get() {

@@ -4,7 +4,7 @@
 //! older: RocketMQ's slave writes them over its own, and a group that comes again begins too early. Here the higher offset
 //! stays until the master has it too, or for [`KEEP_MS`] after the master came back: then the group has had the time to tell
 //! the master, and a lower offset is one that somebody wants, by a reset say. The same protects against a master that
-//! was restarted and lost its latest offsets in a crash.
+//! was restarted and lost its latest offsets in a crash. Never kept is an offset above the end of the slave's own queue.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,10 @@ impl OffsetTable {
                         // It may have lost its disk.
                         Teller::Unknown => !master.offset_table.contains_key(&Wrapper::key(topic, group)),
                     };
+                    // The progress of transactions is true of one log only.
+                    let keeps = keeps && **group != *TRANS_CONSUMER_GROUP;
                     for position in queues.values_mut() {
+                        let keeps = !position.take_doubt() && keeps;
                         position.keep(super::Commit::Stored, keeps.then_some(until));
                         position.keep_at_most(until);
                     }
@@ -108,12 +111,27 @@ impl OffsetTable {
     }
 
     /// The master is away: what groups commit here from now on is kept until it comes back, and so is what is kept now: it
-    /// may not have had the time to hear of it.
-    pub fn master_is_away(&mut self, now: Millis) {
-        if std::mem::replace(&mut self.following.hears, false) {
-            let positions = self.groups.values_mut().flat_map(BTreeMap::values_mut).flat_map(BTreeMap::values_mut);
-            positions.for_each(|position| position.keep_on(now));
+    /// may not have had the time to hear of it. But nothing above the end of a queue, which `end_of` tells.
+    pub fn master_is_away(&mut self, now: Millis, end_of: impl Fn(&str, i32) -> i64) {
+        let was_here = std::mem::replace(&mut self.following.hears, false);
+        for (topic, queues) in self.groups.values_mut().flatten() {
+            for (queue_id, position) in queues {
+                if was_here {
+                    position.keep_on(now);
+                }
+                position.doubt_beyond(end_of(topic, *queue_id));
+            }
         }
+    }
+
+    /// A master that begins to tell has once deleted these topics. Offsets in them may be of the old topics of these names,
+    /// and go; the master tells its own again. What groups have committed here stays.
+    pub fn forget_told(&mut self, deleted: impl Fn(&str) -> bool, now: Millis) {
+        self.groups.retain(|_, topics| {
+            topics.retain(|topic, queues| !deleted(topic) || queues.values().any(|position| position.is_kept(now)));
+            !topics.is_empty()
+        });
+        self.recount();
     }
 
     /// Whether a slave can tell that a group has no offset: not before its master has told it any, or a file.
@@ -144,7 +162,7 @@ impl OffsetTable {
         let mut moved = 0;
         for (key, queues) in &kept.offset_table {
             let Some((topic, group)) = Wrapper::split_key(key) else { continue };
-            for (queue_id, offset) in queues {
+            for (queue_id, offset) in queues.iter().filter(|_| group != TRANS_CONSUMER_GROUP) {
                 let offset = (*offset).min(end_of(topic, *queue_id));
                 let Some(position) = self.position(group, (topic, *queue_id), out) else { continue };
                 // What was committed at a slave is from before a reset that the group has not taken up.
@@ -224,7 +242,7 @@ mod tests {
     fn what_groups_committed_here_stays_until_the_master_knows() {
         let mut slave = slave(&[("g", 100)]);
         follow(&mut slave, &[("g", 100)], Restarted, NOW);
-        slave.master_is_away(NOW);
+        slave.master_is_away(NOW, |_, _| 1_000);
         commit(&mut slave, "g", 200, NOW);
         let hour = NOW.plus(3_600_000);
         assert_eq!(slave.kept(None, 1_000, hour).0.offset_table, table(&[("g", 200)]).offset_table);
@@ -243,18 +261,50 @@ mod tests {
     fn what_is_kept_is_kept_over_the_next_absence() {
         let mut slave = slave(&[("g", 100)]);
         follow(&mut slave, &[("g", 100)], Restarted, NOW);
-        slave.master_is_away(NOW);
+        slave.master_is_away(NOW, |_, _| 1_000);
         commit(&mut slave, "g", 200, NOW);
         follow(&mut slave, &[("g", 100)], Restarted, NOW);
         let (soon, hour) = (NOW.plus(5_000), NOW.plus(3_600_000));
-        slave.master_is_away(soon);
-        slave.master_is_away(hour);
+        slave.master_is_away(soon, |_, _| 1_000);
+        slave.master_is_away(hour, |_, _| 1_000);
         assert_eq!(slave.kept(None, 1_000, hour).0.offset_table, table(&[("g", 200)]).offset_table);
         follow(&mut slave, &[("g", 100)], Restarted, hour);
         follow(&mut slave, &[("g", 100)], Same, hour.plus(KEEP_MS));
-        slave.master_is_away(hour.plus(KEEP_MS));
+        slave.master_is_away(hour.plus(KEEP_MS), |_, _| 1_000);
         assert_eq!(at(&slave, "g"), Some(100), "but no longer than a master that is there wants it");
         assert!(slave.kept(None, 1_000, hour.plus(KEEP_MS)).0.offset_table.is_empty());
+    }
+
+    /// The master comes back without its last messages, or another one comes, and new ones take their places.
+    #[test]
+    fn nothing_is_kept_above_the_end_of_the_queue_here() {
+        for teller in [Restarted, Unknown] {
+            let mut slave = slave(&[]);
+            follow(&mut slave, &[("told", 5), ("here", 0)], Restarted, NOW);
+            commit(&mut slave, "here", 5, NOW);
+            slave.master_is_away(NOW, |_, _| 1);
+            follow(&mut slave, &[("told", 1), ("here", 1)], teller, NOW);
+            assert_eq!((at(&slave, "told"), at(&slave, "here")), (Some(1), Some(1)));
+        }
+    }
+
+    #[test]
+    fn the_progress_of_transactions_never_goes_back_to_a_master() {
+        let progress = [(TRANS_CONSUMER_GROUP, 7)];
+        let mut slave = slave(&progress);
+        follow(&mut slave, &[], Unknown, NOW);
+        assert!(slave.kept(None, 1_000, NOW).0.offset_table.is_empty());
+        let mut master = OffsetTable::load(table(&[]), 500, 1000);
+        assert_eq!(master.catch_up(&table(&progress), |_, _| 400, &mut Vec::new()), 0);
+    }
+
+    #[test]
+    fn offsets_of_a_topic_that_was_deleted_meanwhile_are_not_kept() {
+        let mut slave = slave(&[("old", 5)]);
+        commit(&mut slave, "here", 2, NOW);
+        slave.forget_told(|topic| topic == "t", NOW);
+        follow(&mut slave, &[], Unknown, NOW);
+        assert_eq!(slave.kept(None, 1_000, NOW).0.offset_table, table(&[("here", 2)]).offset_table);
     }
 
     #[test]

@@ -70,6 +70,8 @@ pub(super) struct Position {
     reset: Option<Box<Reset>>,
     /// On a slave: until then a lower offset of the master's does not count.
     kept_until: Option<Millis>,
+    /// On a slave: it stood above the end of the queue while the master was away.
+    beyond_log: bool,
 }
 
 #[derive(Debug)]
@@ -218,6 +220,19 @@ impl Position {
     /// Nothing is kept any longer than this.
     pub(super) fn keep_at_most(&mut self, until: Millis) {
         self.kept_until = self.kept_until.map(|kept| kept.min(until));
+    }
+
+    /// An offset above the queue's `end` is not kept: it counts messages that the next master may not have, whose places
+    /// others will take.
+    pub(super) fn doubt_beyond(&mut self, end: i64) {
+        if self.committed.is_some_and(|own| own > end) {
+            (self.kept_until, self.beyond_log) = (None, true);
+        }
+    }
+
+    /// Whether [`doubt_beyond`](Self::doubt_beyond) has doubted it since this was last asked.
+    pub(super) fn take_doubt(&mut self) -> bool {
+        std::mem::take(&mut self.beyond_log)
     }
 
     /// What is kept now is kept without an end.

@@ -159,7 +159,9 @@ impl State {
             return;
         }
         tracing::info!(master = address, "this slave takes topics, groups and offsets from its master");
-        self.master = Some(address);
+        if self.master.replace(address).is_some() {
+            self.master_is_away();
+        }
         (self.connection, self.seen, self.timed) = (None, None, None);
         self.release_last(myself);
         self.round += 1;
@@ -184,8 +186,7 @@ impl State {
             Err(_) => {
                 self.seen = None;
                 self.release_last(myself);
-                let now = self.arguments.shared.now();
-                self.arguments.shared.offsets().master_is_away(now);
+                self.master_is_away();
                 // Perhaps it is gone for good, and another one takes its place.
                 let _ = self.arguments.registrar.cast(RegistrarMessage::LookForMaster);
                 Duration::from_millis(RETRY_MS)
@@ -194,6 +195,11 @@ impl State {
         self.release(myself);
         let round = self.round;
         myself.send_after(pause, move || MetadataSyncMessage::Ask { round });
+    }
+
+    fn master_is_away(&self) {
+        let shared = &self.arguments.shared;
+        shared.offsets().master_is_away(shared.now(), |topic, id| shared.store.stored_end(topic, id));
     }
 
     /// Takes over the progress that the log bears out by now, for good: no power cut and no other master takes that part away.
@@ -266,7 +272,7 @@ impl State {
         let mut effects = Vec::new();
         self.keep_log(log_min);
         if let Some(deleted) = deleted {
-            self.delete(deleted).await;
+            self.delete(deleted, anew && offsets.is_some()).await;
         }
         let shared = &self.arguments.shared;
         if let Some((expired, own_min)) = expired.filter(|_| !shared.env.canary(Canary::ExpiredQueuesForgotten)) {
@@ -308,9 +314,14 @@ impl State {
         }
     }
 
-    /// Messages of deleted topics go, and those of newer topics of the same names stay.
-    async fn delete(&self, deleted: DeletedTopics) {
+    /// Messages of deleted topics go, and those of newer topics of the same names stay. `anew`: a process of the master tells
+    /// its offsets for the first time.
+    async fn delete(&self, deleted: DeletedTopics, anew: bool) {
         let shared = &self.arguments.shared;
+        if anew {
+            // The log may have shown the deletion already, so what the store knows says nothing of the offsets.
+            shared.offsets().forget_told(|topic| deleted.deleted.contains_key(topic), shared.now());
+        }
         shared.knows_deletions.store(true, Ordering::Release);
         if let Err(error) = shared.store.expect_deletions_of(deleted.epoch).await {
             tracing::error!(%error, "the deletions of a former master are still on disk");
