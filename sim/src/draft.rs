@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use metaq::config::broker::FlushDiskType;
 
-use crate::faults::{kind, kinds, Draw, Fault, Harm};
+use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::plan::{Client, Expect, Plan, Quality, Send, Timed};
 use crate::random::Stream;
 
@@ -292,7 +292,9 @@ impl Draft {
     pub fn swarm_around(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
         self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
         self.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess]);
-        self.plan.faults.retain(|timed| !matches!(timed.fault, Fault::Client(_)));
+        // The protocol has no checksum: what a damaged send stores is nothing that a library could answer for.
+        let unfit = |fault: &Fault| matches!(fault, Fault::Client(_) | Fault::Wire(WireFault::DamageFrames(_)));
+        self.plan.faults.retain(|timed| !unfit(&timed.fault));
         self
     }
 

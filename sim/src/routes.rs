@@ -19,18 +19,19 @@ struct Pair {
 }
 
 /// Whether the NameServer can hear the broker, and which lives of the two these are: a NameServer that was restarted
-/// knows nothing, however quickly it came back.
+/// knows nothing, however quickly it came back. Nor of a broker whose connection broke, until that registers again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct State {
     hears: bool,
     lives: (u64, u64),
+    breaks: u64,
 }
 
 /// Compares, all the time, what NameServers say with what they can know: a broker they have heard for long must be
 /// named, one that was silent for long must not.
 pub async fn watch_routes(cluster: Cluster, bounds: Bounds) {
     let world = cluster.world.clone();
-    let start = Pair { since: world.now(), state: State { hears: true, lives: (1, 1) } };
+    let start = Pair { since: world.now(), state: State { hears: true, lives: (1, 1), breaks: 0 } };
     let mut pairs = vec![vec![start; cluster.members().len()]; cluster.nameservers.len()];
     loop {
         world.sleep(PERIOD).await;
@@ -76,7 +77,8 @@ fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     let (nameserver, broker) = (cluster.nameservers[nameserver], cluster.members()[broker]);
     let world = &cluster.world;
     let hears = world.is_up(nameserver) && world.is_up(broker) && world.is_linked(nameserver, broker);
-    State { hears, lives: (world.incarnation(nameserver), world.incarnation(broker)) }
+    let lives = (world.incarnation(nameserver), world.incarnation(broker));
+    State { hears, lives, breaks: world.breaks(nameserver, broker) }
 }
 
 /// Every NameServer names every broker within `limit`.

@@ -26,7 +26,8 @@ pub struct DriveSettings {
     pub sync_max: Duration,
     /// Data per second that a sync brings to the device.
     pub bytes_per_second: u64,
-    /// Of 1,000 syncs, how many take a hundred times as long.
+    /// Of 1,000 syncs, how many take a hundred times as long, though no more than 0.7 s: they come without a fault, and
+    /// some in a row must not use up the 3 s that a client waits.
     pub stalls_per_mille: u64,
     /// Space in bytes.
     pub capacity: u64,
@@ -194,14 +195,15 @@ impl Drive {
         let settings = state.settings;
         let low = settings.sync_min.as_nanos() as u64;
         let nanos = state.latency.between(low, low.max(settings.sync_max.as_nanos() as u64));
-        let slow = if state.latency.chance(settings.stalls_per_mille) { 100 } else { 1 };
+        let slow = state.latency.chance(settings.stalls_per_mille);
+        let nanos = if slow { (nanos * 100).min(700_000_000).max(nanos) } else { nanos };
         let transfer = bytes as u64 * 1_000_000_000 / settings.bytes_per_second.max(1);
         let now = self.agenda.now();
         let stall = state.stalled_until.saturating_sub(now);
         if !stall.is_zero() {
             crate::marks::mattered("stall");
         }
-        stall + state.faults.delay(now + stall, Duration::from_nanos(nanos * slow + transfer), bytes as u64)
+        stall + state.faults.delay(now + stall, Duration::from_nanos(nanos + transfer), bytes as u64)
     }
 
     /// The device answers a sync of `file` that covers the changes before `mark`.

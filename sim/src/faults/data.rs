@@ -193,6 +193,10 @@ fn swap(world: &World, nodes: [NodeId; 2], down: Duration) -> bool {
         marks::mattered("disks_swapped");
         nodes.iter().for_each(|node| world.kill(*node));
         world.disk(one).swap_with(&world.disk(other));
+        // A disk that has lied does so in its new machine too.
+        if nodes.map(|node| world.take_doubt(node)).contains(&true) {
+            nodes.iter().for_each(|node| world.doubt(*node));
+        }
         world.later(down, move |world| nodes.iter().for_each(|node| world.boot(*node)));
     }
     allowed

@@ -317,12 +317,14 @@ impl WireFault {
                 frames.hit(world, Frames::Requests, FrameFault::Duplicate(frames.later()), "duplicate_requests")
             }
             WireFault::DamageFrames(frames) => frames.hit(world, Frames::Requests, FrameFault::Damage, "damage_frames"),
-            WireFault::ForgetConnections(pair) => {
-                pair.nodes(world).is_some_and(|(a, b)| world.network().forget_connections(a, b) > 0)
-            }
-            WireFault::ResetConnections(pair) => {
-                pair.nodes(world).is_some_and(|(a, b)| world.network().reset_connections(a, b) > 0)
-            }
+            WireFault::ForgetConnections(pair) => pair.nodes(world).is_some_and(|(a, b)| {
+                world.connections_broken(a, b);
+                world.network().forget_connections(a, b) > 0
+            }),
+            WireFault::ResetConnections(pair) => pair.nodes(world).is_some_and(|(a, b)| {
+                world.connections_broken(a, b);
+                world.network().reset_connections(a, b) > 0
+            }),
             WireFault::PortRefuses(host) => host.bar(world, Barred::Refused),
             WireFault::PortSilent(host) => host.bar(world, Barred::Silent),
             WireFault::NamesFail(host) => host.change(

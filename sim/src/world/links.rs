@@ -8,6 +8,8 @@ use crate::net::LinkState;
 
 /// What shuts each direction: the state, and the kind of fault that set it; newest last.
 pub(super) type Disturbed = BTreeMap<(NodeId, NodeId), Vec<(LinkState, &'static str)>>;
+/// By the two nodes, the lower first.
+pub(super) type Breaks = BTreeMap<(NodeId, NodeId), u64>;
 
 impl World {
     /// Shuts one direction for a fault of this kind. Several faults may shut the same link; the last to end opens it.
@@ -25,6 +27,16 @@ impl World {
             causes.remove(index);
         }
         self.set_link(from, to);
+    }
+
+    /// Notes that a fault took the connections between two nodes away; see [`World::breaks`].
+    pub fn connections_broken(&self, a: NodeId, b: NodeId) {
+        *self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).entry((a.min(b), a.max(b))).or_default() += 1;
+    }
+
+    /// How often faults took the connections between two nodes away, while packets went on passing.
+    pub fn breaks(&self, a: NodeId, b: NodeId) -> u64 {
+        self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
     }
 
     /// Opens every link.

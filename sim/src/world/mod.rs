@@ -122,6 +122,7 @@ struct Shared {
     nodes: Mutex<BTreeMap<NodeId, Node>>,
     /// What shuts each link, newest last.
     disturbed: Mutex<links::Disturbed>,
+    breaks: Mutex<links::Breaks>,
     messages: AtomicU64,
     /// Which data may be destroyed.
     atlas: Mutex<Atlas>,
@@ -161,6 +162,7 @@ impl World {
             runtime: Handle::current(),
             nodes: Mutex::default(),
             disturbed: Mutex::default(),
+            breaks: Mutex::default(),
             messages: AtomicU64::new(FIRST_OTHER_MESSAGE),
             atlas: Mutex::default(),
             verdict: Mutex::default(),

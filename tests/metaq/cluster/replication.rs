@@ -291,6 +291,8 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
     let end = master.handle().ha_status().end;
     follow_plainly(&mut silent, end).await;
     silent.write_all(&plain::report(PhysicalOffset(end))).await.unwrap();
+    // The last one was answered before its sync, and may be shown after the others.
+    client.wait_messages("audit", "orders", 52).await;
     assert_eq!(bodies(&client.wait_messages("audit", "orders", 50).await), ["50", "51", "52"]);
     master.stop().await;
 }
