@@ -8,6 +8,7 @@ use metaq::config::broker::{BrokerRole, FlushDiskType};
 use metaq::proto::remoting::{request, Command};
 
 use super::slaves::{ask, begin_in_sync, end_without_loss, promote_newest};
+use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -58,6 +59,8 @@ async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
     // Slaves have what the master had sent.
     world.sleep(Duration::from_millis(random.below(3_000))).await;
     let most = members.iter().map(|node| log_length(&world, *node)).max();
+    let copied = || cluster.slaves.iter().map(|slave| log_length(&world, slave.node)).max();
+    let before = copied();
     world.boot(victim);
     // What the start keeps counts: it takes away records that a power cut tore where no checksum covers them.
     let lost = victim == master && {
@@ -67,6 +70,10 @@ async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
     sometimes!(lost, "a master lost in a power cut what a slave has");
     if lost {
         world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
+        // The master may have acknowledged what it had no time to call confirmed.
+        if copied() < before {
+            return Err(Violation::new("acknowledged messages are kept", "a slave gave up what its master has lost"));
+        }
         promote_newest(&mut cluster).await?;
         world.kill(master);
         world.boot(master);

@@ -181,6 +181,9 @@ impl BrokerHandle {
         if shared.role.takes_writes() {
             catch_up::catch_up(&shared).await;
         }
+        if let Some(master) = &replication.master {
+            master.open(!shared.role.is_fenced());
+        }
 
         let workers = Workers::start(&shared, delays_file, &registrar, &root).await?;
         let (listener, old_clients) = listen(env, &shared, listener).await?;

@@ -40,6 +40,11 @@ pub enum HaMasterMessage {
         /// Its other end.
         peer: SocketAddr,
     },
+    /// The start has found out whether this log is one to follow; until then connections wait.
+    Open {
+        /// It is.
+        leads: bool,
+    },
     /// A connection has ended.
     Ended {
         /// Its number.
@@ -81,6 +86,10 @@ pub struct State {
     options: HaOptions,
     /// Ends the task that accepts: by a message, or by being dropped.
     accepting: Option<oneshot::Sender<oneshot::Sender<()>>>,
+    /// What `Open` has said,
+    leads: Option<bool>,
+    /// and who came before it.
+    waiting: Vec<(Box<dyn Stream>, SocketAddr)>,
     sessions: BTreeSet<u64>,
     /// For the sessions of now; each generation has its own.
     stopped: Arc<AtomicBool>,
@@ -89,7 +98,7 @@ pub struct State {
 }
 
 impl HaMasterHandle {
-    /// Serves slaves that connect to `listener`. Its end is reported to `supervisor`.
+    /// Serves slaves that connect to `listener`, once it is [open](Self::open). Its end is reported to `supervisor`.
     ///
     /// # Errors
     /// If the listener has no address or the actor cannot be spawned.
@@ -108,6 +117,13 @@ impl HaMasterHandle {
     /// The address it listens on.
     pub fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// Serves slaves from now on, or if this broker does not lead turns them away for good: a slave gives up what its master
+    /// lacks and has not called confirmed, which a master that has lost a part of its log may have acknowledged all the same.
+    pub fn open(&self, leads: bool) {
+        // An actor that is gone serves nobody.
+        let _ = self.actor.cast(HaMasterMessage::Open { leads });
     }
 
     /// Ends all slaves' connections and gives the port back.
@@ -142,6 +158,8 @@ impl Actor for HaMaster {
             ha,
             options,
             accepting: Some(accepting),
+            leads: None,
+            waiting: Vec::new(),
             sessions: BTreeSet::new(),
             stopped: Arc::default(),
             last_number: 0,
@@ -157,6 +175,12 @@ impl Actor for HaMaster {
     ) -> Result<(), ActorProcessingErr> {
         match message {
             HaMasterMessage::Accepted { stream, peer } => state.accepted(&myself, stream, peer),
+            HaMasterMessage::Open { leads } => {
+                state.leads = Some(leads);
+                for (stream, peer) in std::mem::take(&mut state.waiting) {
+                    state.accepted(&myself, stream, peer);
+                }
+            }
             HaMasterMessage::Ended { number, peer, why } => {
                 state.sessions.remove(&number);
                 state.say(peer, &why);
@@ -186,12 +210,18 @@ impl State {
     }
 
     fn accepted(&mut self, myself: &ActorRef<HaMasterMessage>, stream: Box<dyn Stream>, peer: SocketAddr) {
-        if self.accepting.is_none() || self.ha.is_slave() || self.sessions.len() >= CONNECTIONS_MAX {
+        if self.accepting.is_none() || self.ha.is_slave() || self.sessions.len() + self.waiting.len() >= CONNECTIONS_MAX
+        {
             let why = match self.ha.is_slave() {
                 true => "this broker is a slave itself",
                 false => "too many connections",
             };
             return self.say(peer, why);
+        }
+        match self.leads {
+            None => return self.waiting.push((stream, peer)),
+            Some(false) => return self.say(peer, "this master takes no messages, and its log is none to follow"),
+            Some(true) => {}
         }
         self.last_number += 1;
         let number = self.last_number;
