@@ -38,9 +38,10 @@ pub const REPLICATED: Scenario = Scenario {
     draft: |d| {
         replication::members(d);
         d.set("cleanResourceInterval", 1_000);
+        // Without SYNC_FLUSH such a master needs a person after a power cut: `master_cut_unsynced` plays that.
         if d.random("role").chance(400) {
-d.set("brokerRole", "SYNC_MASTER");
-}
+            d.set("brokerRole", "SYNC_MASTER").set("flushDiskType", "SYNC_FLUSH");
+        }
         d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Data]);
         d.faults(0..=2, &["disk_lost", "lying_disk", "disks_swapped", "bit_rot"]);
     },

@@ -12,7 +12,7 @@ use metaq::proto::remoting::{request, response, Command};
 use super::slaves::{begin_in_sync, hold_log, promote_newest, trouble, COPIED};
 use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
-use crate::cluster::{Cluster, HA_PORT};
+use crate::cluster::{Cluster, BROKER_PORT, HA_PORT};
 use crate::history::{Event, Queue};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
@@ -52,7 +52,6 @@ pub const PROMOTED: Scenario = Scenario {
 const TOPIC: &str = "again";
 const QUEUES: u32 = 4;
 const SAME: &str = "slaves show what their master shows";
-const BROKER_PORT: u16 = 10_911;
 /// Several faults of 40 s may follow each other.
 const PATIENCE: Duration = Duration::from_secs(180);
 const LIMIT: Duration = Duration::from_secs(2);

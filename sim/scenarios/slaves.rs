@@ -22,7 +22,7 @@ use crate::checkers::{
     Violation,
 };
 use crate::client::{body_of, Producer, Remote};
-use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::cluster::{Cluster, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::net::{Barred, LinkState};
@@ -67,7 +67,6 @@ const NEVER_BACK: &str = "no offset goes back at a slave";
 const SAME: &str = "slaves have their master's tables";
 /// Messages in the group's queue.
 const MESSAGES: i64 = 200;
-const BROKER_PORT: u16 = 10_911;
 /// How long one request may take.
 const LIMIT: Duration = Duration::from_secs(2);
 /// A slave that hears its master has its tables within this time: it notices a dead connection, asks the NameServer, tries

@@ -28,7 +28,8 @@ use crate::world::{NodeId, World};
 
 /// Where NameServers listen.
 pub const NAMESERVER_PORT: u16 = 9876;
-const BROKER_PORT: u16 = 10_911;
+/// Where brokers listen.
+pub const BROKER_PORT: u16 = 10_911;
 /// Where masters serve slaves.
 pub const HA_PORT: u16 = 10_912;
 /// The id of the first master that lost its place.

@@ -7,15 +7,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use metaq::env::{Disk, OpenMode};
+use metaq::proto::body::{from_slice, HaRuntimeInfo};
 use metaq::proto::ha::switch::{self, SlaveHandshake};
 use metaq::proto::message::parse;
-use metaq::proto::message::record::{iterate, BodyCrc, Parsed};
+use metaq::proto::message::record::{iterate, BodyCrc, Parsed, BLANK_SIZE};
+use metaq::proto::remoting::{request, Command};
 use metaq::proto::PhysicalOffset;
 use metaq::store::parked;
 
 use crate::checkers::Violation;
-use crate::client::message_of;
-use crate::cluster::{Cluster, Slave, HA_PORT};
+use crate::client::{message_of, Remote};
+use crate::cluster::{Cluster, Slave, BROKER_PORT, HA_PORT};
 use crate::disk::SimDisk;
 use crate::history::Message;
 use crate::world::{Life, NodeId, World};
@@ -28,17 +30,33 @@ const LOG: &str = "/data/store/commitlog";
 /// The first slave of which it does not.
 pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(), Violation> {
     let world = &cluster.world;
-    let deadline = world.now() + limit;
+    let mut deadline = world.now() + limit;
     for slave in &cluster.slaves {
         while let Err(finding) = compare(cluster, slave) {
             if world.now() > deadline {
-                return Err(Violation::new("slaves get their master's log", finding));
+                // A disk that lied may have kept the log and lost its epochs. The slave asks for an empty store, and gets one.
+                if !(world.disk(slave.node).has_lied() && refuses(cluster, slave.node).await) {
+                    return Err(Violation::new("slaves get their master's log", finding));
+                }
+                world.kill(slave.node);
+                world.disk(slave.node).wipe();
+                world.boot(slave.node);
+                deadline = world.now() + limit;
             }
             world.sleep(Duration::from_millis(500)).await;
         }
     }
     world.note(NodeId::WORLD, "logs are equal", &[], "");
     Ok(())
+}
+
+/// Whether a slave says that it will not follow its master.
+async fn refuses(cluster: &Cluster, node: NodeId) -> bool {
+    let world = &cluster.world;
+    let mut slave = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(node)));
+    let answer = slave.call(Command::request(request::GET_BROKER_HA_STATUS), Duration::from_secs(3)).await;
+    let status = answer.ok().and_then(|answer| from_slice::<HaRuntimeInfo>(&answer.body).ok());
+    status.is_some_and(|status| status.ha_client_runtime_info.refusal.is_some())
 }
 
 /// The files of both, as running processes see them. One that was made ahead of time holds nothing and may be missing.
@@ -55,11 +73,20 @@ fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
         let (theirs, own) = (theirs.get(name).unwrap_or(&nothing), own.get(name).unwrap_or(&nothing));
         let len = theirs.len().max(own.len());
         let byte = |bytes: &[u8], at: usize| bytes.get(at).copied().unwrap_or(0);
-        if let Some(at) = (0..len).find(|at| byte(theirs, *at) != byte(own, *at)) {
+        // Records are mended from other brokers; the mark behind a segment's last one is not, and holds no message.
+        let excused = |at: usize| is_in_filler(theirs, at) && world.disk(slave.node).has_lied();
+        if let Some(at) = (0..len).find(|at| byte(theirs, *at) != byte(own, *at) && !excused(*at)) {
             return Err(format!("{} differs from its master at byte {at} of {name}", world.name(slave.node)));
         }
     }
     Ok(())
+}
+
+fn is_in_filler(segment: &[u8], at: usize) -> bool {
+    (at.saturating_sub(BLANK_SIZE - 1)..=at).any(|begin| {
+        let rest = segment.get(begin..).unwrap_or_default();
+        matches!(parse(rest, BodyCrc::Trust), Ok(Parsed::Blank { size }) if size as usize == rest.len())
+    })
 }
 
 fn files(world: &World, node: NodeId) -> Result<BTreeMap<String, Vec<u8>>, String> {

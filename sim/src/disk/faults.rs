@@ -202,7 +202,13 @@ impl Drive {
     /// Syncs say that all is well and do nothing, until this is called with `false`.
     pub fn lie(&self, lying: bool) {
         self.note_fault("lies", u32::from(lying));
-        self.lock().faults.lies = lying;
+        let mut state = self.lock();
+        (state.faults.lies, state.tree.has_lied) = (lying, true);
+    }
+
+    /// Whether it has ever lied, in whichever machine.
+    pub fn has_lied(&self) -> bool {
+        self.lock().tree.has_lied
     }
 
     /// The next `count` writes that reach the device go to a wrong place of their file. The page cache is right.

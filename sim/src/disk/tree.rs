@@ -99,6 +99,8 @@ pub(super) struct Tree {
     directories: BTreeMap<u64, Directory>,
     files: BTreeMap<u64, FileRef>,
     next: u64,
+    /// The device that holds it has ever lied about syncs.
+    pub(super) has_lied: bool,
 }
 
 fn not_found(path: &Path) -> io::Error {
@@ -119,7 +121,12 @@ fn parts(path: &Path) -> io::Result<Vec<&str>> {
 
 impl Tree {
     pub(super) fn new() -> Tree {
-        Tree { directories: BTreeMap::from([(0, Directory::default())]), files: BTreeMap::new(), next: 1 }
+        Tree {
+            directories: BTreeMap::from([(0, Directory::default())]),
+            files: BTreeMap::new(),
+            next: 1,
+            has_lied: false,
+        }
     }
 
     /// What a path stands for; the root if it is empty.
