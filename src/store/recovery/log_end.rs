@@ -119,6 +119,11 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
             return Ok(record.is_some_and(|record| is_synced(&record)).then_some(next));
         }
     }
-    let Some(first) = scanner.record_at(next_segment, BodyCrc::Verify)? else { return Ok(None) };
+    // The next segment may begin with damage, too: its first whole record tells.
+    let whole = match scanner.is_unwritten(next_segment)? || scanner.behind(next_segment)?.is_some() {
+        true => next_segment,
+        false => scanner.next_record(next_segment)?,
+    };
+    let Some(first) = scanner.record_at(whole, BodyCrc::Verify)? else { return Ok(None) };
     Ok(is_synced(&first).then_some(next_segment))
 }

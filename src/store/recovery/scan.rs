@@ -104,6 +104,12 @@ impl<'a> Scanner<'a> {
         }
     }
 
+    /// Whether nothing was ever written at `at`.
+    pub(super) fn is_unwritten(&mut self, at: u64) -> io::Result<bool> {
+        let Some(segment) = self.segments.find(at) else { return Ok(true) };
+        Ok(self.parse_at(segment, at, BodyCrc::Trust)?.is_err_and(|error| error.is_unwritten()))
+    }
+
     /// Where what begins at `at` ends, a whole record or a filler; `None` if it is damaged.
     pub(crate) fn behind(&mut self, at: u64) -> io::Result<Option<u64>> {
         let Some(segment) = self.segments.find(at) else { return Ok(Some(at)) };
