@@ -55,8 +55,9 @@ fn fits(file: &dyn File, header: &[u8; HEADER_SIZE], geometry: IndexGeometry) ->
         && (1..header.index_count).contains(&u32::from_be_bytes(slot)))
 }
 
+/// Mere zeros, as before the first entry, would pass for one of the log's first record.
 fn begins(entry: &IndexEntry, header: &IndexHeader) -> bool {
-    entry.previous == 0 && entry.phy_offset == header.begin_phy_offset.0 as i64
+    entry.key_hash != 0 && entry.previous == 0 && entry.phy_offset == header.begin_phy_offset.0 as i64
 }
 
 /// Looks for the first entry: the slots before it take whole numbers of four bytes and the entries behind it of twenty,
