@@ -118,6 +118,10 @@ impl QueueReplay {
             there += u64::from(base == wanted.end() || files.is_whole(&self.queue, *base)?);
         }
         let complete = there == (wanted.end() - wanted.start()) / files.file_size() + 1;
+        if complete {
+            // Perhaps nothing is ever written there again, and RocketMQ does not start with a short file.
+            files.complete(&self.queue, *wanted.end())?;
+        }
         Ok(complete && self.on_disk(files, newest)?.is_some_and(|last| last.end().0 == extent.last_end))
     }
 
@@ -280,8 +284,8 @@ impl QueueReplay {
         if !waiting.is_empty() {
             self.extent.next = self.piece_at;
         }
-        if self.touched {
-            // Whether there is anything behind the end would take longer to find out than to clear it.
+        // Whether there is anything behind the end of a queue that was written to would take longer to find out than to clear it.
+        if self.touched || self.exit == Exit::Unclean && self.goes_on_behind(files, self.extent.next)? {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
         }

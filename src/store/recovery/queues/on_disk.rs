@@ -64,6 +64,14 @@ impl QueueReplay {
         Ok(count)
     }
 
+    /// Whether the files hold something behind `end`: entries that reached the disk before a power cut took their records. Left
+    /// there, they would be RocketMQ's next messages. Only a page is looked at, for a store may have a million idle queues.
+    pub(super) fn goes_on_behind(&self, files: &QueueFiles, end: u64) -> io::Result<bool> {
+        let mut page = [0; 4096];
+        let read = files.read(&self.queue, end * UNIT, &mut page)?;
+        Ok(page[..read].iter().any(|byte| *byte != 0) || self.bases.last().is_some_and(|base| *base > end * UNIT))
+    }
+
     /// The entry with this number in the files.
     pub(in super::super) fn on_disk(&self, files: &QueueFiles, number: u64) -> io::Result<Option<QueueEntry>> {
         let mut bytes = [0; CQ_UNIT_SIZE];
