@@ -193,7 +193,11 @@ pub async fn ask(shared: &Shared, address: &str, command: Command, limit: Durati
 
 /// The same without shared state.
 pub async fn ask_at(env: &Env, address: &str, command: Command, limit: Duration) -> Option<Command> {
-    let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), LIMIT).await.ok()?);
-    let answer = connection.call(&*env.clock, command, limit).await;
+    let answer = connect_to(env, address).await?.call(&*env.clock, command, limit).await;
     answer.ok().filter(|answer| answer.code == response::SUCCESS)
+}
+
+/// A connection to another server for some requests, if it is made in time.
+pub async fn connect_to(env: &Env, address: &str) -> Option<OwnedConnection> {
+    connect(env, address, Arc::new(NoRequests), LIMIT).await.ok().map(OwnedConnection)
 }

@@ -1,5 +1,6 @@
 //! Mends damaged records: another broker of the name has them too.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,16 +9,17 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::catch_up;
 use super::shared::Shared;
+use crate::actors::net::OwnedConnection;
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
 use crate::proto::remoting::requests::ViewMessageById;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::{Opened, Store};
 
 /// How long another broker may take to answer.
 const LIMIT: Duration = Duration::from_secs(3);
-/// Messages that are waited for while nobody has them.
+/// How often a record is asked for before it is given up.
 const TRIES: u32 = 3;
 /// Pause before the others are asked again: one of them may be about to come back.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -26,19 +28,23 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub enum MenderMessage {
     /// There are damaged records.
     Look,
-    /// So many tries were in vain.
-    Again {
-        /// Tries.
-        tries: u32,
-    },
+    /// The pause behind tries in vain is over.
+    Again,
 }
 
 /// See the module's text.
 pub struct Mender;
 
+#[doc(hidden)]
+pub struct State {
+    shared: Arc<Shared>,
+    /// Records that were asked for in vain, and how often. While there are some, one `Again` is on its way.
+    tried: BTreeMap<PhysicalOffset, u32>,
+}
+
 impl Actor for Mender {
     type Msg = MenderMessage;
-    type State = Arc<Shared>;
+    type State = State;
     type Arguments = Arc<Shared>;
 
     async fn pre_start(
@@ -50,66 +56,96 @@ impl Actor for Mender {
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(MenderMessage::Look);
         });
-        Ok(shared)
+        Ok(State { shared, tried: BTreeMap::new() })
     }
 
     async fn handle(
         &self,
         myself: ActorRef<Self::Msg>,
         message: Self::Msg,
-        shared: &mut Self::State,
+        State { shared, tried }: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        let tries = match message {
-            MenderMessage::Look => 1,
-            MenderMessage::Again { tries } => tries + 1,
+        let before = match message {
+            MenderMessage::Look => BTreeMap::new(),
+            MenderMessage::Again => std::mem::take(tried),
         };
-        let damaged = shared.store.damaged();
+        let pauses = !tried.is_empty();
+        let mut damaged = shared.store.damaged();
+        damaged.retain(|at| !tried.contains_key(at));
         if damaged.is_empty() {
             return Ok(());
         }
-        let others = catch_up::all_others(shared).await;
-        let mut left = 0;
+        let mut others = Others::at(catch_up::all_others(shared).await);
         for at in damaged {
-            if mend(shared, others.iter().map(String::as_str), at).await {
+            if others.mend(&shared.env, &shared.store, at).await.is_some() {
                 continue;
             }
-            left += 1;
-            if tries >= TRIES || others.is_empty() {
-                tracing::error!(
-                    position = at.0,
-                    "a message in the log is damaged, and no other broker has it: it is lost"
-                );
-                shared.store.give_up_record(at);
+            let tries = before.get(&at).map_or(1, |tries| tries + 1);
+            if tries < TRIES && !others.0.is_empty() {
+                tried.insert(at, tries);
+                continue;
             }
+            tracing::error!(position = at.0, "a message in the log is damaged, and no other broker has it: it is lost");
+            shared.store.give_up_record(at);
         }
-        if left > 0 && tries < TRIES && !others.is_empty() {
-            myself.send_after(PAUSE, move || MenderMessage::Again { tries });
+        if !pauses && !tried.is_empty() {
+            myself.send_after(PAUSE, || MenderMessage::Again);
         }
         Ok(())
     }
 }
 
-/// Asks the others, one after the other, for the record at a position.
-async fn mend(shared: &Shared, others: impl Iterator<Item = &str>, at: PhysicalOffset) -> bool {
-    mend_at(&shared.env, &shared.store, others, at).await.is_some()
+/// The other brokers during one round, by address. A bad sector may hold hundreds of records: each broker is connected to once,
+/// and one that fails is not waited for again.
+struct Others(Vec<(String, Link)>);
+
+enum Link {
+    NotYet,
+    Open(OwnedConnection),
+    Failed,
 }
 
-/// The same without shared state. Gives the bytes of the record.
-async fn mend_at(env: &Env, store: &Store, others: impl Iterator<Item = &str>, at: PhysicalOffset) -> Option<usize> {
-    for other in others {
+impl Others {
+    fn at(addresses: impl IntoIterator<Item = String>) -> Others {
+        Others(addresses.into_iter().map(|address| (address, Link::NotYet)).collect())
+    }
+
+    /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.
+    async fn mend(&mut self, env: &Env, store: &Store, at: PhysicalOffset) -> Option<usize> {
+        for (other, link) in &mut self.0 {
+            let Some(record) = link.record(env, other, at).await else { continue };
+            match store.mend(at, &record).await {
+                Ok(true) => {
+                    tracing::warn!(
+                        position = at.0,
+                        other,
+                        "a damaged message was written again, as another broker has it"
+                    );
+                    return Some(record.len());
+                }
+                Ok(false) => {}
+                Err(error) => tracing::error!(position = at.0, %error, "a damaged message cannot be written again"),
+            }
+        }
+        None
+    }
+}
+
+impl Link {
+    /// The bytes that the broker at `address` has at a position.
+    async fn record(&mut self, env: &Env, address: &str, at: PhysicalOffset) -> Option<Vec<u8>> {
+        if matches!(self, Link::NotYet) {
+            *self = catch_up::connect_to(env, address).await.map_or(Link::Failed, Link::Open);
+        }
+        let Link::Open(connection) = self else { return None };
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
         let view = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
-        let Some(answer) = catch_up::ask_at(env, other, view, LIMIT).await else { continue };
-        match store.mend(at, &answer.body).await {
-            Ok(true) => {
-                tracing::warn!(position = at.0, other, "a damaged message was written again, as another broker has it");
-                return Some(answer.body.len());
-            }
-            Ok(false) => {}
-            Err(error) => tracing::error!(position = at.0, %error, "a damaged message cannot be written again"),
-        }
+        let Ok(answer) = connection.call(&*env.clock, view, LIMIT).await else {
+            *self = Link::Failed;
+            return None;
+        };
+        (answer.code == response::SUCCESS).then_some(answer.body)
     }
-    None
 }
 
 /// Mends what a start has found damaged, from what other brokers have; `true` if something was. The log has to be read anew
@@ -121,11 +157,11 @@ pub async fn mend_at_start(env: &Env, config: &BrokerConfig, own: SocketAddr, op
     }
     let own = own.to_string();
     let others = catch_up::members_of(env, config).await.into_iter().map(|(_, address)| address);
-    let others: Vec<String> = others.filter(|address| *address != own).collect();
+    let mut others = Others::at(others.filter(|address| *address != own));
     let mut mended = false;
     for (mut at, end) in damaged {
         while at < end {
-            let Some(len) = mend_at(env, &opened.store, others.iter().map(String::as_str), at).await else { break };
+            let Some(len) = others.mend(env, &opened.store, at).await else { break };
             (at.0, mended) = (at.0 + len as u64, true);
         }
     }

@@ -135,7 +135,8 @@ async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut Tables, ope
     // delays and of transactions again.
     tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
     let (file, offsets) = &mut tables.offsets;
-    offsets.offset_table.retain(|key, _| key.rsplit_once('@').is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
+    let split = ConsumerOffsetSerializeWrapper::split_key;
+    offsets.offset_table.retain(|key, _| split(key).is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
     file.save(offsets).await.map_err(anyhow::Error::msg)?;
     let (file, delays) = &mut tables.delays;
     *delays = DelayOffsetSerializeWrapper::default();
