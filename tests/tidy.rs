@@ -44,6 +44,8 @@ const WORLD: [&str; 9] = [
     "spawn_blocking",
     "rand::rng(",
 ];
+/// ractor's tables are the process's: in a simulation they would lead from one machine to another's actors, past the network.
+const BY_NAME: [&str; 5] = ["registry::", "pg::", "where_is(", "spawn(Some(", "spawn_linked(Some("];
 
 fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -96,6 +98,9 @@ fn findings() -> Vec<String> {
             }
             for loud in LOUD.iter().filter(|loud| line.contains(**loud)) {
                 findings.push(format!("{place}: `{}` panics behind `| head`: use cli::console", loud.trim()));
+            }
+            for by_name in BY_NAME.iter().filter(|by_name| line.contains(**by_name)) {
+                findings.push(format!("{place}: `{by_name}`: actors have no names, they are handed to who needs them"));
             }
             if !real {
                 for world in WORLD.iter().filter(|world| line.contains(**world)) {

@@ -7,10 +7,10 @@ use futures::FutureExt;
 use metaq::client::{Client, Message};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
-use super::client_support::{everything_consumed, produce, Listening, Member, SETTLE};
+use super::client_support::{produce, Listening, Member, SETTLE};
 use super::slaves::{begin_in_sync, promote_newest};
-use crate::checkers::Violation;
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::checkers::{everything_consumed, Violation};
+use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
@@ -71,7 +71,7 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     if !events[before..].iter().any(|event| matches!(event, Event::Acknowledged(_, (to, _)) if to.id == queues - 1)) {
         return Err(Violation::new("topics are kept", format!("the new master has no queue {}", queues - 1)));
     }
-    everything_consumed(&events)
+    everything_consumed(&events, GROUP)
 }
 
 async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {

@@ -12,10 +12,13 @@ use metaq::client::{
     ScheduledConsumer, SendError, Sent,
 };
 
-use crate::checkers::{acknowledged_kept, nothing_read_early, offsets_dense, Violation};
+use crate::checkers::{
+    acknowledged_kept, commits_consumed, everything_consumed, nothing_read_early, offsets_dense, Violation,
+};
 use crate::client::body_of;
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::history::{Event, Place, Queue};
+use crate::inspect::Ownership;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
@@ -290,24 +293,15 @@ async fn concurrently(
 
 /// Who consumes which queue in order, and how far each is.
 #[derive(Clone, Default)]
-pub struct Owners(Arc<Mutex<Ownership>>);
+pub struct Owners(Arc<Mutex<Watched>>);
 
 #[derive(Default)]
-struct Ownership {
-    queues: BTreeMap<Queue, Owned>,
+struct Watched {
+    ownership: Ownership,
     /// Members whose process stands still: they may look like owners.
     still: BTreeSet<NodeId>,
     /// No call takes long any more.
     calm: bool,
-}
-
-#[derive(Default)]
-struct Owned {
-    /// All offsets before it are consumed.
-    done: u64,
-    /// The call that runs: its member and a number of its own.
-    call: Option<(NodeId, u64)>,
-    calls: u64,
 }
 
 impl Owners {
@@ -327,31 +321,12 @@ impl Owners {
     }
 
     fn begin(&self, world: &World, node: NodeId, place: &Place) -> Result<Call, Violation> {
-        let (queue, offset) = place;
-        let mut table = self.table();
-        let Ownership { queues, still, .. } = &mut *table;
-        let owned = queues.entry(queue.clone()).or_default();
-        let excused = |other| still.contains(&other) || !world.is_alive(other);
-        if let Some((other, _)) = owned.call.filter(|(other, _)| *other != node && !excused(*other)) {
-            let finding = format!("{queue}: {node:?} begins at {offset} while a call of {other:?} runs");
-            return Err(Violation::new("a queue has one owner", finding));
-        }
-        if *offset > owned.done {
-            let finding = format!("{queue}: {offset} comes while only those before {} are consumed", owned.done);
-            return Err(Violation::new("queues are consumed in order", finding));
-        }
-        owned.calls += 1;
-        owned.call = Some((node, owned.calls));
-        Ok(Call { owners: self.clone(), queue: queue.clone(), number: owned.calls })
+        let Watched { ownership, still, .. } = &mut *self.table();
+        let number = ownership.begin(node, place, |other| still.contains(&other) || !world.is_alive(other))?;
+        Ok(Call { owners: self.clone(), number })
     }
 
-    fn done(&self, place: &Place) {
-        if let Some(owned) = self.table().queues.get_mut(&place.0) {
-            owned.done = owned.done.max(place.1 + 1);
-        }
-    }
-
-    fn table(&self) -> std::sync::MutexGuard<'_, Ownership> {
+    fn table(&self) -> std::sync::MutexGuard<'_, Watched> {
         self.0.lock().expect("no holder panics")
     }
 }
@@ -359,15 +334,12 @@ impl Owners {
 /// Ends a call however it ends.
 struct Call {
     owners: Owners,
-    queue: Queue,
     number: u64,
 }
 
 impl Drop for Call {
     fn drop(&mut self) {
-        if let Some(owned) = self.owners.table().queues.get_mut(&self.queue) {
-            owned.call = owned.call.filter(|(_, running)| *running != self.number);
-        }
+        self.owners.table().ownership.end(self.number);
     }
 }
 
@@ -397,7 +369,7 @@ async fn orderly(
         Err(violation) => world.violated(violation),
         Ok(_) if fails => return OrderlyAction::SuspendFor(Duration::from_millis(50)),
         Ok(number) => {
-            owners.done(&place);
+            owners.table().ownership.done(&place);
             world.history().add(node, Event::Consumed(GROUP.into(), number, place));
         }
     }
@@ -416,24 +388,7 @@ pub async fn settle(world: &World, cluster: &Cluster) -> Result<(), Violation> {
     let from_topic =
         |event: &&Event| !matches!(event, Event::Consumed(_, _, (queue, _)) if queue.topic.starts_with('%'));
     nothing_read_early(&events.iter().filter(from_topic).cloned().collect::<Vec<_>>())?;
-    everything_consumed(&events)
-}
-
-/// The group consumed every message that was acknowledged, from its queue or its retry queue.
-pub fn everything_consumed(events: &[Event]) -> Result<(), Violation> {
-    let consumed: BTreeSet<u64> = events
-        .iter()
-        .filter_map(|event| if let Event::Consumed(_, message, _) = event { Some(*message) } else { None })
-        .collect();
-    for event in events {
-        if let Event::Acknowledged(message, (queue, offset)) = event {
-            if !consumed.contains(message) {
-                let finding = format!("{message} at {offset} of {queue} never came");
-                return Err(Violation::new("a group consumes everything", finding));
-            }
-        }
-    }
-    Ok(())
+    everything_consumed(&events, GROUP)
 }
 
 /// What the group has committed is consumed: asked now, compared with all that was consumed until the answers came. Queues
@@ -455,21 +410,11 @@ pub async fn commits_are_consumed(
             committed.insert(queue, offset as u64);
         }
     }
-    let events = world.history().events();
-    let mut consumed: BTreeSet<(Queue, u64)> = BTreeSet::new();
-    for event in &events {
-        if let Event::Consumed(_, _, place) = event {
-            consumed.insert(place.clone());
-        }
+    // A message that failed is in the retry topic, and its offset may be passed.
+    if failing {
+        return Ok(());
     }
-    for event in &events {
-        let Event::Acknowledged(message, place) = event else { continue };
-        let passed = committed.get(&place.0).is_some_and(|offset| place.1 < *offset);
-        // A message that failed is in the retry topic, and its offset may be passed.
-        if passed && !failing && !consumed.contains(place) {
-            let finding = format!("{message} at {} of {} is committed and was not consumed", place.1, place.0);
-            return Err(Violation::new("only what is consumed is committed", finding));
-        }
-    }
-    Ok(())
+    let mut events = world.history().events();
+    events.extend(committed.into_iter().map(|(queue, offset)| Event::Offset(GROUP.into(), queue, Some(offset))));
+    commits_consumed(&events, GROUP)
 }

@@ -10,6 +10,7 @@ use metaq::config::broker::FlushDiskType::SyncFlush;
 use crate::checkers::Violation;
 use crate::client::{Asker, Producer};
 use crate::cluster::Cluster;
+use crate::inspect::Lives;
 use crate::model::{Answer, Request};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
@@ -38,11 +39,7 @@ struct Story {
     cluster: Cluster,
     asker: Asker,
     random: Stream,
-    /// Acknowledged in the topic's present life, and in former ones.
-    living: BTreeSet<u64>,
-    dead: BTreeSet<u64>,
-    /// Accepted for later in the topic's present life, which may end before their time.
-    waiting: BTreeSet<u64>,
+    lives: Lives,
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -50,8 +47,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let address = format!("{}:10911", world.ip(cluster.brokers[0]));
     let asker = Asker::new(&world, cluster.admin, &address, &cluster.broker_name(0));
     let random = world.random("lives");
-    let (living, dead) = (BTreeSet::new(), BTreeSet::new());
-    let mut story = Story { world, cluster, asker, random, living, dead, waiting: BTreeSet::new() };
+    let mut story = Story { world, cluster, asker, random, lives: Lives::default() };
     for _ in 0..LIVES {
         story.until_done(Request::MakeTopic(TOPIC.to_owned())).await?;
         story.perhaps_dies().await;
@@ -60,9 +56,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         story.perhaps_dies().await;
         story.read().await?;
         story.until_done(Request::DeleteTopic(TOPIC.to_owned())).await?;
-        let gone = std::mem::take(&mut story.living);
-        story.dead.extend(gone);
-        story.dead.append(&mut story.waiting);
+        story.lives.deleted();
         story.perhaps_dies().await;
         story.is_gone().await?;
     }
@@ -105,7 +99,7 @@ impl Story {
             let (message, queue) = (self.world.next_message(), self.random.below(u64::from(QUEUES)) as u32);
             let request = Request::Send((TOPIC.to_owned(), queue), message, None);
             if let Some(Answer::Stored(_)) = self.asker.ask(&request, "producer").await {
-                self.living.insert(message);
+                self.lives.stored(message);
             }
         }
     }
@@ -116,7 +110,7 @@ impl Story {
         let send = Send { message: self.world.next_message(), delay_level, timer_ms, ..Send::default() };
         let nameservers = self.cluster.nameserver_addresses();
         if Producer::new(self.world.clone(), self.cluster.admin, &nameservers, TOPIC).send(&send).await {
-            self.waiting.insert(send.message);
+            self.lives.scheduled(send.message);
         }
         self.world.sleep(Duration::from_millis(*self.random.pick(&[0, 0, 900, 3_000]))).await;
     }
@@ -142,17 +136,7 @@ impl Story {
                 }
             }
         }
-        if let Some(message) = found.intersection(&self.dead).next() {
-            let finding = format!("{message} was acknowledged in a topic that was deleted, and is in the new one");
-            return Err(Violation::new("what was deleted does not come back", finding));
-        }
-        match self.living.difference(&found).next() {
-            Some(message) => {
-                let finding = format!("{message} was acknowledged in the topic's present life and is lost");
-                Err(Violation::new("acknowledged messages are kept", finding))
-            }
-            None => Ok(()),
-        }
+        self.lives.read(&found)
     }
 
     async fn is_gone(&mut self) -> Verdict {

@@ -18,7 +18,7 @@ use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{NodeId, World};
 
 /// A slave that begins anew counts only for what it has.
 pub const COUNTED: Scenario = Scenario {
@@ -57,6 +57,9 @@ async fn counted(world: World, plan: Arc<Plan>) -> Verdict {
     let later = *random.pick(&[500_000, half]);
     world.sleep(Duration::from_micros(random.below(later))).await;
     let has = lose_machine(&mut cluster, &plan, &mut random).await;
+    if has < had {
+        world.history().add(NodeId::WORLD, Event::MayLose);
+    }
     end_replaced(&cluster, &plan, workload, bounds).await?;
     sometimes!(has < had, "a master was lost before a slave had everything again");
     match has < had {

@@ -131,7 +131,9 @@ async fn make(cluster: &Cluster) -> Verdict {
 
 async fn delete(cluster: &Cluster) -> Verdict {
     let header = DeleteTopicInBroker { topic: TOPIC.into() };
-    insist(cluster, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await
+    insist(cluster, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await?;
+    cluster.world.history().add(cluster.admin, Event::MayLose);
+    Ok(())
 }
 
 /// Asks the master until it answers, which may take as long as faults last. One that has carried it out already may refuse.

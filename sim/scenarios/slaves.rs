@@ -25,6 +25,7 @@ use crate::client::{body_of, Producer, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
+use crate::inspect::SlaveOffsets;
 use crate::net::{Barred, LinkState};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
@@ -342,14 +343,11 @@ async fn call(cluster: &Cluster, node: NodeId, command: Command) -> Option<Comma
     Remote::new(cluster.world.env(cluster.admin), address).call(command, LIMIT).await.ok()
 }
 
-/// A slave holds an offset against a lower one of its master for a minute; this is less by the time that a look may take.
-const KEPT: Duration = Duration::from_secs(55);
-
-/// Looks at a slave's offsets all the time: within one life of its process none goes back that is younger than [`KEPT`],
-/// but for those that it began with, and when it comes to follow a promoted master.
+/// Looks at a slave's offsets all the time: within one life of its process no young one goes back, but
+/// when it comes to follow a promoted master.
 pub(super) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
-    let (mut life, mut state_version, mut seen) = (0, 0, BTreeMap::new());
+    let (mut life, mut state_version, mut seen) = (0, 0, SlaveOffsets::default());
     loop {
         world.sleep(Duration::from_millis(500)).await;
         let before = world.incarnation(node);
@@ -365,16 +363,11 @@ pub(super) async fn watch_offsets(cluster: Cluster, node: NodeId) {
         let follows_another = std::mem::replace(&mut state_version, standing.state_version) != standing.state_version
             && !standing.is_master;
         if is_new || follows_another {
-            seen.clear();
+            seen = SlaveOffsets::default();
         }
         for (queue, offset) in now {
-            let (was, kept_until) = *seen.entry(queue).or_insert((offset, Duration::ZERO));
-            if offset != was {
-                seen.insert(queue, (offset, world.now() + KEPT));
-            }
-            if offset < was && world.now() < kept_until {
-                let finding = format!("{}: queue {queue} went from {was} to {offset}", world.name(node));
-                world.violated(Violation::new(NEVER_BACK, finding));
+            if let Err(finding) = seen.look(world.now(), queue, offset) {
+                world.violated(Violation::new(NEVER_BACK, format!("{}: {finding}", world.name(node))));
             }
         }
     }

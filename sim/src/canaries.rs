@@ -44,6 +44,7 @@ const AS_DECIDED: &str = "a transaction takes effect exactly as first decided";
 const MATCHES: &str = "a filtered group gets exactly what matches";
 const STAYS: &str = "a route stays while its broker registers";
 
+const SOUND: &str = "a stopped broker's store is sound";
 const SKIPPED: &str = "consumers skip nothing";
 const SHOWN: &str = "slaves show what their master shows";
 const COPIED: &str = "slaves get their master's log";
@@ -62,10 +63,14 @@ pub const ALL: &[Planted] = &[
     row(Canary::NoDirectorySync, "store_power_cut", &[KEPT, "the store opens"]),
     row(Canary::NoDirectorySync, "broker_power_cut", &[KEPT, "a broker starts"]),
     row(Canary::TrustFileLength, "store_power_cut", &[KEPT]),
-    row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, "consumers get whole messages"]),
+    row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, SOUND, "consumers get whole messages"]),
     row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE]),
     row(Canary::NeverSynced, "broker_async_power_cut", &["what is old enough to be synced is kept"]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
+    // The last look that every run gets.
+    row(Canary::RebuiltWithoutTag, "broker_kill", &[SOUND]),
+    row(Canary::ExpiredSegmentsHeld, "replication_expired", &["nothing piles up"]),
+    row(Canary::SlaveNeverRests, "replication", &["nobody connects without a pause"]),
     // Damage, promotion, and what slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),
     row(Canary::CutOffMasterLocks, "ordered_promotion", &[HOLDER, "a queue has one owner"]),

@@ -37,10 +37,12 @@ const OLD_MASTER_ID: u64 = 9;
 /// How long a broker that was just started may take until it serves.
 pub const START_LIMIT: Duration = Duration::from_secs(30);
 /// How long a broker that is asked to stop may take.
-const STOP_LIMIT: Duration = Duration::from_secs(30);
+pub const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// A process that ended by itself is started again after this long, as a service manager does.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
+/// Where brokers have their stores.
+pub const STORE: &str = "/data/store";
 /// The topic of all scenarios.
 pub const TOPIC: &str = "orders";
 /// Its queues at each broker.
@@ -148,6 +150,7 @@ impl Cluster {
     /// The master's machine is lost for good, and a slave goes on in its place.
     pub async fn replace_by(&mut self, slave: Slave) {
         let (lost, node, config) = (self.brokers[slave.broker], slave.node, self.config_of(slave.broker));
+        self.master_changes();
         self.world.set_program(lost, |_| {});
         for gone in [lost, node] {
             if self.world.is_alive(gone) {
@@ -168,11 +171,19 @@ impl Cluster {
         let id = self.slaves.iter().map(|other| other.id + 1).fold(OLD_MASTER_ID, u64::max);
         let old = Slave { node: self.brokers[slave.broker], broker: slave.broker, id };
         self.brokers[slave.broker] = slave.node;
+        self.master_changes();
         let (master, demoted) = (self.config_of(slave.broker), self.config_of_slave(&old));
         self.world.set_program(slave.node, move |world| run_broker(world, slave.node, master.clone()));
         self.world.set_program(old.node, move |world| run_broker(world, old.node, demoted.clone()));
         self.slaves.retain(|other| other.node != slave.node);
         self.slaves.push(old);
+    }
+
+    /// A master that does not wait for its slaves takes with it what they do not have.
+    fn master_changes(&self) {
+        if self.config.broker_role != BrokerRole::SyncMaster {
+            self.world.history().add(NodeId::WORLD, Event::MayLose);
+        }
     }
 
     /// Starts a dead machine as the master of broker `index`, whatever it is meant to be and will be at its next start.
@@ -206,7 +217,7 @@ impl Cluster {
         let mut config = self.config.clone();
         config.broker_name = self.broker_name(index);
         config.namesrv_addr = self.nameserver_addresses().join(";");
-        config.store_path_root_dir = "/data/store".to_owned();
+        config.store_path_root_dir = STORE.to_owned();
         config
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use metaq::env::Canary;
 
 use crate::checkers::{
-    acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, follow, handed_back_again, messages_intact,
+    acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, handed_back_again, messages_intact,
     nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept,
     timed_on_time, Violation,
 };
@@ -56,9 +56,7 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
     handed_back_again(&events)?;
-    let sent = as_sent(&events, &delayed);
-    stored_once(&sent)?;
-    follow(&sent)?;
+    stored_once(&as_sent(&events, &delayed))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
     nothing_skipped(&events)?;

@@ -2,8 +2,9 @@
 //!
 //! Reading order: [`plan`] is a run as data, [`draft`] makes one of a seed for one of the [`scenarios`], [`stage`] plays
 //! it: a [`cluster`] and a [`workload`] in a [`world`] of [`agenda`] (time), [`net`], [`disk`] and [`clock`], with
-//! [`faults`] at their times. [`history`] records what clients did and saw, [`checkers`] judge it. [`runner`] runs one
-//! plan, [`sweep`] many, each in a process of its own, [`audit`] each one twice; [`shrink`], [`why`] and [`show`] explain a failure.
+//! [`faults`] at their times. [`history`] records what clients did and saw, [`checkers`] judge it, [`inspect`] looks at
+//! the machines. [`runner`] runs one plan, [`sweep`] many, each in a process of its own, [`audit`] each one twice;
+//! [`shrink`], [`why`] and [`show`] explain a failure.
 
 pub mod agenda;
 pub mod audit;
@@ -17,10 +18,10 @@ pub mod draft;
 pub mod faults;
 pub mod files;
 pub mod history;
+pub mod inspect;
 pub mod judge;
 mod logs;
 pub mod marks;
-pub mod model;
 pub mod net;
 pub mod plan;
 pub mod random;
@@ -48,4 +49,4 @@ pub mod why;
 pub mod workload;
 pub mod world;
 
-pub use metaq::audit::checkers;
+pub use metaq::audit::{checkers, model};

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 /// All marks. `sometimes!` takes no others, which the compiler checks, so a sweep also knows those it never reached.
 pub const ALL: &[&str] = &[
     "a group commits at a slave",
+    "a store was checked at the end of a run",
     "an old master goes on for a while",
     "a former owner commits after the broker's crash",
     "a promoted broker dies soon",

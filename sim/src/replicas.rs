@@ -1,6 +1,5 @@
 //! Whether slaves have what their masters have, read from their disks.
 
-use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::io;
 use std::path::Path;
@@ -10,16 +9,17 @@ use metaq::env::{Disk, OpenMode};
 use metaq::proto::body::{from_slice, HaRuntimeInfo};
 use metaq::proto::ha::switch::{self, SlaveHandshake};
 use metaq::proto::message::parse;
-use metaq::proto::message::record::{iterate, BodyCrc, Parsed, BLANK_SIZE};
+use metaq::proto::message::record::{iterate, BodyCrc, Parsed};
 use metaq::proto::remoting::{request, Command};
 use metaq::proto::PhysicalOffset;
 use metaq::store::parked;
 
 use crate::checkers::Violation;
 use crate::client::{message_of, Remote};
-use crate::cluster::{Cluster, Slave, BROKER_PORT, HA_PORT};
+use crate::cluster::{Cluster, Slave, BROKER_PORT, HA_PORT, STORE};
 use crate::disk::SimDisk;
 use crate::history::Message;
+use crate::inspect::{same_log, Segments};
 use crate::world::{Life, NodeId, World};
 
 const LOG: &str = "/data/store/commitlog";
@@ -59,42 +59,20 @@ async fn refuses(cluster: &Cluster, node: NodeId) -> bool {
     status.is_some_and(|status| status.ha_client_runtime_info.refusal.is_some())
 }
 
-/// The files of both, as running processes see them. One that was made ahead of time holds nothing and may be missing.
+/// The files of both, as running processes see them.
 fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
     let world = &cluster.world;
     let (theirs, own) = (files(world, cluster.brokers[slave.broker])?, files(world, slave.node)?);
-    // Each deletes old files on its own.
-    let oldest = match (theirs.keys().next(), own.keys().next()) {
-        (Some(theirs), Some(own)) => theirs.max(own).clone(),
-        _ => String::new(),
-    };
-    for name in theirs.keys().chain(own.keys()).filter(|name| **name >= oldest) {
-        let nothing = Vec::new();
-        let (theirs, own) = (theirs.get(name).unwrap_or(&nothing), own.get(name).unwrap_or(&nothing));
-        let len = theirs.len().max(own.len());
-        let byte = |bytes: &[u8], at: usize| bytes.get(at).copied().unwrap_or(0);
-        // Records are mended from other brokers; the mark behind a segment's last one is not, and holds no message.
-        let excused = |at: usize| is_in_filler(theirs, at) && world.disk(slave.node).has_lied();
-        if let Some(at) = (0..len).find(|at| byte(theirs, *at) != byte(own, *at) && !excused(*at)) {
-            return Err(format!("{} differs from its master at byte {at} of {name}", world.name(slave.node)));
-        }
-    }
-    Ok(())
+    same_log(&theirs, &own, world.disk(slave.node).has_lied())
+        .map_err(|place| format!("{} differs from its master at {place}", world.name(slave.node)))
 }
 
-fn is_in_filler(segment: &[u8], at: usize) -> bool {
-    (at.saturating_sub(BLANK_SIZE - 1)..=at).any(|begin| {
-        let rest = segment.get(begin..).unwrap_or_default();
-        matches!(parse(rest, BodyCrc::Trust), Ok(Parsed::Blank { size }) if size as usize == rest.len())
-    })
-}
-
-fn files(world: &World, node: NodeId) -> Result<BTreeMap<String, Vec<u8>>, String> {
+fn files(world: &World, node: NodeId) -> Result<Segments, String> {
     files_on(&*world.env(node).disk).map_err(|error| format!("{} cannot be read: {error}", world.name(node)))
 }
 
-fn files_on(disk: &dyn Disk) -> io::Result<BTreeMap<String, Vec<u8>>> {
-    let mut files = BTreeMap::new();
+fn files_on(disk: &dyn Disk) -> io::Result<Segments> {
+    let mut files = Segments::new();
     for entry in disk.read_dir(Path::new(LOG))? {
         let file = disk.open(&Path::new(LOG).join(&entry.name), OpenMode::Read)?;
         let mut bytes = vec![0; file.len()? as usize];
@@ -132,7 +110,7 @@ pub fn log_length(world: &World, node: NodeId) -> u64 {
 pub fn parked_on(world: &World, node: NodeId) -> Vec<Message> {
     let disk = disk_of(world, node);
     let mut messages = Vec::new();
-    for path in parked::files(&disk, Path::new("/data/store")).unwrap_or_default() {
+    for path in parked::files(&disk, Path::new(STORE)).unwrap_or_default() {
         let bytes = parked::read(&disk, &path).unwrap_or_default();
         messages.extend(iterate(&bytes, BodyCrc::Verify).flatten().filter_map(|record| message_of(&record).ok()));
     }

@@ -76,7 +76,7 @@ async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pai
 fn state(cluster: &Cluster, nameserver: usize, broker: usize) -> State {
     let (nameserver, broker) = (cluster.nameservers[nameserver], cluster.members()[broker]);
     let world = &cluster.world;
-    let hears = world.is_up(nameserver) && world.is_up(broker) && world.is_linked(nameserver, broker);
+    let hears = world.is_up(nameserver) && world.is_serving(broker) && world.is_linked(nameserver, broker);
     let lives = (world.incarnation(nameserver), world.incarnation(broker));
     State { hears, lives, breaks: world.breaks(nameserver, broker) }
 }

@@ -16,6 +16,7 @@ use madsim::time::TimeHandle;
 
 use crate::checkers::Violation;
 use crate::files::{cpu_ms, Stopwatch};
+use crate::inspect::last_look;
 use crate::plan::Plan;
 use crate::reach::reach;
 use crate::scenarios::{Scenario, Verdict};
@@ -167,7 +168,11 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
 }
 
 async fn play(scenario: &'static Scenario, world: World, plan: Plan) -> Verdict {
-    let story = (scenario.play)(world.clone(), Arc::new(plan));
+    let plan = Arc::new(plan);
+    let story = pin!(async {
+        (scenario.play)(world.clone(), Arc::clone(&plan)).await?;
+        last_look(&world, &plan).await
+    });
     let trouble = pin!(world.first_violation());
     let limit = world.sleep(TIME_LIMIT);
     let verdict = match select(select(story, trouble), limit).await {

@@ -146,6 +146,11 @@ impl Trace {
         self.time.elapsed()
     }
 
+    /// What `pick` takes from the events so far.
+    pub fn collect<T>(&self, pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
+        self.inner.lock().expect("trace").recording.events.iter().filter_map(pick).collect()
+    }
+
     /// Everything so far. It is handed over: the trace begins a new recording, without names.
     pub fn take_recording(&self) -> Recording {
         std::mem::take(&mut self.inner.lock().expect("trace").recording)

@@ -120,6 +120,9 @@ pub enum Event {
     Reading(u64, Arc<str>),
     /// It was told.
     Read(u64, Option<u64>),
+    /// Something happened that may take what was sent before it from the ends of queues, within the promise of the settings: a
+    /// power cut under ASYNC_FLUSH, the promotion of a slave that nobody waited for, the deletion of a topic.
+    MayLose,
 }
 
 impl Event {

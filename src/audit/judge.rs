@@ -79,7 +79,10 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     ask("acknowledged messages are kept, refused ones are not stored", &[unread, loses], &|| acknowledged_kept(read));
     ask("offsets are dense and unique", &[], &|| offsets_dense(if terms.may_lose { &case.found } else { events }));
     ask("messages are stored once", &[unread, again, tries], &|| stored_once(&case.found));
-    ask("one simple broker explains it all", &[unread, loses, again, tries], &|| follow(read));
+    ask("the reference model explains the history", &[unread, loses], &|| {
+        // Clocks of different processes do not tell which of two things came first.
+        follow(&read.iter().filter(|event| !matches!(event, Event::Sending(_))).cloned().collect::<Vec<_>>())
+    });
     ask("nothing is read that is not safe", &[unread, loses], &|| nothing_read_early(read));
     ask("a queue keeps the order of each process's sends", &[loses], &|| {
         merged.of_each().iter().try_for_each(|events| stored_in_order(&untimed(events)))

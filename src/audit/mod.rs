@@ -17,4 +17,5 @@ pub mod history;
 pub mod judge;
 pub mod mark;
 pub mod merge;
+pub mod model;
 pub mod report;

@@ -193,6 +193,12 @@ pub enum Canary {
     SurplusDropped,
     /// A slave cuts its log below what is confirmed.
     ConfirmedTruncated,
+    /// Queue entries that recovery makes again lack the hash of their tag.
+    RebuiltWithoutTag,
+    /// An expired segment is removed and stays open.
+    ExpiredSegmentsHeld,
+    /// A slave whose master cannot be reached tries again at once.
+    SlaveNeverRests,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -124,6 +124,9 @@ impl Store {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             removed => removed.map_err(StoreError::io("delete an expired segment"))?,
         }
+        if self.env.canary(Canary::ExpiredSegmentsHeld) {
+            std::mem::forget(oldest.clone());
+        }
         self.log.change_segments(|segments| drop(segments.pop_first()));
         tracing::info!(segment = %oldest.path().display(), "deleted an expired segment");
         // One after the other: a power cut must not bring back an older one without its successor.

@@ -270,6 +270,15 @@ fn what_stops_rocketmq_from_starting_is_damage() {
 }
 
 #[test]
+fn epochs_that_do_not_grow_are_damage() {
+    for (epochs, damaged) in [("1000-0\n2000-90", 0), ("2000-0\n1000-90", 1), ("1000-90\n2000-90", 1)] {
+        let disk = mini_store();
+        disk.put(root().join("epochFileCheckpoint"), format!("2\n0\n{epochs}\n").as_bytes());
+        assert_eq!(check(&disk).count(Severity::Damage), damaged, "{epochs}");
+    }
+}
+
+#[test]
 fn a_segment_prepared_behind_the_end_is_no_finding() {
     let disk = mini_store();
     disk.put(root().join("commitlog/00000000000000008192"), &[0; 4096]);

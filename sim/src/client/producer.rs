@@ -158,6 +158,10 @@ impl Producer {
             (0, millis) => format!("TIMER_DELAY_MS\u{1}{millis}\u{2}"),
             (level, _) => format!("DELAY\u{1}{level}\u{2}"),
         };
+        // So that every run has something in its index, and tags in its queues.
+        if send.message.is_multiple_of(8) {
+            properties.push_str(&format!("TAGS\u{1}eighth\u{2}KEYS\u{1}{}\u{2}", send.message));
+        }
         if self.keyed {
             properties.push_str(&format!("UNIQ_KEY\u{1}message-{}\u{2}", send.message));
         }

@@ -211,16 +211,33 @@ impl Drive {
         self.lock().tree.has_lied
     }
 
+    /// Whether it has ever changed or lost what was synced in the middle of a file, in whichever machine.
+    pub fn is_spoiled(&self) -> bool {
+        let tree = &self.lock().tree;
+        tree.has_lied || tree.is_spoiled
+    }
+
+    /// How many files are open that have no name any more.
+    pub fn removed_but_open(&self) -> usize {
+        let paths = self.paths();
+        let state = self.lock();
+        let named: BTreeSet<u64> =
+            paths.iter().flat_map(|path| state.tree.file(path)).map(|file| lock(&file).id).collect();
+        state.faults.open.keys().filter(|id| !named.contains(id)).count()
+    }
+
     /// The next `count` writes that reach the device go to a wrong place of their file. The page cache is right.
     pub fn misdirect_writes(&self, count: u32) {
         self.note_fault("misdirected", count);
-        self.lock().faults.misdirected = count;
+        let mut state = self.lock();
+        (state.faults.misdirected, state.tree.is_spoiled) = (count, true);
     }
 
     /// The next `count` writes that are to reach the device do not. The page cache is right.
     pub fn lose_writes(&self, count: u32) {
         self.note_fault("lost writes", count);
-        self.lock().faults.lost = count;
+        let mut state = self.lock();
+        (state.faults.lost, state.tree.is_spoiled) = (count, true);
     }
 
     /// One sector of a file cannot be read any more, until it is written again.
@@ -228,6 +245,7 @@ impl Drive {
         let mut state = self.lock();
         let file = state.tree.file(path)?;
         let id = lock(&file).id;
+        state.tree.is_spoiled = true;
         state.faults.bad_sectors.insert((id, at / SECTOR as u64));
         self.trace.note(self.node, "disk sector bad", &[id, at], &path.display().to_string());
         Ok(())

@@ -101,6 +101,8 @@ pub(super) struct Tree {
     next: u64,
     /// The device that holds it has ever lied about syncs.
     pub(super) has_lied: bool,
+    /// Bits have rotted on it, sectors failed, or writes gone astray.
+    pub(super) is_spoiled: bool,
 }
 
 fn not_found(path: &Path) -> io::Error {
@@ -126,6 +128,7 @@ impl Tree {
             files: BTreeMap::new(),
             next: 1,
             has_lied: false,
+            is_spoiled: false,
         }
     }
 

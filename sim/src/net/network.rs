@@ -105,6 +105,13 @@ impl Network {
         self.link(&mut inner, from, to).settings = settings;
     }
 
+    /// How many sockets a node's process holds whose end has arrived there, in order or by a failure.
+    pub fn dead_sockets(&self, node: NodeId) -> usize {
+        let inner = self.lock();
+        let ends = inner.connections.values().flat_map(|connection| &connection.ends);
+        ends.filter(|end| end.node == node && end.socket.is_held() && (end.ended || end.socket != Socket::Open)).count()
+    }
+
     /// Cuts two nodes off from each other.
     pub fn cut(&self, a: NodeId, b: NodeId) {
         self.set_link(a, b, LinkState::Cut);

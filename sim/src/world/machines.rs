@@ -51,7 +51,7 @@ impl World {
             assert!(!n.life.is_alive(), "kill {} before restarting it", n.name);
             n.life = Life::default();
             n.incarnation += 1;
-            n.stopped = false;
+            (n.stop, n.stopped) = (None, false);
             n.machine
         };
         self.note(node, "restarted", &[], "");
@@ -126,6 +126,11 @@ impl World {
         let stop = self.change(node, |n| n.stop.take());
         self.note(node, "asked to stop", &[], "");
         stop.is_some_and(|stop| stop.send(()).is_ok())
+    }
+
+    /// True while a process that can be asked to stop is up and was not.
+    pub fn is_serving(&self, node: NodeId) -> bool {
+        self.is_up(node) && self.with(node, |n| n.stop.is_some())
     }
 
     /// The process has stopped as it was asked to.

@@ -21,10 +21,11 @@ use crate::clock::{pace_timers, Oscillator, SimClock};
 use crate::disk::{Atlas, Drive, DriveSettings, SimDisk};
 use crate::faults::SimFaults;
 use crate::history::History;
+use crate::inspect::Holdings;
 use crate::net::{LinkSettings, Network, SimNet};
 use crate::plan::Quality;
 use crate::random::{SimRng, Stream};
-use crate::trace::{Recording, Trace};
+use crate::trace::{Noted, Recording, Trace};
 
 /// A machine of the simulated world. 0 is the world itself, on which scenarios run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -350,6 +351,16 @@ impl World {
     /// Notes an event of the scenario in the trace.
     pub fn note(&self, node: NodeId, what: &'static str, numbers: &[u64], words: &str) {
         self.0.trace.note(node, what, numbers, words);
+    }
+
+    /// What `pick` takes from the events of a machine so far.
+    pub fn noted<T>(&self, node: NodeId, mut pick: impl FnMut(&Noted) -> Option<T>) -> Vec<T> {
+        self.0.trace.collect(|noted| if noted.node == node { pick(noted) } else { None })
+    }
+
+    /// What a machine's process holds now.
+    pub fn holdings(&self, node: NodeId) -> Holdings {
+        Holdings { dead_sockets: self.network().dead_sockets(node), removed_files: self.disk(node).removed_but_open() }
     }
 
     /// Everything noted so far, handed over at the end of a run.

@@ -16,7 +16,7 @@ use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
 use super::{FollowState, HaState};
 use crate::actors::log_writer::{Change, LogWriterHandle};
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::ha::follower::{FollowError, Protocol};
 use crate::store::config_file::ConfigSaveError;
 use crate::store::{ReplicateError, StoreError};
@@ -249,7 +249,9 @@ impl Following {
                 said = why;
             }
             self.tell(state);
-            self.rest(pause).await;
+            if !self.ha.env().canary(Canary::SlaveNeverRests) {
+                self.rest(pause).await;
+            }
         }
     }
 

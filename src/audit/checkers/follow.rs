@@ -1,64 +1,161 @@
-//! One broker that could have said and shown all of a history.
+//! A history played on the reference model.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::Violation;
 use crate::audit::history::{Event, Message, Queue};
+use crate::audit::model::{self, Answer, Model, Request};
 
-const NAME: &str = "one simple broker explains the history";
+const NAME: &str = "the reference model explains the history";
 
-/// A queue as it must have been: what is known to lie at each offset.
-#[derive(Default)]
-struct Known {
-    at: BTreeMap<u64, Message>,
-    /// Beyond this offset nothing can lie at the end.
-    end: Option<u64>,
+/// Plays a history on the [`Model`], event by event, and compares all that clients were told about places with what the
+/// model holds then.
+///
+/// The model is given a send at the last moment: when somebody hears of its place or of a later one in that queue. It must
+/// have begun by then, and must not be refused ever. When a queue is read in the end, all must be there that the model
+/// holds from the first message found on.
+///
+/// Of a message that was sent before an [`Event::MayLose`] only this counts: where it is found behind the last such event,
+/// and an acknowledgement of that very place.
+pub fn follow(history: &[Event]) -> Result<(), Violation> {
+    let sends = Sends::of(history);
+    let mut queues: BTreeMap<&Queue, Played> = BTreeMap::new();
+    let counted =
+        || history.iter().enumerate().filter_map(|(index, event)| Some((index, event, sends.counts(index, event)?)));
+    for (_, _, (message, queue, offset)) in counted() {
+        queues.entry(queue).or_insert_with(|| Played::new(queue)).waiting.entry(offset).or_insert(message);
+    }
+    for (index, event, (message, queue, offset)) in counted() {
+        let played = queues.get_mut(queue).expect("it was entered above");
+        played
+            .send_up_to(offset, index, &sends)
+            .and_then(|()| played.compare(offset, message))
+            .map_err(wrong(queue))?;
+        if matches!(event, Event::Found(..)) {
+            played.found(offset);
+        }
+    }
+    queues.into_iter().try_for_each(|(queue, played)| played.all_found().map_err(wrong(queue)))
 }
 
-/// Builds the queues of one broker from everything that was acknowledged, consumed and found, and asks whether all of
-/// it fits: one message an offset, one offset a sent message, nothing beyond the end, nothing missing before it.
-///
-/// Holds where no acknowledged message may be lost, for messages that were sent to their queue at once.
-pub fn follow(history: &[Event]) -> Result<(), Violation> {
-    let mut queues: BTreeMap<&Queue, Known> = BTreeMap::new();
-    let mut places: BTreeMap<Message, (&Queue, u64)> = BTreeMap::new();
-    let wrong = |finding: String| Err(Violation::new(NAME, finding));
-    for event in history {
-        let (message, queue, offset) = match event {
-            Event::Acknowledged(message, (queue, offset))
-            | Event::Consumed(_, message, (queue, offset))
-            | Event::Found(message, (queue, offset)) => (*message, queue, *offset),
-            Event::Refused(message) if places.contains_key(message) => {
-                return wrong(format!("{message} was refused and had been stored"));
+fn wrong(queue: &Queue) -> impl Fn(String) -> Violation + '_ {
+    move |finding| Violation::new(NAME, format!("{queue}: {finding}"))
+}
+
+/// What a history says of its sends. Moments are indexes into it.
+#[derive(Default)]
+struct Sends<'a> {
+    began: BTreeMap<Message, usize>,
+    /// Those of which every attempt was refused.
+    refused: BTreeSet<Message>,
+    last_loss: Option<usize>,
+    /// What was found behind the last loss, if there was a loss.
+    survivors: BTreeSet<Seen<'a>>,
+}
+
+/// A message at an offset of a queue.
+type Seen<'a> = (Message, &'a Queue, u64);
+
+impl<'a> Sends<'a> {
+    fn of(history: &'a [Event]) -> Sends<'a> {
+        let (mut sends, mut again) = (Sends::default(), BTreeSet::new());
+        for (index, event) in history.iter().enumerate() {
+            match event {
+                Event::Sending(message) if *sends.began.entry(*message).or_insert(index) < index => {
+                    again.insert(*message);
+                }
+                Event::Refused(message) => drop(sends.refused.insert(*message)),
+                Event::MayLose => (sends.last_loss, sends.survivors) = (Some(index), BTreeSet::new()),
+                Event::Found(message, (queue, offset)) if sends.last_loss.is_some() => {
+                    sends.survivors.insert((*message, queue, *offset));
+                }
+                _ => {}
             }
-            _ => continue,
+        }
+        sends.refused.retain(|message| !again.contains(message));
+        sends
+    }
+
+    /// What an event says about a place, if the model has to agree.
+    fn counts(&self, index: usize, event: &'a Event) -> Option<Seen<'a>> {
+        let (Event::Acknowledged(message, place) | Event::Consumed(_, message, place) | Event::Found(message, place)) =
+            event
+        else {
+            return None;
         };
-        let other = *queues.entry(queue).or_default().at.entry(offset).or_insert(message);
-        if other != message {
-            return wrong(format!("{queue} has {other} and {message} at {offset}"));
+        let seen = (*message, &place.0, place.1);
+        let Some(loss) = self.last_loss else { return Some(seen) };
+        let counts = match event {
+            _ if self.began.get(message).is_some_and(|began| *began > loss) => true,
+            Event::Found(..) => index > loss,
+            Event::Acknowledged(..) => self.survivors.contains(&seen),
+            _ => false,
+        };
+        counts.then_some(seen)
+    }
+}
+
+/// One queue while the history is played. Queues know nothing of each other, so each has a model of its own.
+struct Played {
+    model: Model,
+    queue: model::Queue,
+    /// What the model was not given yet, by the offset at which it was seen first.
+    waiting: BTreeMap<u64, Message>,
+    /// The offsets that were found in the end, and where the model ended at the first of them.
+    read: Option<(Vec<u64>, u64)>,
+}
+
+impl Played {
+    fn new(queue: &Queue) -> Played {
+        let (mut model, topic) = (Model::default(), queue.topic.to_string());
+        model.answer(&Request::MakeTopic(topic.clone()), Duration::ZERO);
+        Played { model, queue: (topic, queue.id), waiting: BTreeMap::new(), read: None }
+    }
+
+    /// Gives the model every send up to `offset`, of which somebody hears at the moment `now`.
+    fn send_up_to(&mut self, offset: u64, now: usize, sends: &Sends<'_>) -> Result<(), String> {
+        while let Some(next) = self.waiting.first_entry().filter(|next| *next.key() <= offset) {
+            let (at, message) = next.remove_entry();
+            if sends.refused.contains(&message) {
+                return Err(format!("{message} was refused and lies at {at}"));
+            }
+            if sends.began.get(&message).is_some_and(|began| *began > now) {
+                return Err(format!("{message} lies at {at}, and {offset} was known before it was sent"));
+            }
+            self.model.others_sent(&self.queue, at);
+            let answer = self.model.answer(&Request::Send(self.queue.clone(), message, None), Duration::ZERO);
+            if answer != Answer::Stored(at) {
+                return Err(format!("{message} lies at {at}, the model says {answer:?}"));
+            }
         }
-        let place = *places.entry(message).or_insert((queue, offset));
-        if place != (queue, offset) {
-            return wrong(format!("{message} lies at {} of {} and at {offset} of {queue}", place.1, place.0));
+        Ok(())
+    }
+
+    fn compare(&self, offset: u64, message: Message) -> Result<(), String> {
+        match self.model.message_at(&self.queue, offset) {
+            Some(held) if held == message => Ok(()),
+            Some(held) => Err(format!("{message} was seen at {offset}, where the model has {held}")),
+            None => Err(format!("{message} was seen at {offset}, where the model has nothing")),
         }
     }
-    for event in history {
-        if let Event::Found(_, (queue, offset)) = event {
-            let end = queues.entry(queue).or_default().end.get_or_insert(0);
-            *end = (*end).max(offset + 1);
+
+    fn found(&mut self, offset: u64) {
+        self.read.get_or_insert_with(|| (Vec::new(), self.model.end(&self.queue))).0.push(offset);
+    }
+
+    /// What was found has no gap, and reaches as far as the model did when the reading began.
+    fn all_found(self) -> Result<(), String> {
+        let Some((mut found, end)) = self.read else { return Ok(()) };
+        found.sort_unstable();
+        if let Some(gap) = found.windows(2).find(|pair| pair[1] > pair[0] + 1) {
+            return Err(format!("nothing is found between {} and {}", gap[0], gap[1]));
+        }
+        match found.last().filter(|last| **last + 1 < end) {
+            Some(last) => Err(format!("the last message is found at {last}, and the model has one at {}", end - 1)),
+            None => Ok(()),
         }
     }
-    for (queue, Known { at, end }) in &queues {
-        let Some(end) = end else { continue };
-        if let Some((offset, message)) = at.range(end..).next() {
-            return wrong(format!("{queue} had {message} at {offset} and ends before {end}"));
-        }
-        let first = at.keys().next().copied().unwrap_or(0);
-        if at.len() as u64 != end - first {
-            return wrong(format!("{queue} goes from {first} to {end} and has {} messages", at.len()));
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -72,11 +169,18 @@ mod tests {
             untimed(follow),
             &[
                 ("send 1, ack 1 q0:0, got g 2 q0:0", "two messages at one offset"),
-                ("send 1, ack 1 q0:0, got g 1 q0:1", "one message at two offsets"),
                 ("send 1, ack 1 q0:5, send 2, ack 2 q0:6, found 1 q0:5", "the last one is gone"),
                 ("found 1 q0:0, found 3 q0:2", "one is missing"),
                 ("got g 1 q0:0, refused 1", "refused and read"),
-                ("send 1, ack 1 q0:0, found 1 q1:0", "in another queue"),
+                ("send 1, refused 1, found 1 q0:0", "refused and kept"),
+                ("send 1, ack 1 q0:1, send 2, ack 2 q0:0", "a later send lies before one that had ended"),
+                ("got g 1 q0:0, send 1", "read before it was sent"),
+                ("loss, send 1, ack 1 q0:0, send 2, ack 2 q0:0", "lost, and no loss came since it was sent"),
+                (
+                    "send 1, send 2, ack 1 q0:0, ack 2 q0:1, loss, send 3, found 3 q0:0, found 2 q0:1",
+                    "more than an end was lost",
+                ),
+                ("send 1, ack 1 q0:0, loss, send 2, ack 2 q0:0, found 1 q0:0", "what was lost is back"),
             ],
         );
     }
@@ -88,10 +192,17 @@ mod tests {
             &[
                 ("", "nothing happened"),
                 ("send 1, send 2, ack 2 q0:0, ack 1 q0:1, got g 2 q0:0, found 2 q0:0, found 1 q0:1", "two at once"),
+                ("send 1, send 2, ack 2 q0:1, ack 1 q0:0, found 1 q0:0, found 2 q0:1", "answers overtake each other"),
                 ("send 1, unknown 1, got g 1 q0:0, found 1 q0:0", "stored, and nobody was told"),
                 ("send 1, refused 1, send 2, ack 2 q0:0, found 2 q0:0", "refused"),
-                ("send 1, ack 1 q0:7, found 1 q0:7, got h 1 q0:7, got g 1 q0:7", "older ones are deleted"),
-                ("send 1, ack 1 q0:0, got g 1 q0:0, got g 1 q0:0, found 1 q0:0", "twice"),
+                ("send 1, refused 1, send 1, ack 1 q0:0, found 1 q0:0", "refused and sent again"),
+                (
+                    "send 1, ack 1 q0:7, send 2, ack 2 q0:9000000000, found 2 q0:9000000000",
+                    "others send, old ones expire",
+                ),
+                ("send 1, ack 1 q0:0, got g 1 q0:0, got g 1 q0:0, found 1 q0:0, found 1 q0:0", "twice"),
+                ("send 1, ack 1 q0:0, found 1 q0:0, send 2, ack 2 q0:1", "sent after the reading"),
+                ("send 1, got g 1 q0:0, loss, send 2, ack 2 q0:0, ack 1 q0:0, found 2 q0:0", "lost, and told late"),
             ],
         );
     }

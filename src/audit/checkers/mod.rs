@@ -3,6 +3,7 @@
 //! A checker is itself tested with histories it must reject and histories it must accept.
 
 mod confirmed;
+mod consumed;
 mod dead;
 mod delayed;
 mod delivered;
@@ -30,6 +31,7 @@ mod transactions;
 use std::fmt;
 
 pub use confirmed::nothing_read_early;
+pub use consumed::{commits_consumed, everything_consumed};
 pub use dead::dead_letters;
 pub use delayed::{delayed_kept, delayed_on_time};
 pub use delivered::all_delivered;

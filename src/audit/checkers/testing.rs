@@ -74,6 +74,7 @@ pub(in crate::audit) fn parse(text: &str) -> Vec<Timed> {
             "refused!" => Event::Wrote(number(1), false),
             "read" => Event::Reading(number(1), words[2].into()),
             "told" => Event::Read(number(1), words[2].parse().ok()),
+            "loss" => Event::MayLose,
             "healed" => Event::Healed,
             other => panic!("no event is called {other}"),
         };

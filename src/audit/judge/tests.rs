@@ -49,7 +49,7 @@ fn a_lost_message_is_found_once_the_topic_was_read() {
     let words = "send 1, ack 1 q0:0, send 2, ack 2 q0:1, found 1 q0:0";
     assert_eq!(broken(&history(&[], words), Terms::default()), [""; 0]);
     let told = broken(&history(&[read()], words), Terms::default());
-    assert_eq!(told, ["acknowledged messages are kept", "one simple broker explains the history"]);
+    assert_eq!(told, ["acknowledged messages are kept", "the reference model explains the history"]);
     let may_lose = Terms { may_lose: true, ..Terms::default() };
     assert_eq!(broken(&history(&[read()], words), may_lose), [""; 0]);
     // All of a topic that was read is gone.

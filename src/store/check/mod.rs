@@ -21,6 +21,7 @@ use self::log::LogReader;
 use self::queues::QueueChecker;
 pub use self::report::{CheckReport, Finding, Severity};
 use super::checkpoint::{Checkpoint, CHECKPOINT_LEN};
+use super::epoch::EpochFile;
 use super::index::IndexGeometry;
 use crate::env::{DirEntry, Disk};
 use crate::proto::message::DelayLevels;
@@ -66,7 +67,15 @@ pub fn check_store(disk: &Arc<dyn Disk>, root: &Path, options: &CheckOptions) ->
     queues.finish(&mut report)?;
     index::check(disk, &root.join("index"), options.index_geometry, &mut log, &mut report)?;
     check_checkpoint(&**disk, &root.join("checkpoint"), &mut report)?;
+    check_epochs(disk, root, &mut report);
     Ok(report)
+}
+
+/// Numbers and starts of epochs grow, which reading them checks.
+fn check_epochs(disk: &Arc<dyn Disk>, root: &Path, report: &mut CheckReport) {
+    if let Err(error) = EpochFile::open(disk, root) {
+        report.damage(&EpochFile::path(root), 0, error.to_string());
+    }
 }
 
 fn check_checkpoint(disk: &dyn Disk, path: &Path, report: &mut CheckReport) -> io::Result<()> {

@@ -77,7 +77,10 @@ pub(super) fn read(
 /// Gives a record to its queue.
 fn give(recovery: &Recovery<'_>, replays: &mut Replays, at: u64, record: &RecordView<'_>) -> io::Result<()> {
     let levels = &recovery.options.delay_levels;
-    let Some(entry) = derive::entry_of(record, PhysicalOffset(at), levels) else { return Ok(()) };
+    let Some(mut entry) = derive::entry_of(record, PhysicalOffset(at), levels) else { return Ok(()) };
+    if recovery.env.canary(Canary::RebuiltWithoutTag) {
+        entry.tags_code = 0;
+    }
     let (topic, Ok(id)) = (record.topic(), u32::try_from(record.queue_id())) else { return Ok(()) };
     let number = record.queue_offset().0;
     // No queue can be that long; such a number would only make the files explode.

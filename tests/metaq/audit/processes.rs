@@ -43,7 +43,7 @@ fn check(plan: &Plan, played: &Played) {
         "acknowledged messages",
         "offsets are dense",
         "messages are stored once",
-        "one simple broker",
+        "the reference model",
         "nothing is read",
         "consumers get everything",
     ] {

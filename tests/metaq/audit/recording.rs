@@ -145,7 +145,7 @@ async fn all_ways_to_send_and_consume_are_recorded_and_hold() {
     for promise in [
         "acknowledged messages",
         "messages are stored once",
-        "one simple broker",
+        "the reference model",
         "nothing is read",
         "consumers get everything",
         "what was handed back",

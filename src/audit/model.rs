@@ -1,8 +1,8 @@
 //! What a broker does, written down once more in the simplest way: one thread, no disk, no network, no concurrency.
 //!
-//! It shares no code with the product. Two things compare the product with it: the scenario `model` sends one request
-//! after the other to both and compares every answer, and the checker [`follow`](crate::checkers::follow) reads the
-//! history of every run and asks whether one such broker could have said and shown all of it.
+//! It shares no code with the broker. Two things compare the two: the checker [`follow`](super::checkers::follow) plays
+//! the sends and reads of a history on it, that of every simulated run and real ones; and the simulator's scenario `model`
+//! sends one request of any kind after the other to both and compares every answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -76,8 +76,16 @@ pub enum Answer {
 /// One message in a queue.
 #[derive(Clone, Debug)]
 struct Stored {
+    offset: u64,
     message: u64,
     tag: Option<String>,
+}
+
+/// A queue: its messages in their order, as far as the model was told of them.
+#[derive(Clone, Debug, Default)]
+struct Log {
+    messages: Vec<Stored>,
+    end: u64,
 }
 
 /// A lock.
@@ -100,7 +108,7 @@ impl Lock {
 #[derive(Clone, Debug, Default)]
 pub struct Model {
     topics: BTreeSet<String>,
-    queues: BTreeMap<Queue, Vec<Stored>>,
+    queues: BTreeMap<Queue, Log>,
     offsets: BTreeMap<(String, Queue), u64>,
     locks: BTreeMap<(String, Queue), Lock>,
     members: BTreeMap<String, BTreeSet<String>>,
@@ -116,9 +124,10 @@ impl Model {
                 Answer::NoTopic
             }
             Request::Send(queue, message, tag) => {
-                let stored = self.queues.entry(queue.clone()).or_default();
-                stored.push(Stored { message: *message, tag: tag.clone() });
-                Answer::Stored(stored.len() as u64 - 1)
+                let log = self.queues.entry(queue.clone()).or_default();
+                log.messages.push(Stored { offset: log.end, message: *message, tag: tag.clone() });
+                log.end += 1;
+                Answer::Stored(log.end - 1)
             }
             Request::Pull(queue, from, tags) => self.pull(queue, *from, tags),
             Request::Range(queue) => Answer::Range(0, self.end(queue)),
@@ -215,7 +224,24 @@ impl Model {
 
     /// Where the next message of a queue goes.
     pub fn end(&self, queue: &Queue) -> u64 {
-        self.queues.get(queue).map_or(0, |stored| stored.len() as u64)
+        self.queues.get(queue).map_or(0, |log| log.end)
+    }
+
+    /// Messages that nobody has recorded fill a queue up to `end`.
+    pub fn others_sent(&mut self, queue: &Queue, end: u64) {
+        if end > self.end(queue) {
+            self.queues.entry(queue.clone()).or_default().end = end;
+        }
+    }
+
+    /// The message at an offset.
+    pub fn message_at(&self, queue: &Queue, offset: u64) -> Option<u64> {
+        self.messages_from(queue, offset).first().filter(|first| first.offset == offset).map(|first| first.message)
+    }
+
+    fn messages_from(&self, queue: &Queue, from: u64) -> &[Stored] {
+        let all = self.queues.get(queue).map_or(&[][..], |log| &log.messages);
+        &all[all.partition_point(|stored| stored.offset < from)..]
     }
 
     fn pull(&self, queue: &Queue, from: u64, tags: &BTreeSet<String>) -> Answer {
@@ -224,9 +250,8 @@ impl Model {
             return Answer::Moved(end);
         }
         let matches = |stored: &Stored| tags.is_empty() || stored.tag.as_ref().is_some_and(|tag| tags.contains(tag));
-        let rest = self.queues.get(queue).map_or(&[][..], |stored| &stored[from as usize..]);
-        let found = (from..).zip(rest).filter(|(_, stored)| matches(stored)).map(|(at, stored)| (at, stored.message));
-        let found: Vec<(u64, u64)> = found.collect();
+        let found = self.messages_from(queue, from).iter().filter(|stored| matches(stored));
+        let found: Vec<(u64, u64)> = found.map(|stored| (stored.offset, stored.message)).collect();
         match found.is_empty() {
             true if from == end => Answer::NotFound,
             true => Answer::NoMatch(end),

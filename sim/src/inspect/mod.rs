@@ -1,0 +1,67 @@
+//! Checkers that look at machines, which no history of clients shows, and the last look that every run gets.
+//!
+//! Each is a plain function or state machine over what was seen, tested with sights that it must reject and sights that it
+//! must accept, like the [`checkers`](crate::checkers) of histories.
+
+mod holdings;
+mod lives;
+mod logs;
+mod owners;
+mod reconnects;
+mod slave_offsets;
+mod stores;
+
+pub use holdings::Holdings;
+pub use lives::Lives;
+pub use logs::{same_log, Segments};
+pub use owners::Ownership;
+pub use slave_offsets::SlaveOffsets;
+
+use crate::checkers::follow;
+use crate::history::Event;
+use crate::plan::Plan;
+use crate::scenarios::Verdict;
+use crate::world::{NodeId, World};
+
+/// What holds in every run, whatever its story: the reference model explains its history, no server went round in circles or
+/// hoards anything, and brokers that still run stop in order and leave sound stores.
+pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
+    let roster = plan.roster();
+    let nodes = |names: &[String]| names.iter().filter_map(|name| world.find(name)).collect::<Vec<_>>();
+    let (brokers, nameservers) = (nodes(&[roster.brokers, roster.slaves].concat()), nodes(&roster.nameservers));
+    let spoiled = brokers.iter().any(|node| world.disk(*node).is_spoiled());
+    follow(&as_promised(world, plan, &brokers, spoiled))?;
+    for server in brokers.iter().chain(&nameservers) {
+        reconnects::have_pauses(world, *server)?;
+        world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
+    }
+    let stopped = stores::stop(world, &brokers).await?;
+    // What a disk has spoiled may stay damaged, also where it was copied to.
+    stopped.into_iter().filter(|_| !spoiled).try_for_each(|node| stores::is_sound(world, plan, node))
+}
+
+/// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has `spoiled` a
+/// record, the last reading may pass it over as a consumer may.
+fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId], spoiled: bool) -> Vec<Event> {
+    let mut history = world.history().events();
+    let was_cut = |node: &NodeId| !world.noted(*node, |noted| (noted.what == "power cut").then_some(())).is_empty();
+    let loses =
+        plan.may_lose() || history.contains(&Event::MayLose) || !plan.is_sync_flush() && brokers.iter().any(was_cut);
+    let names: Vec<String> = brokers.iter().map(|node| world.name(*node)).collect();
+    for event in &mut history {
+        match event {
+            Event::Down(name) if loses && names.iter().any(|broker| **broker == **name) => *event = Event::MayLose,
+            Event::Found(message, place) if spoiled => *event = Event::Consumed("".into(), *message, place.clone()),
+            _ => {}
+        }
+    }
+    history
+}
+
+/// Asserts that a checker rejects each of the first sights and accepts each of the second; there are five of each at least.
+#[cfg(test)]
+fn judges<T: std::fmt::Debug, E>(check: impl Fn(&T) -> Result<(), E>, bad: &[(T, &str)], good: &[(T, &str)]) {
+    assert!(bad.len() >= 5 && good.len() >= 5, "a checker is tested with five bad and five good sights at least");
+    bad.iter().for_each(|(sight, why)| assert!(check(sight).is_err(), "accepted although {why}: {sight:?}"));
+    good.iter().for_each(|(sight, why)| assert!(check(sight).is_ok(), "rejected although {why}: {sight:?}"));
+}

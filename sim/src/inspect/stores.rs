@@ -1,0 +1,58 @@
+//! Consume queues, index and epochs agree with the log: `metaq store check` on what brokers leave when they stop.
+//!
+//! The check is the product's, and its own tests hold it to stores that are damaged in each way and to sound ones.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metaq::env::Disk;
+use metaq::store::check::{check_store, CheckOptions, Severity};
+
+use crate::checkers::Violation;
+use crate::cluster::{STOP_LIMIT, STORE};
+use crate::disk::DriveSettings;
+use crate::plan::Plan;
+use crate::replicas::disk_of;
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+/// Asks the brokers that run to stop, on disks that are well. Returns those that have: one that a fault of its disk had poisoned
+/// ends in another way, and is excused for that.
+pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId>, Violation> {
+    let mut stopping: Vec<(NodeId, u64)> = Vec::new();
+    for node in brokers.iter().copied().filter(|node| world.is_serving(*node)) {
+        world.disk(node).repair();
+        world.disk(node).set_capacity(DriveSettings::SSD.capacity);
+        world.ask_to_stop(node);
+        stopping.push((node, world.incarnation(node)));
+    }
+    let deadline = world.now() + STOP_LIMIT * 2;
+    loop {
+        stopping.retain(|(node, life)| world.is_up(*node) && world.incarnation(*node) == *life);
+        match stopping.iter().find(|(node, _)| !world.has_stopped(*node)) {
+            None => return Ok(stopping.into_iter().map(|(node, _)| node).collect()),
+            Some((node, _)) if world.now() > deadline => {
+                return Err(Violation::new("a broker stops cleanly", format!("{} does not end", world.name(*node))));
+            }
+            Some(_) => world.sleep(Duration::from_millis(100)).await,
+        }
+    }
+}
+
+/// The check has nothing to say of a stopped broker's store but notes.
+pub(super) fn is_sound(world: &World, plan: &Plan, node: NodeId) -> Verdict {
+    sometimes!("a store was checked at the end of a run");
+    let config = plan.config().expect("a plan that was read or drawn has good settings");
+    let disk: Arc<dyn Disk> = Arc::new(disk_of(world, node));
+    let finding = match check_store(&disk, Path::new(STORE), &CheckOptions::new(config.delay_levels())) {
+        Ok(report) => match report.findings.iter().find(|finding| finding.severity > Severity::Note) {
+            Some(finding) => finding.to_string(),
+            None if report.closed => return Ok(()),
+            None => "it is not marked as closed".to_owned(),
+        },
+        Err(error) => error.to_string(),
+    };
+    Err(Violation::new("a stopped broker's store is sound", format!("{}: {finding}", world.name(node))))
+}
