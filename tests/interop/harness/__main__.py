@@ -22,7 +22,6 @@ def main():
     options = parse()
     process.clean_up_at_exit()
     report = Report(options.require)
-    drivers.Rust.server = options.metaq.resolve()
     directory = Path(tempfile.mkdtemp(prefix="metaq-interop-"))
     began = time.monotonic()
     # Apache's cluster comes first: what it prints is what metaq has to print.

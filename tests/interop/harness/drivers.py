@@ -108,13 +108,7 @@ def go_argv():
 
 
 def rust_argv():
-    return [str(toolchain.rust(Rust.server))]
-
-
-class Rust:
-    """Our own client is built like the server under test, so that Cargo has most of it already."""
-
-    server = toolchain.REPOSITORY / "target/release/metaq"
+    return [str(toolchain.rust())]
 
 
 def python_argv():

@@ -44,12 +44,14 @@ def apache():
     return java(HERE / "apache", APACHE_VERSION)
 
 
-def rust(server):
-    """Compiles the Rust driver the way the tested server was; returns the binary."""
-    release = server.parent.name == "release"
-    _run(["cargo", "build", "-p", "metaq", "--example", "interop"] + (["--release"] if release else []), REPOSITORY)
-    target = Path(os.environ.get("CARGO_TARGET_DIR") or REPOSITORY / "target")
-    return target / ("release" if release else "debug") / "examples" / "interop"
+def rust():
+    """Compiles the Rust driver; returns the binary.
+
+    The way `cargo test --workspace` does, which has built it already in CI. In any other way Cargo would compile the whole
+    library once more, for an example gets other features of its dependencies than the server.
+    """
+    _run(["cargo", "build", "--workspace", "--example", "interop"], REPOSITORY)
+    return Path(os.environ.get("CARGO_TARGET_DIR") or REPOSITORY / "target") / "debug/examples/interop"
 
 
 def go():
