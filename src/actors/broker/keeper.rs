@@ -370,6 +370,7 @@ impl State {
     async fn save_topics(&mut self) -> Result<(), String> {
         let shared = &self.arguments.shared;
         let saved = self.arguments.topics.save(|show| show(&shared.topics())).await;
+        shared.topics().on_saved(self.arguments.topics.saved());
         self.topics_unsaved = saved.is_err();
         saved
     }
@@ -377,6 +378,7 @@ impl State {
     async fn save_all_topics(&mut self) -> Result<(), String> {
         let shared = &self.arguments.shared;
         let saved = self.arguments.topics.save_whole(|show| show(&shared.topics())).await;
+        shared.topics().on_saved(self.arguments.topics.saved());
         self.topics_unsaved = saved.is_err();
         saved
     }

@@ -93,6 +93,11 @@ impl TopicsFile {
         Ok(())
     }
 
+    /// So many changes of the table are on disk.
+    pub fn saved(&self) -> u64 {
+        self.saved
+    }
+
     /// Called every few seconds: whether changes have stood beside the file for long enough.
     pub fn on_tick(&mut self) -> bool {
         self.ticks = if self.journal.is_empty() { 0 } else { self.ticks + 1 };

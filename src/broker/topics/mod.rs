@@ -68,6 +68,8 @@ pub struct TopicTable {
     own_system: BTreeSet<String>,
     directory: Arc<Directory<TopicView>>,
     changes: Changes,
+    /// So many of the changes are on disk.
+    saved: u64,
     /// Deletions whose queues are still there. A new topic of such a name would lose its first messages with them.
     deleting: Vec<Arc<str>>,
     /// On a slave: the master's topics when it was asked last.
@@ -115,6 +117,7 @@ impl TopicTable {
             own_system: BTreeSet::new(),
             directory: Arc::default(),
             changes: Changes::default(),
+            saved: 0,
             deleting: Vec::new(),
             followed: None,
             role: Role::master(),
@@ -290,6 +293,20 @@ impl TopicTable {
         let published = self.put(new);
         self.changed(wall, out);
         Ok(published)
+    }
+
+    /// Has the table saved unless it is. For who stores a message under a topic that it has [ensured](TopicTable::ensure): an
+    /// earlier one may have made the topic, and its save have failed or not be over. What lies in a topic that a crash takes is
+    /// not found.
+    pub fn ensure_saved(&self, out: &mut Vec<Effect>) {
+        if self.saved < self.changes.count {
+            out.push(Effect::PersistTopics);
+        }
+    }
+
+    /// The first so many [changes](TopicTable::changes) are on disk.
+    pub fn on_saved(&mut self, changes: u64) {
+        self.saved = changes;
     }
 
     /// UPDATE_AND_CREATE_TOPIC and its list form: all are valid and take effect, or none does. The attributes of each

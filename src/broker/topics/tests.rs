@@ -204,3 +204,16 @@ fn a_topic_is_not_made_again_before_its_queues_are_gone() {
     }
     assert!(table.create_on_send(send, WALL, &mut out).is_ok());
 }
+
+#[test]
+fn who_finds_a_topic_that_is_not_saved_has_it_saved() {
+    let (mut table, mut out) = (table(), Vec::new());
+    let before = table.changes();
+    table.ensure("%DLQ%g", 1, false, 0, WALL, &mut Vec::new()).unwrap();
+    table.on_saved(before);
+    table.ensure_saved(&mut out);
+    assert_eq!(std::mem::take(&mut out), [Effect::PersistTopics]);
+    table.on_saved(table.changes());
+    table.ensure_saved(&mut out);
+    assert_eq!(out, []);
+}

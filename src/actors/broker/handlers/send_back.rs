@@ -70,6 +70,7 @@ fn copy(
         }
         shared.topics().ensure(&plan.topic, 1, false, 0, wall, effects)?;
     }
+    shared.topics().ensure_saved(effects);
     let queue =
         shared.store.queue_or_create(&plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
     let copy = NewRecord {

@@ -82,7 +82,9 @@ fn create_and_add(
     });
     let mut queues = QueueCache::default();
     sends.add(shared, settings, &mut queues, incoming, &topic, retry, reply)?;
-    ensure_dead_letter_topic(shared, sends, effects)
+    ensure_dead_letter_topic(shared, sends, effects)?;
+    shared.topics().ensure_saved(effects);
+    Ok(())
 }
 
 /// A message that goes to the dead letters needs their topic in the routes.

@@ -111,6 +111,7 @@ impl State {
         let mut effects = Vec::new();
         let wall = self.shared.wall();
         let made = self.shared.topics().ensure(system::TRANS_CHECK_MAX_TIME_TOPIC, 1, false, 0, wall, &mut effects);
+        self.shared.topics().ensure_saved(&mut effects);
         let made = match made {
             Ok(_) => self.shared.carry_out_now(effects).await,
             Err(error) => Err(error.to_string()),
