@@ -307,7 +307,11 @@ impl QueueFiles {
             Err(error) if create && error.kind() == io::ErrorKind::NotFound => self.create(&directory, &path)?,
             other => other?,
         };
-        if create && file.len()? != self.file_size {
+        if let Some(len) = create.then(|| file.len()).transpose()?.filter(|len| *len != self.file_size) {
+            // With zeros for its rest, a part of an entry would pass for one of a message without a tag.
+            if !len.is_multiple_of(CQ_UNIT_SIZE as u64) {
+                file.set_len(len - len % CQ_UNIT_SIZE as u64)?;
+            }
             file.set_len(self.file_size)?;
         }
         self.opened().put(key, Arc::clone(&file));

@@ -23,6 +23,7 @@ use super::checkpoint::Checkpoint;
 use super::commit_log::Segments;
 use super::consume_queue::{ConsumeQueue, QueueEntry, QueueFiles};
 use super::deleted_topics::Ends;
+use super::derive;
 use super::error::OpenError;
 use super::index::{IndexGeometry, IndexOptions, IndexService};
 use super::options::StoreOptions;
@@ -223,7 +224,11 @@ impl Recovery<'_> {
     fn vouches(&self, topic: &str, id: u32, number: u64, entry: &QueueEntry) -> io::Result<bool> {
         let mut scanner = Scanner::new(&self.segments);
         let Some(record) = scanner.record_at(entry.physical.0, BodyCrc::Trust)? else { return Ok(false) };
+        // A sector may end within an entry, before the last four bytes at the latest. Other codes may be RocketMQ's own.
+        let is_torn = entry.tags_code as u32 == 0
+            && derive::entry_of(&record, entry.physical, &self.options.delay_levels) != Some(*entry);
         Ok(entry.physical.0 >= self.deleted.of(topic)
+            && !is_torn
             && record.total_size() == entry.size
             && record.topic_bytes() == topic.as_bytes()
             && record.queue_id() as u32 == id
