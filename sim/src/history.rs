@@ -1,5 +1,6 @@
 //! Records what clients did and saw, in the order it happened.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 pub use metaq::audit::history::{Event, Message, Place, Queue, Timed};
@@ -11,17 +12,19 @@ use crate::world::NodeId;
 pub struct History {
     trace: Arc<Trace>,
     events: Mutex<Vec<Timed>>,
+    /// The queues so far, with their words in the trace. They share their names, which makes comparing them cheap.
+    queues: Mutex<BTreeMap<Queue, String>>,
 }
 
 impl History {
     /// An empty history; what is added goes to `trace` too.
     pub fn new(trace: Arc<Trace>) -> History {
-        History { trace, events: Mutex::default() }
+        History { trace, events: Mutex::default(), queues: Mutex::default() }
     }
 
     /// Adds what `client` did or saw.
-    pub fn add(&self, client: NodeId, event: Event) {
-        match &event {
+    pub fn add(&self, client: NodeId, mut event: Event) {
+        match &mut event {
             Event::Sending(message) => self.trace.note(client, "sending", &[*message], ""),
             Event::Refused(message) => self.trace.note(client, "refused", &[*message], ""),
             Event::Scheduled(message, delay) => {
@@ -47,7 +50,7 @@ impl History {
 
     /// Everything so far.
     pub fn events(&self) -> Vec<Event> {
-        self.timed().into_iter().map(|(_, event)| event).collect()
+        self.events.lock().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, event)| event.clone()).collect()
     }
 
     /// Everything so far with its times.
@@ -55,7 +58,19 @@ impl History {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn note_place(&self, client: NodeId, what: &'static str, message: Message, (queue, offset): &Place) {
+    fn note_place(&self, client: NodeId, what: &'static str, message: Message, (queue, offset): &mut Place) {
+        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((known, words)) = queues.get_key_value(queue) {
+            queue.clone_from(known);
+            return self.trace.note(client, what, &[message, *offset], words);
+        }
+        let names = || queues.keys().flat_map(|known| [&known.broker, &known.topic]);
+        for name in [&mut queue.broker, &mut queue.topic] {
+            if let Some(known) = names().find(|known| *known == name) {
+                name.clone_from(known);
+            }
+        }
         self.trace.note(client, what, &[message, *offset], &queue.to_string());
+        queues.insert(queue.clone(), queue.to_string());
     }
 }

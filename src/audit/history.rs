@@ -1,5 +1,6 @@
 //! What clients did and saw, in the order it happened.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub type Message = u64;
 
 /// A queue of a broker.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Queue {
     /// The broker's name.
     pub broker: Arc<str>,
@@ -24,6 +25,21 @@ impl Queue {
     /// Queue `id` of `topic` at `broker`.
     pub fn new(broker: &str, topic: &str, id: u32) -> Queue {
         Queue { broker: broker.into(), topic: topic.into(), id }
+    }
+}
+
+/// By broker, topic and number. Checkers compare little else, and mostly names that are one and the same.
+impl Ord for Queue {
+    fn cmp(&self, other: &Queue) -> Ordering {
+        let names =
+            |one: &Arc<str>, other: &Arc<str>| if Arc::ptr_eq(one, other) { Ordering::Equal } else { one.cmp(other) };
+        names(&self.broker, &other.broker).then_with(|| names(&self.topic, &other.topic)).then(self.id.cmp(&other.id))
+    }
+}
+
+impl PartialOrd for Queue {
+    fn partial_cmp(&self, other: &Queue) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

@@ -176,9 +176,7 @@ impl Producer {
             ..SendHeader::default()
         };
         let body = body_of(send.message, send.bytes as usize);
-        let mut command = Command::request(request::SEND_MESSAGE_V2).with_body(body);
-        header.encode(SendNames::V2, &mut command.ext);
-        command
+        Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body)
     }
 }
 

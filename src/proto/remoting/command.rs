@@ -133,6 +133,8 @@ impl Command {
                 return Err(EncodeError::NameTooLong(name.len()));
             }
         }
+        // Else a new buffer grows six times on the way.
+        out.reserve(USUAL_HEADER_LEN + body.len());
         let start = out.len();
         let members = Members {
             code: self.code,
@@ -151,6 +153,9 @@ impl Command {
         close_frame(out, start).map_err(EncodeError::FrameTooLong)
     }
 }
+
+/// Bytes of a frame without its body, about, if it is a send or a pull in JSON.
+const USUAL_HEADER_LEN: usize = 512;
 
 /// A command that has no form on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
