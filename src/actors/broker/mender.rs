@@ -21,6 +21,8 @@ use crate::store::{Opened, Store};
 const LIMIT: Duration = Duration::from_secs(3);
 /// How often a record is asked for before it is given up.
 const TRIES: u32 = 3;
+/// Questions in a row that a broker leaves unanswered before a round goes on without it.
+const FAILURES_MAX: u32 = 2;
 /// Pause before the others are asked again: one of them may be about to come back.
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -95,25 +97,26 @@ impl Actor for Mender {
     }
 }
 
-/// The other brokers during one round, by address. A bad sector may hold hundreds of records: each broker is connected to once,
-/// and one that fails is not waited for again.
-struct Others(Vec<(String, Link)>);
+/// The other brokers during one round. A bad sector may hold hundreds of records: a connection serves for all of them, and a
+/// broker that fails twice in a row is not waited for again. Once may be the fault of one record.
+struct Others(Vec<Other>);
 
-enum Link {
-    NotYet,
-    Open(OwnedConnection),
-    Failed,
+struct Other {
+    address: String,
+    connection: Option<OwnedConnection>,
+    failures: u32,
 }
 
 impl Others {
     fn at(addresses: impl IntoIterator<Item = String>) -> Others {
-        Others(addresses.into_iter().map(|address| (address, Link::NotYet)).collect())
+        Others(addresses.into_iter().map(|address| Other { address, connection: None, failures: 0 }).collect())
     }
 
     /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.
     async fn mend(&mut self, env: &Env, store: &Store, at: PhysicalOffset) -> Option<usize> {
-        for (other, link) in &mut self.0 {
-            let Some(record) = link.record(env, other, at).await else { continue };
+        for other in &mut self.0 {
+            let Some(record) = other.record(env, at).await else { continue };
+            let other = &other.address;
             match store.mend(at, &record).await {
                 Ok(true) => {
                     tracing::warn!(
@@ -131,19 +134,21 @@ impl Others {
     }
 }
 
-impl Link {
-    /// The bytes that the broker at `address` has at a position.
-    async fn record(&mut self, env: &Env, address: &str, at: PhysicalOffset) -> Option<Vec<u8>> {
-        if matches!(self, Link::NotYet) {
-            *self = catch_up::connect_to(env, address).await.map_or(Link::Failed, Link::Open);
+impl Other {
+    /// The bytes that it has at a position.
+    async fn record(&mut self, env: &Env, at: PhysicalOffset) -> Option<Vec<u8>> {
+        if self.failures >= FAILURES_MAX {
+            return None;
         }
-        let Link::Open(connection) = self else { return None };
+        self.failures += 1;
+        let connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => catch_up::connect_to(env, &self.address).await?,
+        };
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
         let view = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
-        let Ok(answer) = connection.call(&*env.clock, view, LIMIT).await else {
-            *self = Link::Failed;
-            return None;
-        };
+        let answer = connection.call(&*env.clock, view, LIMIT).await.ok()?;
+        (self.connection, self.failures) = (Some(connection), 0);
         (answer.code == response::SUCCESS).then_some(answer.body)
     }
 }
