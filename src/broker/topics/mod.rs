@@ -127,6 +127,7 @@ impl TopicTable {
                 table.put(TopicConfig { topic_name: name, ..config });
             }
         }
+        table.saved = table.changes.count;
         let mut made = false;
         for topic in system::boot_topics(boot) {
             table.own_system.insert(topic.name.clone());
@@ -306,7 +307,7 @@ impl TopicTable {
 
     /// The first so many [changes](TopicTable::changes) are on disk.
     pub fn on_saved(&mut self, changes: u64) {
-        self.saved = changes;
+        self.saved = self.saved.max(changes);
     }
 
     /// UPDATE_AND_CREATE_TOPIC and its list form: all are valid and take effect, or none does. The attributes of each
