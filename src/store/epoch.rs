@@ -12,10 +12,11 @@
 //! A master that starts has the id 0, so other digits mark the epoch of a promotion.
 
 use std::cmp::Ordering;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError};
+use super::config_file::{ConfigFile, ConfigLoadError, ConfigSaveError, Loaded};
 use crate::env::Disk;
 use crate::proto::body::HaRuntimeInfo;
 use crate::proto::ha::switch::{Epoch, MasterHandshake, EPOCHS_MAX};
@@ -268,6 +269,21 @@ impl EpochFile {
     pub fn open(disk: &Arc<dyn Disk>, root: &Path) -> Result<EpochFile, ConfigLoadError> {
         let (file, loaded) = ConfigFile::open(Arc::clone(disk), EpochFile::path(root), FILE_LEN_MAX, Epochs::decode)?;
         Ok(EpochFile { epochs: loaded.into_value().unwrap_or_default(), file })
+    }
+
+    /// What is wrong with the file of the store at `root`, whatever its backup holds: numbers and starts have to grow.
+    ///
+    /// # Errors
+    /// What the disk said.
+    pub fn fault(disk: &Arc<dyn Disk>, root: &Path) -> io::Result<Option<String>> {
+        let path = EpochFile::path(root);
+        match ConfigFile::open(Arc::clone(disk), path.clone(), FILE_LEN_MAX, Epochs::decode) {
+            // A save that was cut off leaves only the backup.
+            Ok((_, Loaded::Backup { main, .. })) => Ok(disk.exists(&path).then_some(main)),
+            Ok(_) => Ok(None),
+            Err(error @ ConfigLoadError::Unusable { .. }) => Ok(Some(error.to_string())),
+            Err(error) => Err(io::Error::other(error)),
+        }
     }
 
     /// The epochs as they were last saved.

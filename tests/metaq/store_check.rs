@@ -275,6 +275,8 @@ fn epochs_that_do_not_grow_are_damage() {
         let disk = mini_store();
         disk.put(root().join("epochFileCheckpoint"), format!("2\n0\n{epochs}\n").as_bytes());
         assert_eq!(check(&disk).count(Severity::Damage), damaged, "{epochs}");
+        disk.put(root().join("epochFileCheckpoint.bak"), b"1\n0\n1000-0\n");
+        assert_eq!(check(&disk).count(Severity::Damage), damaged, "{epochs} beside a good backup");
     }
 }
 

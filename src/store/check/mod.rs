@@ -67,15 +67,10 @@ pub fn check_store(disk: &Arc<dyn Disk>, root: &Path, options: &CheckOptions) ->
     queues.finish(&mut report)?;
     index::check(disk, &root.join("index"), options.index_geometry, &mut log, &mut report)?;
     check_checkpoint(&**disk, &root.join("checkpoint"), &mut report)?;
-    check_epochs(disk, root, &mut report);
-    Ok(report)
-}
-
-/// Numbers and starts of epochs grow, which reading them checks.
-fn check_epochs(disk: &Arc<dyn Disk>, root: &Path, report: &mut CheckReport) {
-    if let Err(error) = EpochFile::open(disk, root) {
-        report.damage(&EpochFile::path(root), 0, error.to_string());
+    if let Some(fault) = EpochFile::fault(disk, root)? {
+        report.damage(&EpochFile::path(root), 0, fault);
     }
+    Ok(report)
 }
 
 fn check_checkpoint(disk: &dyn Disk, path: &Path, report: &mut CheckReport) -> io::Result<()> {

@@ -289,6 +289,8 @@ impl QueueFiles {
 
     /// Brings a file of another length to that of all, as a crash may have left it.
     pub(crate) fn complete(&self, queue: &ConsumeQueue, base: u64) -> io::Result<()> {
+        // Its length is looked at when it is opened, and a reader may have done that.
+        self.opened().forget((queue.serial(), base));
         self.open(queue, base, true).map(|_| ())
     }
 
@@ -313,6 +315,7 @@ impl QueueFiles {
                 file.set_len(len - len % CQ_UNIT_SIZE as u64)?;
             }
             file.set_len(self.file_size)?;
+            self.note_unsynced(queue, base);
         }
         self.opened().put(key, Arc::clone(&file));
         Ok(file)

@@ -285,7 +285,7 @@ impl QueueReplay {
             self.extent.next = self.piece_at;
         }
         // Whether there is anything behind the end of a queue that was written to would take longer to find out than to clear it.
-        if self.touched || self.exit == Exit::Unclean && self.goes_on_behind(files, self.extent.next)? {
+        if self.touched || self.exit == Exit::Unclean && self.goes_on_behind(files, self.extent.next) {
             files.cut(&self.queue, self.extent.next * UNIT, &self.bases)?;
             self.bases.retain(|base| *base < self.extent.next * UNIT);
         }

@@ -66,10 +66,11 @@ impl QueueReplay {
 
     /// Whether the files hold something behind `end`: entries that reached the disk before a power cut took their records. Left
     /// there, they would be RocketMQ's next messages. Only a page is looked at, for a store may have a million idle queues.
-    pub(super) fn goes_on_behind(&self, files: &QueueFiles, end: u64) -> io::Result<bool> {
+    pub(super) fn goes_on_behind(&self, files: &QueueFiles, end: u64) -> bool {
         let mut page = [0; 4096];
-        let read = files.read(&self.queue, end * UNIT, &mut page)?;
-        Ok(page[..read].iter().any(|byte| *byte != 0) || self.bases.last().is_some_and(|base| *base > end * UNIT))
+        // What cannot be read there is best cleared too.
+        let is_clear = files.read(&self.queue, end * UNIT, &mut page).is_ok() && page == [0; 4096];
+        !is_clear || self.bases.last().is_some_and(|base| *base > end * UNIT)
     }
 
     /// The entry with this number in the files.
