@@ -8,7 +8,8 @@ use futures::FutureExt;
 use metaq::client::Client;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
-use metaq::proto::remoting::{own_request, Command};
+use metaq::proto::remoting::requests::GetMaxOffset;
+use metaq::proto::remoting::{own_request, request, Command};
 
 use super::client_support::{commits_are_consumed, produce, settle, Listening, Member};
 use super::slaves::{ask, in_sync, make_group, offsets};
@@ -116,12 +117,21 @@ async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], li
     has_what_was_committed(cluster, master, &committed).await
 }
 
-/// Offsets of the group's queues that it committed at a slave, and that the slave says its master does not have.
+/// Offsets of the group's queues that it committed at a slave, and that the slave says its master does not have. One above
+/// the end of the slave's queue is not promised to stay, and goes at the slave's next look.
 async fn kept(cluster: &Cluster, slave: NodeId) -> BTreeMap<i32, i64> {
     let answer = ask(cluster, slave, Command::request(own_request::GET_KEPT_OFFSETS)).await;
     let kept = answer.and_then(|answer| from_slice::<ConsumerOffsetSerializeWrapper>(&answer.body).ok());
     let key = ConsumerOffsetSerializeWrapper::key(TOPIC, GROUP);
-    kept.and_then(|mut kept| kept.offset_table.remove(&key)).unwrap_or_default()
+    let mut within = BTreeMap::new();
+    for (queue_id, offset) in kept.and_then(|mut kept| kept.offset_table.remove(&key)).unwrap_or_default() {
+        let end = GetMaxOffset { topic: TOPIC.into(), queue_id, committed: false };
+        let end = ask(cluster, slave, Command::request(request::GET_MAX_OFFSET).with_ext(&end)).await;
+        if end.and_then(|end| end.ext("offset")?.parse().ok()).is_some_and(|end: i64| offset <= end) {
+            within.insert(queue_id, offset);
+        }
+    }
+    within
 }
 
 fn consumed(world: &World) -> usize {

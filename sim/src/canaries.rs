@@ -68,6 +68,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::NeverSynced, "broker_async_power_cut", &["what is old enough to be synced is kept"]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
     // The last look that every run gets.
+    row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),
     row(Canary::RebuiltWithoutTag, "broker_kill", &[SOUND]),
     row(Canary::ExpiredSegmentsHeld, "replication_expired", &["nothing piles up"]),
     row(Canary::SlaveNeverRests, "replication", &["nobody connects without a pause"]),

@@ -199,6 +199,8 @@ pub enum Canary {
     ExpiredSegmentsHeld,
     /// A slave whose master cannot be reached tries again at once.
     SlaveNeverRests,
+    /// The answer to a send names the first queue, whichever has the message.
+    AnswerNamesFirstQueue,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -278,6 +278,7 @@ impl Drive {
         self.trace.note(self.node, "disk replaced", &[], "");
         let mut state = self.lock();
         state.tree = Tree::new();
+        state.tree.has_lied = state.faults.lies;
         state.locks.clear();
     }
 

@@ -174,8 +174,6 @@ fn lie(world: &World, node: NodeId, lasts: Duration, down: Duration) -> bool {
         world.later(lasts, move |world| {
             // What a power cut took meanwhile is gone as well.
             world.disk(node).lie(false);
-            // Also of a disk that was put in meanwhile.
-            world.doubt(node);
             if world.is_alive(node) {
                 world.power_cut(node);
                 world.later(down, move |world| world.boot(node));

@@ -44,13 +44,14 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
 /// record, the last reading may pass it over as a consumer may.
 fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId], spoiled: bool) -> Vec<Event> {
     let mut history = world.history().events();
-    let was_cut = |node: &NodeId| !world.noted(*node, |noted| (noted.what == "power cut").then_some(())).is_empty();
-    let loses =
-        plan.may_lose() || history.contains(&Event::MayLose) || !plan.is_sync_flush() && brokers.iter().any(was_cut);
-    let names: Vec<String> = brokers.iter().map(|node| world.name(*node)).collect();
+    let was_cut = |node: &NodeId| {
+        !world.noted(*node, |noted| matches!(noted.what, "power cut" | "os crash").then_some(())).is_empty()
+    };
+    let loses = |node: &&NodeId| plan.may_lose() || !plan.is_sync_flush() && was_cut(node);
+    let losers: Vec<String> = brokers.iter().filter(loses).map(|node| world.name(*node)).collect();
     for event in &mut history {
         match event {
-            Event::Down(name) if loses && names.iter().any(|broker| **broker == **name) => *event = Event::MayLose,
+            Event::Down(name) if losers.iter().any(|broker| **broker == **name) => *event = Event::MayLose,
             Event::Found(message, place) if spoiled => *event = Event::Consumed("".into(), *message, place.clone()),
             _ => {}
         }

@@ -14,6 +14,9 @@ pub(super) type Breaks = BTreeMap<(NodeId, NodeId), u64>;
 impl World {
     /// Shuts one direction for a fault of this kind. Several faults may shut the same link; the last to end opens it.
     pub fn shut_link(&self, from: NodeId, to: NodeId, state: LinkState, kind: &'static str) {
+        if self.is_linked(from, to) {
+            self.connections_broken(from, to);
+        }
         self.disturbed().entry((from, to)).or_default().push((state, kind));
         self.set_link(from, to);
     }
@@ -34,7 +37,7 @@ impl World {
         *self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).entry((a.min(b), a.max(b))).or_default() += 1;
     }
 
-    /// How often faults took the connections between two nodes away, while packets went on passing.
+    /// How often faults took the connections between two nodes away, or shut an open link: what who looks now and then may miss.
     pub fn breaks(&self, a: NodeId, b: NodeId) -> u64 {
         self.0.breaks.lock().unwrap_or_else(PoisonError::into_inner).get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
     }

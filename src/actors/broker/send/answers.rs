@@ -8,6 +8,7 @@ use crate::actors::broker::shared::{Settings, Shared};
 use crate::actors::log_writer::{Appended, Durability};
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
+use crate::env::Canary;
 use crate::proto::message::{ids, RecallHandle};
 use crate::proto::remoting::{response, ExtSink, ResponseFrame};
 use crate::store::deduplication::Repeated;
@@ -76,6 +77,7 @@ fn write_stored(
         return Err(BrokerError::StoreFailed { what });
     };
     let queue_id = repeated.map_or(i64::from(answer.queue_id), |repeated| i64::from(repeated.queue_id));
+    let queue_id = if shared.env.canary(Canary::AnswerNamesFirstQueue) { 0 } else { queue_id };
     let recall_handle = answer.recall_handle.as_deref().and_then(|handle| handle_of(handle, repeated));
     let reply = answer.reply;
     let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| {
