@@ -25,6 +25,8 @@ use scene::Scene;
 type Check = (&'static str, fn(Arc<Scene>) -> LocalBoxFuture<'static, ()>);
 
 const AT_A_TIME: usize = 8;
+/// Compressing megabytes keeps the one thread for seconds on a busy machine, and the requests of other checks would time out.
+const ALONE: &str = "big";
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
@@ -39,7 +41,9 @@ async fn main() -> ExitCode {
     let planned: Vec<Check> = checks.into_iter().filter(|(name, _)| is_wanted(name)).collect();
     let names: Vec<&str> = planned.iter().map(|(name, _)| *name).collect();
     println!("plan {}", names.join(" "));
-    let passed: Vec<bool> = stream::iter(planned).map(run).buffer_unordered(AT_A_TIME).collect().await;
+    let (alone, together): (Vec<Check>, Vec<Check>) = planned.into_iter().partition(|(name, _)| *name == ALONE);
+    let together = stream::iter(together).map(run).buffer_unordered(AT_A_TIME);
+    let passed: Vec<bool> = together.chain(stream::iter(alone).then(run)).collect().await;
     if passed.into_iter().all(|passed| passed) {
         ExitCode::SUCCESS
     } else {

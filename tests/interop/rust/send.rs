@@ -161,12 +161,11 @@ async fn ordered(scene: Arc<Scene>) {
 async fn big(scene: Arc<Scene>) {
     let topic = scene.topic().await;
     let text: Vec<u8> = (0..1_000_000_u32).map(|at| b'a' + (at % 23) as u8).collect();
-    let mut noise = vec![0; 3_000_000];
-    noise
-        .chunks_mut(8)
-        .for_each(|chunk| chunk.copy_from_slice(&real::env().rng.next_u64().to_be_bytes()[..chunk.len()]));
+    let rng = real::env().rng;
+    let noise: Vec<u8> = (0..3_000_000 / 8).flat_map(|_| rng.next_u64().to_be_bytes()).collect();
     for kind in [CompressionType::Zlib, CompressionType::Lz4, CompressionType::Zstd] {
-        let producer = scene.client().producer("P_".to_owned() + &scene.group()).compress_with(kind).start().unwrap();
+        let producer = scene.client().producer("P_".to_owned() + &scene.group());
+        let producer = producer.compress_with(kind).timeout(LIMIT).start().unwrap();
         sent(producer.send(Message::new(&topic, text.clone()).tag("text")).await);
         sent(producer.send(Message::new(&topic, noise.clone()).tag("noise")).await);
     }
