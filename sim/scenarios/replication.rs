@@ -18,11 +18,11 @@ use crate::history::Event;
 use crate::judge::{judge, unsafe_for};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{log_length, logs_become_equal, send_junk};
+use crate::replicas::{empty_refusing_slaves, log_length, logs_become_equal, send_junk};
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::{begin_faults, Bounds, GIVING_UP};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
@@ -149,6 +149,7 @@ pub(super) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(faults_end.saturating_sub(world.now())).await;
     world.note(NodeId::WORLD, "healing", &[], "");
     faults::heal(&world);
+    world.spawn_here(empty_refusing_slaves(cluster.clone()));
     routes_are_true(&cluster, bounds.registered).await?;
     let all: Vec<usize> = (0..plan.brokers).collect();
     all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
@@ -163,6 +164,8 @@ pub(super) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
             cluster.replace_by(slave).await;
         }
     }
+    // A registration of the dead master that is still on its way takes the place once more, until the new one's next.
+    world.sleep(GIVING_UP).await;
     routes_are_true(&cluster, bounds.registered).await?;
     cluster.find_all().await;
     judge_replaced(&plan, &world)

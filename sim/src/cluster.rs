@@ -400,7 +400,7 @@ async fn failure_before_stop(running: &BrokerHandle, asked_to_stop: oneshot::Rec
 /// A process has ended by itself: a broken promise, unless its disk is to blame. A disk that may have lost anything is
 /// replaced then.
 fn ended(world: &World, node: NodeId, violation: Violation) {
-    let doubted = world.take_doubt(node) || world.disk(node).has_lied();
+    let doubted = world.disk(node).has_lied();
     if !doubted && !world.is_excused(node) {
         return world.violated(violation);
     }

@@ -23,6 +23,8 @@ use crate::inspect::{same_log, Segments};
 use crate::world::{Life, NodeId, World};
 
 const LOG: &str = "/data/store/commitlog";
+/// How often an operator looks at slaves.
+const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 
 /// Every slave's log becomes its master's, byte for byte, within `limit`. Nothing may be sent meanwhile.
 ///
@@ -30,24 +32,33 @@ const LOG: &str = "/data/store/commitlog";
 /// The first slave of which it does not.
 pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(), Violation> {
     let world = &cluster.world;
-    let mut deadline = world.now() + limit;
+    let deadline = world.now() + limit;
     for slave in &cluster.slaves {
         while let Err(finding) = compare(cluster, slave) {
             if world.now() > deadline {
-                // A disk that lied may have kept the log and lost its epochs. The slave asks for an empty store, and gets one.
-                if !(world.disk(slave.node).has_lied() && refuses(cluster, slave.node).await) {
-                    return Err(Violation::new("slaves get their master's log", finding));
-                }
-                world.kill(slave.node);
-                world.disk(slave.node).wipe();
-                world.boot(slave.node);
-                deadline = world.now() + limit;
+                return Err(Violation::new("slaves get their master's log", finding));
             }
             world.sleep(Duration::from_millis(500)).await;
         }
     }
     world.note(NodeId::WORLD, "logs are equal", &[], "");
     Ok(())
+}
+
+/// What an operator does after the faults. A disk that lied may have kept the log and lost its epochs: the slave then asks for
+/// an empty store, and gets one.
+pub async fn empty_refusing_slaves(cluster: Cluster) {
+    let world = &cluster.world;
+    loop {
+        world.sleep(OPERATOR_ROUND).await;
+        for node in cluster.slaves.iter().map(|slave| slave.node) {
+            if world.disk(node).has_lied() && refuses(&cluster, node).await && world.is_alive(node) {
+                world.kill(node);
+                world.disk(node).wipe();
+                world.boot(node);
+            }
+        }
+    }
 }
 
 /// Whether a slave says that it will not follow its master.

@@ -27,7 +27,7 @@ pub struct Bounds {
 }
 
 /// TCP ends a connection this long after the first byte that nobody acknowledged.
-const GIVING_UP: Duration = Duration::from_secs(16);
+pub const GIVING_UP: Duration = Duration::from_secs(16);
 /// A NameServer forgets a broker after this long and looks every 5 s.
 const EXPIRY: Duration = Duration::from_secs(120);
 const SCAN: Duration = Duration::from_secs(5);

@@ -180,6 +180,8 @@ impl Inode {
         self.forget(self.changes.len());
         self.lost.clear();
         self.cache = self.durable.clone();
+        // It was the kernel that knew of a failed write-back.
+        self.error_told = true;
     }
 
     /// Changes one bit on the device and in the cache.

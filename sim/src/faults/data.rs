@@ -169,8 +169,6 @@ fn lie(world: &World, node: NodeId, lasts: Duration, down: Duration) -> bool {
     let allowed = world.with_atlas(|atlas| atlas.may_destroy_all(node));
     if allowed {
         world.disk(node).lie(true);
-        // Another fault may cut the power before this one does.
-        world.doubt(node);
         world.later(lasts, move |world| {
             // What a power cut took meanwhile is gone as well.
             world.disk(node).lie(false);
@@ -191,12 +189,9 @@ fn swap(world: &World, nodes: [NodeId; 2], down: Duration) -> bool {
     });
     if allowed {
         marks::mattered("disks_swapped");
-        nodes.iter().for_each(|node| world.kill(*node));
+        // What a kernel knows of a disk does not travel with it: cached pages, and errors that it has yet to tell.
+        nodes.iter().for_each(|node| world.os_crash(*node));
         world.disk(one).swap_with(&world.disk(other));
-        // A disk that has lied does so in its new machine too.
-        if nodes.map(|node| world.take_doubt(node)).contains(&true) {
-            nodes.iter().for_each(|node| world.doubt(*node));
-        }
         world.later(down, move |world| nodes.iter().for_each(|node| world.boot(*node)));
     }
     allowed

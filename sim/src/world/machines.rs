@@ -166,17 +166,6 @@ impl World {
         self.change(node, |n| std::mem::take(&mut n.excuses) > 0)
     }
 
-    /// Anything that a node's disk had may be gone: if its process does not start from what is left, somebody puts an empty
-    /// one in.
-    pub fn doubt(&self, node: NodeId) {
-        self.change(node, |n| n.doubted = true);
-    }
-
-    /// Ends [`World::doubt`]; true if there was one.
-    pub fn take_doubt(&self, node: NodeId) -> bool {
-        self.change(node, |n| std::mem::take(&mut n.doubted))
-    }
-
     /// Which life of its process a node lives, from 1 on.
     pub fn incarnation(&self, node: NodeId) -> u64 {
         self.with(node, |n| n.incarnation)

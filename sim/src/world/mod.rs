@@ -106,7 +106,6 @@ struct Node {
     excuses: u32,
     /// The life of its process in which the last of them ended.
     excused_life: Option<u64>,
-    doubted: bool,
 }
 
 /// Starts a machine's process anew.
@@ -218,7 +217,6 @@ impl World {
                 stopped: false,
                 excuses: 0,
                 excused_life: None,
-                doubted: false,
             },
         );
         node
