@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::process::Process;
 use super::{text, ANY, SMALL};
-use crate::cluster::support::until;
+use crate::cluster::support::{free_port, until};
 
 /// A NameServer, a master that waits for two copies, and two slaves.
 pub struct Group {
@@ -50,7 +50,7 @@ impl Group {
 
     pub fn start_member(&mut self, id: u64) {
         let (data, id_text) = (self.data(id), id.to_string());
-        let listen = self.addresses.get(&id).map_or(ANY, String::as_str).to_owned();
+        let listen = self.addresses.entry(id).or_insert_with(|| format!("127.0.0.1:{}", free_port())).clone();
         let mut args = vec!["broker", "-n", &self.nameservers, "--listen", &listen, "--data", text(&data)];
         args.extend(["--broker-id", &id_text, "--set", "brokerName=broker-a", "--set", "defaultTopicQueueNums=4"]);
         args.extend(["--set", "inSyncReplicas=2"]);
@@ -60,9 +60,6 @@ impl Group {
         args.extend(self.settings.iter().flat_map(|setting| ["--set", setting]));
         args.extend(SMALL);
         let mut member = Process::start(&args);
-        let line = member.line("broker ");
-        let address = line.split_whitespace().next().unwrap().trim_end_matches(',').to_owned();
-        self.addresses.insert(id, address);
         member.line("ready");
         self.members.insert(id, member);
     }

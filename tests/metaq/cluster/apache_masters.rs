@@ -14,8 +14,8 @@ use metaq::proto::PhysicalOffset;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::replication::{free_port, send_many};
-use super::support::{bodies, until, Broker, ClientService};
+use super::replication::send_many;
+use super::support::{bodies, free_port, until, Broker, ClientService};
 
 const FILE: usize = 16384;
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
@@ -68,7 +68,7 @@ impl Apache {
     }
 
     async fn slave_settings(&self) -> String {
-        let (nameserver, port) = (self.address, free_port().await);
+        let (nameserver, port) = (self.address, free_port());
         format!("{SMALL_FILES}brokerRole=SLAVE\nbrokerId=1\nnamesrvAddr={nameserver}\nhaListenPort={port}\n")
     }
 }
@@ -102,7 +102,7 @@ async fn some_log() -> Vec<u8> {
 
 /// The log of a broker after this.
 async fn log_after(work: impl AsyncFnOnce(&Broker)) -> Vec<u8> {
-    let source = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port().await)).await;
+    let source = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
     work(&source).await;
     let end = source.handle().shared().store.end().0 as usize;
     let (directory, _) = source.stop_and_keep().await;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use metaq::actors::ha::{FollowState, HaStatus};
@@ -12,30 +11,18 @@ use metaq::proto::remoting::response;
 use metaq::proto::PhysicalOffset;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 
-use super::support::{bodies, send_command, until, Broker};
+use super::support::{bodies, free_port, send_command, until, Broker};
 
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
 
-/// A port that nobody has. By default slaves are served a port above that for clients, which another test may have.
-pub async fn free_port() -> u16 {
-    // Below the ports that the system gives out, or another test's connection may take it while a broker restarts.
-    static TRIED: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let port = 12_000 + ((std::process::id() * 500 + TRIED.fetch_add(1, Ordering::Relaxed)) % 7_000) as u16;
-        if TcpListener::bind(("127.0.0.1", port)).await.is_ok() {
-            return port;
-        }
-    }
-}
-
 async fn master(settings: &str) -> Broker {
-    Broker::start(&format!("{SMALL_FILES}haListenPort={}\n{settings}", free_port().await)).await
+    Broker::start(&format!("{SMALL_FILES}haListenPort={}\n{settings}", free_port())).await
 }
 
 async fn slave_settings(master: &Broker, id: u64) -> String {
-    let (address, port) = (ha_address(master), free_port().await);
+    let (address, port) = (ha_address(master), free_port());
     format!(
         "{SMALL_FILES}brokerRole=SLAVE\nbrokerId={id}\nhaListenPort={port}\nhaMasterAddress={address}\n\
          slaveReadEnable=true\n"
@@ -99,7 +86,7 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
 
 #[tokio::test]
 async fn rol_5_a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
-    let port = free_port().await;
+    let port = free_port();
     let master = Broker::start(&format!("{SMALL_FILES}haListenPort={port}\n")).await;
     send_many(&master, 0, 30).await;
     let settings = slave_settings(&master, 1).await;
@@ -136,7 +123,7 @@ async fn a_slave_refuses_a_master_that_has_lost_what_was_confirmed() {
 inSyncReplicas=2
 brokerRole=SYNC_MASTER
 ",
-        free_port().await
+        free_port()
     );
     let master = Broker::start(&settings).await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
@@ -171,7 +158,7 @@ brokerRole=SYNC_MASTER
 /// REP-2: what a slave lacks has expired: it begins anew with the oldest file instead of waiting for ever.
 #[tokio::test]
 async fn a_slave_that_was_away_for_too_long_begins_anew() {
-    let master = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port().await)).await;
+    let master = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
     send_many(&master, 0, 40).await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;

@@ -22,8 +22,7 @@ use metaq::proto::remoting::requests::{
 use metaq::proto::remoting::{own_request, request, response, Command, Language, Response};
 use tempfile::TempDir;
 
-use super::replication::free_port;
-use super::support::{bodies, messages, send_command, until, Broker, Client, ClientService};
+use super::support::{bodies, free_port, messages, send_command, until, Broker, Client, ClientService};
 use super::transactions::{end, send_half, COMMIT, ROLLBACK};
 
 const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
@@ -49,7 +48,7 @@ impl Cluster {
 
     async fn broker(&self, settings: &str) -> Broker {
         // What the settings say themselves comes later, and counts.
-        let port = format!("haListenPort={}\n{settings}", free_port().await);
+        let port = format!("haListenPort={}\n{settings}", free_port());
         Broker::start(&self.settings(&port)).await
     }
 

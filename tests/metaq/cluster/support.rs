@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -373,4 +374,16 @@ impl Service for ClientService {
     fn submit(&self, _: &mut (), _: &mut Output) {}
 
     fn disconnected(&self, (): ()) {}
+}
+
+/// A port that nobody has, nor its neighbours on which a broker listens as well: two below and one above.
+pub fn free_port() -> u16 {
+    // Below the ports that the system gives out, or another test's connection may take it while a broker restarts.
+    static TRIED: AtomicU32 = AtomicU32::new(0);
+    loop {
+        let port = 12_002 + 4 * ((std::process::id() * 500 + TRIED.fetch_add(1, Ordering::Relaxed)) % 4_000) as u16;
+        if (port - 2..=port + 1).all(|port| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok()) {
+            return port;
+        }
+    }
 }
