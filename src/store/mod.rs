@@ -54,7 +54,7 @@ pub use deduplication::{Deduplication, UniqueSend};
 pub use dispatcher::{Dispatched, Dispatcher};
 pub use error::{OpenError, Refusal, StoreError};
 pub use handle::{Statistics, Store};
-pub use index::{key_hashes, KeyHashes};
+pub use index::{key_hashes, KeyHasher, KeyHashes};
 pub use options::{FlushMode, StoreOptions};
 pub use query::QueryAnswer;
 pub use read::{EntryForFilter, MessageFilter, Portion, ReadLimits, ReadOutcome, ReadStatus};

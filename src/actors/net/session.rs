@@ -24,9 +24,9 @@ use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
 /// Bytes asked for in one read. With 16 KiB one client with 64 sends in flight costs 13 % more CPU; with 256 KiB all of them
 /// come at once, and client and server wait for each other in turn.
 const READ_BYTES: usize = 64 * 1024;
-/// Bytes asked for while a frame of more than [`LARGE_FRAME`] bytes is coming in, as of batches. Each read ends within a
-/// frame, which is copied once more then.
-const READ_BYTES_OF_LARGE: usize = 256 * 1024;
+/// Bytes asked for while frames have more than [`LARGE_FRAME`] bytes, as those of batches. Each read is answered by a write that
+/// wakes the client, so less costs CPU; with 256 KiB the two wait for each other in turn again.
+const READ_BYTES_OF_LARGE: usize = 144 * 1024;
 const LARGE_FRAME: usize = 8 * 1024;
 /// Unwritten bytes above which a session stops reading requests: the peer does not take its answers.
 const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
@@ -107,6 +107,7 @@ impl<S: Service> Session<S> {
             written: 0,
             partial: Vec::new(),
             backlog: false,
+            large: false,
             calls: Calls::new(),
             next_opaque: 1,
             serialization: Serialization::Json,
@@ -130,6 +131,8 @@ struct Running<S: Service> {
     partial: Vec<u8>,
     /// `partial` may hold complete frames.
     backlog: bool,
+    /// The last frame had more than [`LARGE_FRAME`] bytes.
+    large: bool,
     /// Requests to the peer that wait for their answers.
     calls: Calls,
     next_opaque: i32,
@@ -283,7 +286,7 @@ impl<S: Service> Running<S> {
             return Ok(false);
         }
         READ_BUFFER.with_borrow_mut(|buffer| {
-            let wanted = if self.partial.len() > LARGE_FRAME { READ_BYTES_OF_LARGE } else { READ_BYTES };
+            let wanted = if self.large || self.partial.len() > LARGE_FRAME { READ_BYTES_OF_LARGE } else { READ_BYTES };
             let read = match self.session.stream.poll_read(cx, &mut buffer[..wanted]) {
                 Poll::Ready(Ok(0)) => return Err(End::Closed),
                 Poll::Ready(Ok(read)) => read,
@@ -357,7 +360,7 @@ impl<S: Service> Running<S> {
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
         head.read(frame.serialization, frame.header)
             .map_err(|error| malformed("a header that cannot be read", format!("header cannot be read: {error}")))?;
-        self.serialization = frame.serialization;
+        (self.serialization, self.large) = (frame.serialization, frame.len > LARGE_FRAME);
         if !head.is_response() {
             return self
                 .session

@@ -20,26 +20,27 @@ pub struct IdError {
 /// The offset message id of the record at `at` of the broker reached at `host`: address, i32 port and i64 offset in
 /// upper-case hex. Clients find a message's broker from it.
 pub fn offset_message_id(host: SocketAddr, at: PhysicalOffset) -> String {
-    let mut id = String::with_capacity(OFFSET_ID_V6_LEN);
-    push_offset_message_id(&mut id, host, at);
-    id
+    offset_message_ids(&mut Vec::new(), host, std::iter::once(at)).to_owned()
 }
 
-/// Adds an id to those of a batch, which are all of one broker and joined by `,`.
-pub fn push_next_offset_message_id(ids: &mut String, host: SocketAddr, at: PhysicalOffset) {
-    let len = if host.is_ipv4() { OFFSET_ID_V4_LEN } else { OFFSET_ID_V6_LEN };
-    if ids.len() < len {
-        return push_offset_message_id(ids, host, at);
+/// The ids of a batch, which are all of one broker, joined by `,`. `room` is where they are made.
+pub fn offset_message_ids(room: &mut Vec<u8>, host: SocketAddr, records: impl Iterator<Item = PhysicalOffset>) -> &str {
+    room.clear();
+    let port = hex_digits(u32::from(host.port())).to_be_bytes();
+    for at in records {
+        match host.ip() {
+            IpAddr::V4(address) => room.extend_from_slice(&hex_digits(address.to_bits()).to_be_bytes()),
+            IpAddr::V6(address) => {
+                room.extend_from_slice(&long_hex_digits((address.to_bits() >> 64) as u64));
+                room.extend_from_slice(&long_hex_digits(address.to_bits() as u64));
+            }
+        }
+        room.extend_from_slice(&port);
+        room.extend_from_slice(&long_hex_digits(at.0));
+        room.push(b',');
     }
-    ids.push(',');
-    ids.extend_from_within(..len - 16);
-    push_hex(ids, at.0, 16);
-}
-
-fn push_offset_message_id(out: &mut String, host: SocketAddr, at: PhysicalOffset) {
-    push_address(out, host.ip());
-    push_hex(out, u64::from(host.port()), 8);
-    push_hex(out, at.0, 16);
+    room.pop();
+    std::str::from_utf8(room).expect("digits are text")
 }
 
 /// Appends an address in upper-case hex, 8 or 32 digits.
@@ -57,9 +58,12 @@ pub(super) fn push_address(out: &mut String, address: IpAddr) {
 /// piece: one or two ids are made per message.
 #[inline(always)]
 pub(super) fn push_hex(out: &mut String, value: u64, digits: usize) {
-    let text =
-        (u128::from(hex_digits((value >> 32) as u32)) << 64 | u128::from(hex_digits(value as u32))).to_be_bytes();
-    out.push_str(&std::str::from_utf8(&text).expect("digits are text")[16 - digits.min(16)..16]);
+    out.push_str(&std::str::from_utf8(&long_hex_digits(value)).expect("digits are text")[16 - digits.min(16)..16]);
+}
+
+#[inline(always)]
+fn long_hex_digits(value: u64) -> [u8; 16] {
+    (u128::from(hex_digits((value >> 32) as u32)) << 64 | u128::from(hex_digits(value as u32))).to_be_bytes()
 }
 
 /// The eight digits of a number, a byte each, all made at once.
@@ -104,9 +108,7 @@ mod tests {
         for (host, at, id) in [v4, v6] {
             let (host, at) = (host.parse().unwrap(), PhysicalOffset(at));
             assert_eq!(offset_message_id(host, at), id);
-            let mut batch = String::new();
-            (0..2).for_each(|_| push_next_offset_message_id(&mut batch, host, at));
-            assert_eq!(batch, format!("{id},{id}"));
+            assert_eq!(offset_message_ids(&mut b"old".to_vec(), host, [at; 2].into_iter()), format!("{id},{id}"));
             assert_eq!(parse_offset_message_id(id), Ok((host, at)));
             assert_eq!(parse_offset_message_id(&id.to_lowercase()), Ok((host, at)));
         }

@@ -117,11 +117,13 @@ impl<'a> Iterator for Pairs<'a> {
     #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         while !self.rest.is_empty() {
-            let (segment, behind) =
-                self.rest.split_at(position(VALUE_END, self.rest.as_bytes()).unwrap_or(self.rest.len()));
-            self.rest = behind.strip_prefix(VALUE_END).unwrap_or(behind);
-            if let Some(pair) = pair(segment) {
-                return Some(pair);
+            // One pass: to the end of the name, and from there to the end of the value.
+            let text = std::mem::take(&mut self.rest);
+            let name_end = words::position(text.as_bytes(), [NAME_END as u8, VALUE_END as u8])?;
+            let end = position(VALUE_END, &text.as_bytes()[name_end..]).map_or(text.len(), |len| name_end + len);
+            self.rest = text.get(end + 1..).unwrap_or_default();
+            if name_end > 0 && end > name_end + 1 {
+                return Some((&text[..name_end], &text[name_end + 1..end]));
             }
         }
         None

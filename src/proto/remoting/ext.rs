@@ -136,14 +136,22 @@ pub trait ExtSink {
     /// Adds a field.
     fn put_str(&mut self, name: &'static str, value: &str);
 
+    /// Adds a field whose value holds nothing that JSON would have to escape.
+    #[inline(always)]
+    fn put_plain(&mut self, name: &'static str, value: &str) {
+        self.put_str(name, value);
+    }
+
     /// Adds a field that holds a number.
+    #[inline(always)]
     fn put_i64(&mut self, name: &'static str, value: i64) {
-        self.put_str(name, itoa::Buffer::new().format(value));
+        self.put_plain(name, itoa::Buffer::new().format(value));
     }
 
     /// Adds a field that holds a truth.
+    #[inline(always)]
     fn put_bool(&mut self, name: &'static str, value: bool) {
-        self.put_str(name, if value { "true" } else { "false" });
+        self.put_plain(name, if value { "true" } else { "false" });
     }
 }
 

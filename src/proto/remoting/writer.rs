@@ -158,13 +158,8 @@ impl ExtSink for ExtWriter<'_> {
     }
 
     #[inline(always)]
-    fn put_i64(&mut self, name: &'static str, value: i64) {
-        self.put_with(name, itoa::Buffer::new().format(value), push_plain);
-    }
-
-    #[inline(always)]
-    fn put_bool(&mut self, name: &'static str, value: bool) {
-        self.put_with(name, if value { "true" } else { "false" }, push_plain);
+    fn put_plain(&mut self, name: &'static str, value: &str) {
+        self.put_with(name, value, push_plain);
     }
 }
 

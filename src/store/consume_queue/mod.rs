@@ -151,16 +151,17 @@ impl ConsumeQueue {
         self.next.store(next, Ordering::Relaxed);
     }
 
-    /// Adds the entry with number `at`, which is the tail's end. Returns how many entries are to be written to the
-    /// queue's files.
-    pub(crate) fn push(&self, at: u64, entry: &QueueEntry) -> usize {
+    /// Adds entries with their numbers, the first being the tail's end. Returns how many entries were to be written to the
+    /// queue's files before, and how many are now.
+    pub(crate) fn push(&self, entries: impl IntoIterator<Item = (u64, QueueEntry)>) -> (usize, usize) {
         let mut tail = self.tail();
         // A deleted topic takes its queues' entries with it.
         if self.is_deleted() {
-            return 0;
+            return (0, 0);
         }
-        tail.push(at, entry);
-        tail.unwritten()
+        let before = tail.unwritten();
+        entries.into_iter().for_each(|(at, entry)| tail.push(at, &entry));
+        (before, tail.unwritten())
     }
 
     /// Makes everything below `max` visible and wakes who waited for it.

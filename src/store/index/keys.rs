@@ -75,16 +75,7 @@ pub type KeyHashes = SmallVec<[u32; 4]>;
 /// of it.
 #[inline]
 pub fn key_hashes<T: AsRef<[u8]>>(topic: &str, unique_key: Option<T>, keys: Option<T>) -> KeyHashes {
-    let (hasher, mut hashes) = (KeyHasher::new(topic), KeyHashes::new());
-    if let Some(key) = unique_key.filter(|key| !key.as_ref().is_empty()) {
-        hashes.push(hasher.hash(key));
-    }
-    if let Some(keys) = keys {
-        let keys = keys.as_ref().split(|byte| *byte == b' ').filter(|key| !key.is_empty());
-        hashes.extend(keys.map(|key| hasher.hash(key)));
-        remove_repeats(&mut hashes);
-    }
-    hashes
+    KeyHasher::new(topic).hashes(unique_key, keys)
 }
 
 fn each_key<'a>(unique_key: Option<&'a str>, keys: Option<&'a str>) -> impl Iterator<Item = &'a str> {
@@ -97,13 +88,30 @@ pub fn key_hash(topic: &str, key: &str) -> u32 {
 }
 
 /// Java's string hash of `topic#…`, ready to go on with a key.
-struct KeyHasher {
+pub struct KeyHasher {
     prefix: i32,
 }
 
 impl KeyHasher {
-    fn new(topic: &str) -> KeyHasher {
+    /// For the messages of a topic.
+    #[inline]
+    pub fn new(topic: &str) -> KeyHasher {
         KeyHasher { prefix: hash::extend(hash::java_hash(topic), "#") }
+    }
+
+    /// As [`key_hashes`].
+    #[inline]
+    pub fn hashes<T: AsRef<[u8]>>(&self, unique_key: Option<T>, keys: Option<T>) -> KeyHashes {
+        let mut hashes = KeyHashes::new();
+        if let Some(key) = unique_key.filter(|key| !key.as_ref().is_empty()) {
+            hashes.push(self.hash(key));
+        }
+        if let Some(keys) = keys {
+            let keys = keys.as_ref().split(|byte| *byte == b' ').filter(|key| !key.is_empty());
+            hashes.extend(keys.map(|key| self.hash(key)));
+            remove_repeats(&mut hashes);
+        }
+        hashes
     }
 
     /// Never negative: the one hash whose negative is itself counts as 0 (IDX-4).

@@ -21,7 +21,7 @@ mod service;
 
 pub(crate) use feed::Fed;
 pub use file::{IndexFile, IndexFileError, IndexFull};
-pub use keys::{key_hash, key_hashes, IndexRecord, KeyHashes};
+pub use keys::{key_hash, key_hashes, IndexRecord, KeyHasher, KeyHashes};
 pub use layout::{IndexEntry, IndexGeometry, IndexHeader, IndexHeaderError, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE};
 pub use load::IndexLoadReport;
 pub use merge::Progress;

@@ -303,7 +303,7 @@ impl QueueReplay {
         }
         self.queue.restore(self.extent, self.bases.first().copied());
         for (number, entry) in (self.extent.next..).zip(QueueEntry::decode_all(&waiting)) {
-            self.queue.push(number, &entry);
+            self.queue.push([(number, entry)]);
         }
         self.queue.set_next(next);
         self.queue.publish(next);

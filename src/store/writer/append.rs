@@ -189,11 +189,7 @@ impl LogWriter {
         if let Some(Ok(last)) = results.last() {
             (self.last_record, self.last_store_time) = (last.physical.0, last.store_time);
         }
-        for (item, result) in items[run.first..].iter().zip(&results[run.first..]) {
-            if let Ok(stored) = result {
-                self.enqueue(item, stored, bytes);
-            }
-        }
+        self.enqueue(&items[run.first..results.len()], &results[run.first..], bytes);
         self.feed_index(&items[run.first..], &results[run.first..]);
         let counters = &self.store.counters;
         counters.messages_appended.fetch_add((results.len() - run.first) as u64, Ordering::Relaxed);
@@ -211,24 +207,37 @@ impl LogWriter {
         }));
     }
 
-    /// Adds the entry of a written record to its queue, to become visible when the record is confirmed.
-    fn enqueue(&mut self, item: &AppendItem, stored: &Stored, bytes: &[u8]) {
-        if !derive::has_entry(sys_flag(&bytes[item.start..])) {
-            return;
+    /// Adds the entries of written records to their queues, those of neighbours with one queue at once.
+    fn enqueue(&mut self, items: &[AppendItem], results: &[AppendResult], bytes: &[u8]) {
+        let mut results = results.iter();
+        for items in items.chunk_by(|one, next| Arc::ptr_eq(&one.queue, &next.queue)) {
+            let entries = items.iter().zip(&mut results).filter_map(|(item, result)| {
+                let stored = result.as_ref().ok().filter(|_| derive::has_entry(sys_flag(&bytes[item.start..])))?;
+                let entry = derive::entry(stored.physical, item.len as u32, item.tags_code, stored.store_time);
+                Some((stored.queue_offset.0, entry))
+            });
+            self.add_entries(&items[0].queue, entries);
         }
-        let number = stored.queue_offset.0;
-        let entry = derive::entry(stored.physical, item.len as u32, item.tags_code, stored.store_time);
-        self.add_entry(&item.queue, number, &entry);
     }
 
-    /// Adds an entry to its queue, to become visible when its record is confirmed.
-    pub(super) fn add_entry(&mut self, queue: &Arc<ConsumeQueue>, number: u64, entry: &QueueEntry) {
-        match queue.push(number, entry) {
-            1 => self.dirty.push_back(Arc::clone(queue)),
-            UNWRITTEN_MAX.. => self.write_queue(queue),
-            _ => {}
+    /// Adds entries with their numbers to a queue, to become visible when the record of the last is confirmed.
+    pub(super) fn add_entries(
+        &mut self,
+        queue: &Arc<ConsumeQueue>,
+        entries: impl IntoIterator<Item = (u64, QueueEntry)>,
+    ) {
+        let mut last = None;
+        let mut entries = entries.into_iter().inspect(|(number, entry)| last = Some((entry.end().0, number + 1)));
+        let (before, unwritten) = queue.push(&mut entries);
+        // A deleted queue takes none.
+        entries.for_each(drop);
+        let Some((end, max)) = last else { return };
+        if before == 0 && unwritten > 0 {
+            self.dirty.push_back(Arc::clone(queue));
         }
-        let (end, max) = (entry.end().0, number + 1);
+        if unwritten >= UNWRITTEN_MAX {
+            self.write_queue(queue);
+        }
         let joinable = self.unconfirmed.len() > self.joinable;
         match self.unconfirmed.back_mut().filter(|last| joinable && Arc::ptr_eq(&last.queue, queue)) {
             Some(last) => (last.end, last.max) = (end, max),

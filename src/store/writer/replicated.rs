@@ -193,7 +193,7 @@ impl LogWriter {
             }
             if let Some(queue) = &queue {
                 queue.set_next(number + 1);
-                self.add_entry(queue, number, &derive::entry(at, record.total_size(), code, stored));
+                self.add_entries(queue, [(number, derive::entry(at, record.total_size(), code, stored))]);
             }
         }
         if let Some(index) = &self.store.index {
@@ -277,7 +277,7 @@ impl LogWriter {
     }
 
     fn add_filler(&mut self, queue: &Arc<ConsumeQueue>, number: u64) {
-        if queue.push(number, &QueueEntry::FILLER) == 1 {
+        if queue.push([(number, QueueEntry::FILLER)]) == (0, 1) {
             self.dirty.push_back(Arc::clone(queue));
         }
     }

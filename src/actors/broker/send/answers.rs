@@ -21,7 +21,7 @@ pub(super) fn write_answers(
     settings: &Settings,
     appended: Option<&Appended>,
     (answers, unique_keys): (&[SendAnswer], &str),
-    scratch: &mut String,
+    scratch: &mut Vec<u8>,
 ) {
     let (mut puts, mut failed) = (0, 0);
     for answer in answers {
@@ -53,7 +53,7 @@ fn write_stored(
     settings: &Settings,
     answer: &SendAnswer,
     (results, durability, unique_key): (&[AppendResult], Durability, &str),
-    message_ids: &mut String,
+    scratch: &mut Vec<u8>,
 ) -> Result<(), BrokerError> {
     let code = match durability {
         Durability::AsPromised => response::SUCCESS,
@@ -65,12 +65,10 @@ fn write_stored(
             return Err(BrokerError::StoreFailed { what });
         }
     };
-    message_ids.clear();
     let mut first = None;
     for result in results {
         let stored = result.as_ref().map_err(store_failure)?;
         first.get_or_insert((stored.queue_offset, stored.repeated));
-        ids::push_next_offset_message_id(message_ids, shared.advertised, stored.physical);
     }
     let Some((first, repeated)) = first else {
         let what = "the log writer has stopped: the message may or may not be stored".to_owned();
@@ -79,9 +77,11 @@ fn write_stored(
     let queue_id = repeated.map_or(i64::from(answer.queue_id), |repeated| i64::from(repeated.queue_id));
     let queue_id = if shared.env.canary(Canary::AnswerNamesFirstQueue) { 0 } else { queue_id };
     let recall_handle = answer.recall_handle.as_deref().and_then(|handle| handle_of(handle, repeated));
+    let records = results.iter().flatten().map(|stored| stored.physical);
+    let message_ids = ids::offset_message_ids(scratch, shared.advertised, records);
     let reply = answer.reply;
     let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| {
-        ext.put_str("msgId", message_ids);
+        ext.put_plain("msgId", message_ids);
         ext.put_i64("queueId", queue_id);
         ext.put_i64("queueOffset", first.0 as i64);
         if !unique_key.is_empty() {

@@ -16,7 +16,7 @@ use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
-use crate::store::{key_hashes, AppendBatch, AppendResult, UniqueSend};
+use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, UniqueSend};
 
 /// Sends that are answered together.
 #[derive(Default)]
@@ -202,6 +202,7 @@ impl SendBatch {
             queues.get(shared, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
         let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + incoming.body.len());
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
+        let hasher = KeyHasher::new(plan.topic);
         for item in batch::items(incoming.body) {
             let item = item.map_err(|error| BrokerError::BatchBody { what: error.to_string() })?;
             settings.send.check_body(item.body)?;
@@ -237,7 +238,7 @@ impl SendBatch {
                 return Err(BrokerError::Unstorable { what });
             }
             let item = self.records.push_to_group(start, Arc::clone(&queue), tags_code(planned.entry_code), group);
-            (item.unique, item.keys) = (unique, Some(key_hashes(plan.topic, Some(planned.unique_key), planned.keys)));
+            (item.unique, item.keys) = (unique, Some(hasher.hashes(Some(planned.unique_key), planned.keys)));
         }
         if let Some(permit) = &mut self.permit {
             permit.overdraw(self.records.bytes.len().saturating_sub(as_sent));

@@ -41,7 +41,7 @@ pub struct Sends {
     /// Room for what the inbox holds.
     arrived: Vec<(Ticket, Option<Appended>)>,
     /// Room for the message ids of an answer.
-    message_ids: String,
+    message_ids: Vec<u8>,
 }
 
 thread_local! {

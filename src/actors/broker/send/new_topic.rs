@@ -42,7 +42,7 @@ pub(super) fn send_to_new_topic(
         };
         Some(Box::new(move |out: &mut Vec<u8>| {
             let answers = (&sends.answers[..], &sends.unique_keys[..]);
-            write_answers(out, &shared, &settings, appended.as_ref(), answers, &mut String::new());
+            write_answers(out, &shared, &settings, appended.as_ref(), answers, &mut Vec::new());
             drop(sends);
         }) as Answer)
     }));
