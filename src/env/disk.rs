@@ -132,6 +132,12 @@ pub trait File: Send + Sync + 'static {
     /// Writes all of `bytes` at position `at`, making the file longer if needed. A failed call may have written a part.
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()>;
 
+    /// Makes the pages of a range within the file, so that writes to it are cheap. It must hold zeros only, for they may be
+    /// written once more.
+    fn make_pages(&self, _at: u64, _len: u64) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Sets the length: cuts, or adds zeros without taking space for them.
     fn set_len(&self, len: u64) -> io::Result<()>;
 
@@ -168,10 +174,12 @@ pub trait Mapping: Send + Sync + 'static {
     /// Copies in.
     fn write(&self, at: usize, bytes: &[u8]);
 
-    /// Makes the pages of a range present and writable, off the calling thread. Nothing may have been written from `at` on
-    /// when it is called: bytes there are zeros, and are written as such. What is written to them meanwhile, through this
-    /// mapping or the file it was made from, stays.
-    fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()>;
+    /// Maps pages that [`File::make_pages`] has made for writing, all at once. Changes no byte.
+    fn prefault(&self, _at: usize, _len: usize) {}
+
+    /// Hands a range that is written for good to the device, so that the next sync has less to do. Promises nothing, and waits
+    /// only if the device's queue is full. A failure is told by the next sync.
+    fn write_back(&self, _at: usize, _len: usize) {}
 
     /// Brings a range into memory for reading, off the calling thread.
     ///

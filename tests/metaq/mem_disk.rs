@@ -409,10 +409,6 @@ impl Mapping for MemMapping {
         self.file.write_at(at as u64, bytes).unwrap();
     }
 
-    fn prefault(&self, _at: usize, _len: usize) -> BoxFuture<'static, ()> {
-        Box::pin(async {})
-    }
-
     fn load(&self, _at: usize, _len: usize) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }

@@ -391,10 +391,11 @@ async fn mappings_write(place: Place) {
     file.allocate(8_192).await.unwrap();
     let mapping = file.map(8_192).unwrap();
     mapping.write(0, b"before");
-    let pages = mapping.prefault(6, 8_186);
+    file.make_pages(6, 8_186).unwrap();
+    mapping.prefault(6, 8_186);
     mapping.write(6, b"then");
     file.write_at(8_000, b"far").unwrap();
-    pages.await;
+    mapping.write_back(0, 4_096);
     mapping.write(4_094, b"across");
     file.sync().await.unwrap();
     let bytes = read(&place, "a");

@@ -235,6 +235,15 @@ impl File for SimFile {
         Ok(())
     }
 
+    fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
+        self.check_write()?;
+        let mut bytes = vec![0; len as usize];
+        let read = lock(&self.inode).cache.read(at, &mut bytes);
+        assert_eq!(read, bytes.len(), "zeros would make the file longer");
+        assert!(bytes == vec![0; read], "zeros would be written over what is there");
+        self.drive.check_call(Call::Write)
+    }
+
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.check_write()?;
         let mut inode = lock(&self.inode);
@@ -333,11 +342,13 @@ impl Mapping for SimMapping {
         self.drive.trace.note(self.drive.node, "disk store", &[inode.id, at as u64, bytes.len() as u64], "");
     }
 
-    fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
-        let mut bytes = vec![0; len];
-        self.read(at, &mut bytes);
-        assert!(bytes == vec![0; len], "zeros would be written over what is there");
-        Box::pin(std::future::ready(()))
+    fn prefault(&self, at: usize, len: usize) {
+        self.check(at, len);
+    }
+
+    fn write_back(&self, at: usize, len: usize) {
+        // A crash may keep any of what is unsynced anyway.
+        self.check(at, len);
     }
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {

@@ -160,7 +160,7 @@ impl Actor for LogWriterActor {
     ) -> Result<Self::State, ActorProcessingErr> {
         let Arguments { env, writer, gathered, options, dispatch, quorum, signal } = arguments;
         quorum.set_writer(myself.clone());
-        // The first segment and its pages are prepared before the first send comes.
+        // The first segment is prepared before the first send comes.
         myself.cast(LogMessage::Maintain)?;
         Ok(State {
             env,

@@ -7,10 +7,9 @@ use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{chown, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::UNIX_EPOCH;
 
-use super::front::Front;
 use super::mapping::SharedMapping;
 use crate::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
 
@@ -28,7 +27,7 @@ impl Disk for FileDisk {
             OpenMode::CreateNew => options.write(true).create_new(true),
             OpenMode::Truncate => options.write(true).create(true).truncate(true),
         };
-        Ok(Arc::new(OpenFile { file: Arc::new(options.open(path)?), front: Arc::new(Front::new()) }))
+        Ok(Arc::new(OpenFile { file: Arc::new(options.open(path)?) }))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
@@ -137,7 +136,6 @@ impl FileLock for HeldLock {}
 
 struct OpenFile {
     file: Arc<fs::File>,
-    front: Arc<Front>,
 }
 
 impl File for OpenFile {
@@ -159,7 +157,20 @@ impl File for OpenFile {
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
-        self.front.write(at + bytes.len() as u64, || self.file.write_all_at(bytes, at))
+        self.file.write_all_at(bytes, at)
+    }
+
+    fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
+        // As a constant they would stand in the binary. Never written to, they all are the kernel's one page of zeros.
+        static ZEROS: LazyLock<Vec<u8>> = LazyLock::new(|| vec![0; 1 << 20]);
+        let (mut from, end, most) = (at, at + len, ZEROS.len() as u64);
+        while from < end {
+            // A folio is as large as the write that makes it is long and aligned.
+            let to = end.min((from + 1).next_multiple_of(most));
+            self.file.write_all_at(&ZEROS[..(to - from) as usize], from)?;
+            from = to;
+        }
+        Ok(())
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
@@ -181,7 +192,7 @@ impl File for OpenFile {
         if len > self.file.metadata()?.len() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the file is shorter than the mapping asked for"));
         }
-        Ok(Arc::new(SharedMapping::new(&self.file, &self.front, len)?))
+        Ok(Arc::new(SharedMapping::new(&self.file, len)?))
     }
 }
 

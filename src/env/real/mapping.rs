@@ -2,12 +2,12 @@
 
 use std::fs::File;
 use std::io;
+use std::os::fd::AsRawFd;
 use std::sync::Arc;
 
 use memmap2::{Advice, MmapOptions, MmapRaw};
 
 use super::disk::blocking;
-use super::front::Front;
 use crate::env::{BoxFuture, Mapping};
 
 /// Pages are 4 KiB on every machine we run on; a larger page only makes the walk touch each one more than once.
@@ -17,14 +17,13 @@ const PAGE: usize = 4096;
 pub(super) struct SharedMapping {
     raw: Arc<MmapRaw>,
     file: Arc<File>,
-    front: Arc<Front>,
 }
 
 impl SharedMapping {
-    pub(super) fn new(file: &Arc<File>, front: &Arc<Front>, len: u64) -> io::Result<Self> {
+    pub(super) fn new(file: &Arc<File>, len: u64) -> io::Result<Self> {
         let len = usize::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
         let raw = Arc::new(MmapOptions::new().len(len).map_raw(&**file)?);
-        Ok(SharedMapping { raw, file: Arc::clone(file), front: Arc::clone(front) })
+        Ok(SharedMapping { raw, file: Arc::clone(file) })
     }
 
     /// Address of `at`, after checking that `len` bytes from it are mapped.
@@ -62,24 +61,20 @@ impl Mapping for SharedMapping {
         let to = self.range(at, bytes.len());
         // SAFETY: the destination range is mapped writable (checked above); `bytes` is a shared slice outside of the
         // mapping. No other thread accesses this range before the writer publishes it (the trait's contract).
-        let copy = || unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), to, bytes.len()) };
-        self.front.write((at + bytes.len()) as u64, copy);
+        unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), to, bytes.len()) }
     }
 
-    fn prefault(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
+    fn prefault(&self, at: usize, len: usize) {
         self.range(at, len);
-        let (raw, file, front) = (Arc::clone(&self.raw), Arc::clone(&self.file), Arc::clone(&self.front));
-        front.begin(at as u64);
-        Box::pin(async move {
-            let zero = move || {
-                expect_no_reads(&raw, at, len);
-                // A failure only means that the pages fault in later.
-                while let Some(Ok((from, to))) = front.zero_some(&file, (at + len) as u64) {
-                    populate(&raw, from as usize, to as usize);
-                }
-            };
-            let _ = tokio::task::spawn_blocking(zero).await;
-        })
+        populate(&self.raw, at, at + len);
+    }
+
+    fn write_back(&self, at: usize, len: usize) {
+        self.range(at, len);
+        unmap(&self.raw, at, len);
+        // SAFETY: the descriptor is open for the whole call; no memory is passed. Without a flag that waits the call takes no
+        // error away from the next sync.
+        let _ = unsafe { libc::sync_file_range(self.file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
     }
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
@@ -112,15 +107,6 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
         // advice drops no byte. A failure only means that the next sync is slower.
         let _ = unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), end - first, libc::MADV_DONTNEED) };
     }
-}
-
-/// Has the kernel read nothing ahead around the writer: a touch of a page there would read as much as the device is set to,
-/// and hold up its thread for as long, 18 ms where that is 8 MiB. Further back it does again, or whoever reads pages that
-/// have left memory would wait for each by itself. A failure is only slow.
-fn expect_no_reads(raw: &MmapRaw, at: usize, len: usize) {
-    const AROUND: usize = 4 << 20;
-    let _ = raw.advise_range(Advice::Random, at, len);
-    let _ = raw.advise_range(Advice::Normal, 0, at.saturating_sub(AROUND));
 }
 
 /// Maps pages of the file that are in memory for writing, by a system call where the kernel has one for it (5.14); else

@@ -5,7 +5,6 @@
 
 mod clock;
 mod disk;
-mod front;
 mod mapping;
 mod net;
 pub mod poll;

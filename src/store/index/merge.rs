@@ -16,9 +16,9 @@ const GAP_SLOTS: u32 = 512;
 /// Most slots read and written at once.
 const STRETCH_SLOTS: u32 = 4096;
 /// Stretches of slots changed in one step.
-const STEP_STRETCHES: u32 = 32;
+const STEP_STRETCHES: u32 = 8;
 /// Bytes of entries written in one step.
-const STEP_BYTES: usize = 256 * 1024;
+const STEP_BYTES: usize = 64 * 1024;
 
 /// Whether a piece of work is finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

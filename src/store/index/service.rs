@@ -132,7 +132,7 @@ impl IndexService {
         state.waiting_entries() >= self.options.batch_entries_max || since.plus(WRITE_INTERVAL_MS) <= now || now < since
     }
 
-    /// Brings a piece of the waiting entries into the file: a few hundred microseconds of work at most.
+    /// Brings a piece of the waiting entries into the file: some hundred microseconds of work.
     pub fn write_step(&self) -> Result<Progress, IndexError> {
         let mut state = self.lock();
         let progress = match &mut state.current {

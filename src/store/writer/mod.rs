@@ -26,6 +26,7 @@ use super::queue_table::QueueTable;
 use super::segment::Segment;
 use crate::env::{Canary, Millis};
 use crate::proto::PhysicalOffset;
+use pages::Pages;
 use upkeep::Upkeep;
 
 /// Appends to the log. There is exactly one per store, owned by one actor.
@@ -41,6 +42,7 @@ pub struct LogWriter {
     position: u64,
     /// The segment that holds `position`; `None` before the first record and if the log ends with a full segment.
     active: Option<Arc<Segment>>,
+    pages: Pages,
     /// Where the last record before `position` begins.
     last_record: u64,
     /// When that was stored. Store timestamps never fall, whatever the clock does.
@@ -84,6 +86,7 @@ impl LogWriter {
             store,
             position,
             active,
+            pages: Pages::default(),
             last_record,
             last_store_time,
             unconfirmed: VecDeque::new(),

@@ -1,17 +1,19 @@
-//! How bytes reach the file, and pages made present ahead of the writer.
+//! How bytes reach the file: the pages that are made for them, and their way on to the device.
 //!
-//! A `pwrite` of many bytes makes their pages in large folios and fills them at once, for 0.6 ns a byte; but one of a small
-//! record costs a microsecond and more. Copying into a mapped page costs a fifth of that, if the page is there: its first
-//! touch is dearer than all that is copied into it. So while writes are small a job runs ahead of the writer and makes
-//! pages, by writing zeros where zeros are; who overtakes it writes by `pwrite`.
+//! A `pwrite` into pages that are not there makes them in many small folios. Zeros written in aligned pieces make one large folio
+//! each for half the price, and what is written over them finds them in the processor's cache. So the writer makes the next piece
+//! whenever it comes to the end of one.
 //!
-//! Under SYNC_FLUSH everything goes by `pwrite`, for each sync would make the mapped page in work read-only again. There
-//! the job has another use: the first sync of a page has the file system write down that its space is in use, and it does
-//! so for the zeros ahead, too.
+//! A `pwrite` of a small record costs a microsecond and more even then, a copy into a mapped page a fifth of that. So small
+//! writes go through the mapping, except under SYNC_FLUSH, where each sync would make the page in work read-only again. There
+//! the zeros have another use: the first sync of a page has the file system write down that its space is in use, and it does so
+//! for a whole piece.
+//!
+//! What was written through the mapping is handed to the device piece by piece, so that a sync has little left to do. The writer
+//! does all this itself, for some 100 µs at a time: where cores are few another thread would keep it waiting for milliseconds.
 
-use std::sync::Arc;
+use std::io;
 
-use crate::env::BoxFuture;
 use crate::store::error::StoreError;
 use crate::store::options::FlushMode;
 use crate::store::segment::Segment;
@@ -19,24 +21,58 @@ use crate::store::LogWriter;
 
 /// Up to so many bytes are a small write.
 const SMALL: usize = 32 << 10;
+/// Bytes of pages that are made and mapped at once for small writes, whose senders wait meanwhile.
+const PIECE_OF_SMALL: u64 = 128 << 10;
+/// The same for large writes. Larger pieces measured no faster.
+const PIECE_OF_LARGE: u64 = 256 << 10;
+/// The same under SYNC_FLUSH, where each piece makes one sync slower.
+const PIECE_OF_SYNCED: u64 = 1 << 20;
+/// Bytes that are handed to the device at once.
+const WRITTEN_BACK: u64 = 512 << 10;
+/// So far behind the writer: consumers are mostly past it, and no write both makes pages and hands some over.
+const LAG: u64 = PIECE_OF_SMALL * 3 / 2;
 
-/// How far the job has come.
+/// Positions in the log up to which pages are ready for the writer.
 #[derive(Default)]
-pub(super) struct PagesAhead {
-    /// Pages below this position of the log were asked for.
-    asked: u64,
-    /// Pages between the writer and this position are there.
-    present: u64,
-    under_way: bool,
-    /// The last write was a small one.
-    small: bool,
+pub(super) struct Pages {
+    /// They are in memory.
+    made: u64,
+    /// They are mapped for writing as well.
+    mapped: u64,
 }
 
-impl PagesAhead {
-    /// What was asked for is present.
-    pub(super) fn done(&mut self) {
-        self.under_way = false;
-        self.present = self.asked;
+impl Pages {
+    /// Writes at position `at`, where the log ends. While a sync runs the device gets nothing else: it may be too slow for more.
+    fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flush: FlushMode, syncing: bool) -> io::Result<()> {
+        let (base, end) = (segment.base(), at + bytes.len() as u64);
+        let piece = match flush {
+            FlushMode::Sync => PIECE_OF_SYNCED,
+            FlushMode::Async if bytes.len() > SMALL => PIECE_OF_LARGE,
+            FlushMode::Async => PIECE_OF_SMALL,
+        };
+        // What is missing of the pieces that this write touches: where it begins in the file, and its length.
+        let missing = |ready: &mut u64| {
+            (end > *ready).then(|| {
+                let from = at.max(*ready);
+                *ready = segment.end().min(base + (end - base).next_multiple_of(piece));
+                (from - base, *ready - from)
+            })
+        };
+        if let Some((from, len)) = missing(&mut self.made) {
+            segment.file().make_pages(from, len)?;
+        }
+        let Some(Ok(mapping)) = (piece == PIECE_OF_SMALL).then(|| segment.mapping()) else {
+            return segment.file().write_at(at - base, bytes);
+        };
+        if let Some((from, len)) = missing(&mut self.mapped) {
+            mapping.prefault(from as usize, len as usize);
+        }
+        mapping.write((at - base) as usize, bytes);
+        let left_behind = |position: u64| (position - base).saturating_sub(LAG) / WRITTEN_BACK;
+        if !syncing && left_behind(end) > left_behind(at) {
+            mapping.write_back((left_behind(at) * WRITTEN_BACK) as usize, WRITTEN_BACK as usize);
+        }
+        Ok(())
     }
 }
 
@@ -44,55 +80,9 @@ impl LogWriter {
     /// Writes where the log ends, into the active segment, which has the room. On an error the store is poisoned.
     pub(super) fn put(&mut self, action: &'static str, bytes: &[u8]) -> Result<(), StoreError> {
         let segment = self.active.as_ref().expect("a segment with the room");
-        let (at, end) = (self.position - segment.base(), self.position + bytes.len() as u64);
-        let pages = &mut self.upkeep.pages;
-        pages.small = bytes.len() <= SMALL;
-        let mapped = pages.small && end <= pages.present && self.store.options.flush == FlushMode::Async;
-        let written = match segment.mapping().ok().filter(|_| mapped) {
-            Some(mapping) => {
-                mapping.write(at as usize, bytes);
-                Ok(())
-            }
-            None => segment.file().write_at(at, bytes),
-        };
-        if let Err(error) = written {
-            // A part may have been written: no zeros over it.
-            self.upkeep.pages.asked = u64::MAX;
-            return Err(self.poison(action, error));
-        }
-        self.position = end;
+        let written = self.pages.write(segment, self.position, bytes, self.store.options.flush, self.syncing);
+        written.map_err(|error| self.poison(action, error))?;
+        self.position += bytes.len() as u64;
         Ok(())
-    }
-
-    /// Less than half of the window before the writer is present.
-    pub(super) fn wants_pages(&self) -> bool {
-        let (pages, options) = (&self.upkeep.pages, &self.store.options);
-        (pages.small || options.flush == FlushMode::Sync)
-            && !pages.under_way
-            && pages.asked < self.position + options.prefault_window / 2
-            && self.segment_ahead().is_some()
-    }
-
-    /// Makes the rest of the window present.
-    pub(super) fn prepare_pages(&mut self) -> Option<BoxFuture<'static, ()>> {
-        if !self.wants_pages() {
-            return None;
-        }
-        let segment = self.segment_ahead()?;
-        let from = self.upkeep.pages.asked.max(self.position);
-        let to = segment.end().min(self.position.saturating_add(self.store.options.prefault_window));
-        let mapping = segment.mapping();
-        let job = mapping.map(|mapping| mapping.prefault((from - segment.base()) as usize, (to - from) as usize)).ok();
-        let pages = &mut self.upkeep.pages;
-        // Without a mapping there is nothing to prepare: it is not asked for again with every batch.
-        (pages.asked, pages.under_way) = (to, job.is_some());
-        job
-    }
-
-    /// The segment, written or made ahead, whose pages come next.
-    fn segment_ahead(&self) -> Option<&Arc<Segment>> {
-        let from = self.upkeep.pages.asked.max(self.position);
-        let holds = |segment: &&Arc<Segment>| segment.base() <= from && from < segment.end() && segment.is_allocated();
-        self.active.as_ref().filter(holds).or_else(|| self.upkeep.next().filter(holds))
     }
 }

@@ -8,6 +8,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use super::pages::Pages;
 use super::{LogWriter, Unconfirmed};
 use crate::env::{Canary, Millis};
 use crate::proto::message::record::BodyCrc;
@@ -88,7 +89,7 @@ impl LogWriter {
             disk.sync_dir(&directory).await.map_err(StoreError::io("sync the commit log's directory"))?;
             self.store.log.change_segments(|segments| drop(segments.pop_first()));
         }
-        self.active = None;
+        (self.active, self.pages) = (None, Pages::default());
         self.remove_segment_ahead().await?;
         self.position = base.0;
         self.store.log.publish_end(base.0);
@@ -226,6 +227,7 @@ impl LogWriter {
         // Readers stay below the confirmed position, so nobody is in what goes.
         self.store.log.lower_end(end);
         let was = std::mem::replace(&mut self.position, end);
+        self.pages = Pages::default();
         loop {
             let segments = self.store.log.segments();
             let Some(last) = segments.last().filter(|last| last.base() >= end && segments.len() > 1) else { break };

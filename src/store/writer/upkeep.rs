@@ -1,4 +1,4 @@
-//! What the writer does beside appending: the next segment, present pages, queue files, the checkpoint. The work that
+//! What the writer does beside appending: the next segment, queue files, the checkpoint. The work that
 //! may wait for the device is handed out as futures, so that it runs beside the writer.
 
 use std::collections::VecDeque;
@@ -9,7 +9,6 @@ use std::sync::Arc;
 use futures::future::{FutureExt, Shared};
 
 use super::append::KEPT_ENTRIES;
-use super::pages::PagesAhead;
 use super::LogWriter;
 use crate::env::{BoxFuture, Millis};
 use crate::proto::PhysicalOffset;
@@ -52,7 +51,6 @@ pub(super) struct Upkeep {
     preparing: Option<Preparation>,
     /// Segments asked for so far; tells one preparation from the next.
     preparations: u64,
-    pub(super) pages: PagesAhead,
     /// Queues by the time their entries were written, with their length then.
     cooling: VecDeque<(Millis, Arc<ConsumeQueue>, u64)>,
     checkpoint: CheckpointState,
@@ -91,7 +89,6 @@ struct Gathering {
 pub struct JobDone(Done);
 
 enum Done {
-    Pages,
     Segment(u64, Prepared),
     Checkpoint { files: StateFiles, saved: Checkpoint, queues: Option<Gathering>, result: io::Result<()> },
 }
@@ -102,7 +99,6 @@ impl Upkeep {
             next: None,
             preparing: None,
             preparations: 0,
-            pages: PagesAhead::default(),
             cooling: VecDeque::new(),
             checkpoint: CheckpointState {
                 current: checkpoint,
@@ -185,16 +181,15 @@ impl LogWriter {
         self.write_queues(now);
         self.cool_queues(now);
         let mut jobs = Vec::new();
-        jobs.extend(self.prepare_pages().map(|pages| pages.map(|()| JobDone(Done::Pages)).boxed()));
         jobs.extend(self.prepare_ahead());
         jobs.extend(self.save_state(now));
         jobs
     }
 
-    /// Whether the pages or the segment ahead run short, so that [`LogWriter::maintain`] should not wait for its time.
+    /// Whether the segment ahead is due, so that [`LogWriter::maintain`] should not wait for its time.
     /// Cheap: to be asked after every batch.
     pub fn wants_upkeep(&self) -> bool {
-        self.wants_pages() || self.wants_segment() && !self.upkeep.preparing_ahead.lasts()
+        self.wants_segment() && !self.upkeep.preparing_ahead.lasts()
     }
 
     /// Whether log, queues and checkpoint are on disk as they are in memory, so that neither a sync nor
@@ -221,7 +216,6 @@ impl LogWriter {
     /// Takes note of an ended job.
     pub fn finish_job(&mut self, done: JobDone) {
         match done.0 {
-            Done::Pages => self.upkeep.pages.done(),
             Done::Segment(number, prepared) => self.take_prepared(number, prepared),
             Done::Checkpoint { files, saved, queues, result } => {
                 // The log is what counts: without the checkpoint a recovery only reads more of it.

@@ -56,7 +56,8 @@ impl Log {
         let mapping = runtime.block_on(async {
             file.allocate(bytes).await?;
             let mapping = file.map(bytes)?;
-            mapping.prefault(0, mapping.len()).await;
+            file.make_pages(0, bytes)?;
+            mapping.prefault(0, mapping.len());
             std::io::Result::Ok(mapping)
         });
         let mapping = mapping.with_context(|| format!("{} needs {bytes} bytes", path.display()))?;
