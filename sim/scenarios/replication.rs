@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::FutureExt;
+use futures::future::{abortable, FutureExt};
 use metaq::broker::metadata_sync::HOLD_MS;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::requests::GetMaxOffset;
@@ -18,7 +18,7 @@ use crate::history::Event;
 use crate::judge::{judge, unsafe_for};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{empty_refusing_slaves, log_length, logs_become_equal, send_junk};
+use crate::replicas::{empty_spoiled_slaves, log_length, logs_become_equal, send_junk};
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -149,12 +149,14 @@ pub(super) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(faults_end.saturating_sub(world.now())).await;
     world.note(NodeId::WORLD, "healing", &[], "");
     faults::heal(&world);
-    world.spawn_here(empty_refusing_slaves(cluster.clone()));
+    let (operator, on_duty) = abortable(empty_spoiled_slaves(cluster.clone()));
+    world.spawn_here(operator.map(drop));
     routes_are_true(&cluster, bounds.registered).await?;
     let all: Vec<usize> = (0..plan.brokers).collect();
     all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
     world.sleep(bounds.delivered).await;
     logs_become_equal(&cluster, COPIED_WITHIN).await?;
+    on_duty.abort();
     if !world.random("replaced").chance(500) {
         cluster.find_all().await;
         return judge(&plan, &world, workload.acknowledged());

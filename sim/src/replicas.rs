@@ -45,14 +45,16 @@ pub async fn logs_become_equal(cluster: &Cluster, limit: Duration) -> Result<(),
     Ok(())
 }
 
-/// What an operator does after the faults. A disk that lied may have kept the log and lost its epochs: the slave then asks for
-/// an empty store, and gets one.
-pub async fn empty_refusing_slaves(cluster: Cluster) {
+/// What an operator does after the faults: a slave whose disk lied gets an empty store if it asks for one, as it does when it has
+/// lost its epochs, or if its oldest file is gone, which it takes for expired.
+pub async fn empty_spoiled_slaves(cluster: Cluster) {
     let world = &cluster.world;
     loop {
         world.sleep(OPERATOR_ROUND).await;
-        for node in cluster.slaves.iter().map(|slave| slave.node) {
-            if world.disk(node).has_lied() && refuses(&cluster, node).await && world.is_alive(node) {
+        for &Slave { node, broker, .. } in cluster.slaves.iter().filter(|slave| world.disk(slave.node).has_lied()) {
+            let oldest = |node| files_on(&disk_of(world, node)).ok().and_then(|files| files.into_keys().next());
+            if (oldest(node) > oldest(cluster.brokers[broker]) || refuses(&cluster, node).await) && world.is_alive(node)
+            {
                 world.kill(node);
                 world.disk(node).wipe();
                 world.boot(node);
