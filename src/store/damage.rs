@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
 use super::derive;
@@ -91,23 +91,34 @@ impl Store {
         let failed = StoreError::io("write a damaged record again");
         segment.file().write_at(at.0 - segment.base(), bytes).map_err(failed)?;
         segment.file().sync().await.map_err(StoreError::io("sync a record that was written again"))?;
-        self.enter_again(&record).map_err(StoreError::io("put a record that was written again into its queue"))?;
+        if at >= self.deleted_at(&record.topic()).await {
+            self.enter_again(&record).map_err(StoreError::io("put a record that was written again into its queue"))?;
+        }
         self.damage.records().remove(&at.0);
         Ok(true)
     }
 
-    /// A start that could not read a record has left a filler in its place in the queue.
+    /// A start that could not read a record has left a filler in its place in the queue, and has the queue begin behind it
+    /// if it was the first.
     fn enter_again(&self, record: &RecordView<'_>) -> io::Result<()> {
         let number = record.queue_offset();
-        let queue = self.queue(&record.topic(), record.queue_id() as u32);
-        let Some(queue) = queue.filter(|queue| (queue.min()..queue.stored_end()).contains(&number)) else {
-            return Ok(());
+        let at = number.0.saturating_mul(CQ_UNIT_SIZE as u64);
+        let has_place = |queue: &Arc<ConsumeQueue>| {
+            number < queue.stored_end() && queue.first_file().is_some_and(|first| first <= at)
         };
-        let is_filler = queue.entry(&self.files, number.0)?.is_some_and(|entry| entry.is_filler());
-        match derive::entry_of(record, record.physical_offset(), &self.options.delay_levels) {
-            Some(entry) if is_filler => self.files.write(&queue, number.0 * CQ_UNIT_SIZE as u64, &entry.encode()),
-            _ => Ok(()),
+        let queue = self.queue(&record.topic(), record.queue_id() as u32).filter(has_place);
+        let entry = derive::entry_of(record, record.physical_offset(), &self.options.delay_levels);
+        let (Some(queue), Some(entry)) = (queue, entry) else { return Ok(()) };
+        match queue.entry(&self.files, number.0)? {
+            Some(there) if there.is_filler() => self.files.write(&queue, at, &entry.encode())?,
+            Some(there) if there.physical == entry.physical => {}
+            _ => return Ok(()),
         }
+        if number < queue.min() {
+            queue.lower_min(number.0);
+            self.queues_changed.store(true, Ordering::Release);
+        }
+        Ok(())
     }
 
     /// Reads on in the log from `from`, about `most` bytes, and takes note of what is damaged. Returns where to go on, from

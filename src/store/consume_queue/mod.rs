@@ -186,7 +186,12 @@ impl ConsumeQueue {
         self.max.store(extent.next, Ordering::Release);
     }
 
-    /// Raises the minimum; it never falls and never passes the maximum.
+    /// A record before the first that could be read has been mended.
+    pub(crate) fn lower_min(&self, min: u64) {
+        self.min.fetch_min(min, Ordering::AcqRel);
+    }
+
+    /// Raises the minimum, not past the maximum.
     pub(crate) fn raise_min(&self, min: u64) {
         let min = min.min(self.max.load(Ordering::Acquire));
         self.min.fetch_max(min, Ordering::AcqRel);

@@ -114,6 +114,7 @@ impl<'a> Scanner<'a> {
     pub(crate) fn behind(&mut self, at: u64) -> io::Result<Option<u64>> {
         let Some(segment) = self.segments.find(at) else { return Ok(Some(at)) };
         Ok(match self.parse_at(segment, at, BodyCrc::Verify)? {
+            Ok(Parsed::Record(record)) if is_torn(&record, at - segment.base()) => None,
             Ok(Parsed::Record(record)) if record.physical_offset().0 == at => Some(at + u64::from(record.total_size())),
             Ok(Parsed::Blank { size }) if at + u64::from(size) == segment.end() => Some(segment.end()),
             _ => None,

@@ -149,3 +149,23 @@ async fn what_waits_in_a_level_that_was_removed_comes_at_its_time() {
     let came = broker.client().await.wait_messages("cg", "Orders", 0).await;
     assert!(came[0].stored.since(sent) >= 2_000, "it came early");
 }
+
+/// The writer makes pages ahead of itself by writing zeros, and goes through the mapping or not by the size of a write.
+#[tokio::test]
+async fn small_and_large_messages_in_turn_stay_whole_over_segments_and_restarts() {
+    let mut broker = Broker::start("mappedFileSizeCommitLog=1500000\nmaxMessageSize=400000\n").await;
+    let sizes = [100, 30_000, 40_000, 7, 25_000, 300_000, 20_000].into_iter().cycle();
+    let sent: Vec<String> = sizes.zip('A'..='z').map(|(size, letter)| letter.to_string().repeat(size)).collect();
+    for part in sent.chunks(20) {
+        let client = broker.client().await;
+        for body in part {
+            client.send("Orders", body, &[]).await;
+        }
+        broker = broker.restarted().await;
+    }
+    let (client, mut came) = (broker.client().await, Vec::new());
+    while came.len() < sent.len() {
+        came.extend(client.wait_messages("cg", "Orders", came.len() as i64).await);
+    }
+    assert!(bodies(&came) == sent, "the bodies differ");
+}

@@ -91,6 +91,23 @@ async fn a_record_that_a_start_could_not_read_gets_its_place_when_it_is_mended()
 }
 
 #[tokio::test]
+async fn a_queue_begins_with_its_first_record_again_when_that_is_mended() {
+    let world = World::new(FlushMode::Async);
+    let places = closed(&world).await;
+    let good = std::fs::read(world.path(LOG)).unwrap()[..places[1] as usize].to_vec();
+    rot(&world, MAGIC_AT as u64);
+    std::fs::remove_dir_all(world.path("consumequeue/T")).unwrap();
+    let running = world.open().await;
+    let queue = running.store.queue("T", 0).unwrap();
+    assert_eq!(queue.min().0, 1);
+    assert!(running.store.mend(PhysicalOffset(0), &good).await.unwrap());
+    assert_eq!(running.firsts("T", 0), [0, 1, 2, 3, 4]);
+    running.writer.close().await.unwrap();
+    drop((queue, running.store, running.dispatcher));
+    assert_eq!(world.open().await.firsts("T", 0), [0, 1, 2, 3, 4]);
+}
+
+#[tokio::test]
 async fn what_nobody_has_is_passed_over() {
     let world = World::new(FlushMode::Async);
     let places = closed(&world).await;

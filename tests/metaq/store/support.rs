@@ -399,6 +399,10 @@ impl File for TestFile {
         self.inner.write_at(at, bytes)
     }
 
+    fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
+        self.inner.make_pages(at, len)
+    }
+
     fn set_len(&self, len: u64) -> io::Result<()> {
         failing(&self.faults.writes_fail, io::ErrorKind::ReadOnlyFilesystem)?;
         self.inner.set_len(len)
