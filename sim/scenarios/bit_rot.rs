@@ -57,20 +57,19 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let members = cluster.members();
     let victim = *random.pick(&members);
     let had = crate::replicas::log_length(&world, victim);
+    // A process that goes on has what it wrote in memory, where nothing rots: consumers of a master read just that, also while
+    // it stops.
+    let ended = world.random("ended").between(u64::from(victim == cluster.brokers[0]), 3);
+    let stops = ended == 2 && world.ask_to_stop(victim);
+    while stops && !world.has_stopped(victim) {
+        world.sleep(Duration::from_millis(50)).await;
+    }
     // What only the victim has cannot be mended: the others have what was confirmed.
     let rotten = rot(&world, victim, &members, &mut random);
     sometimes!(rotten > 0, "records rotted that another broker has");
-    // A process that goes on has what it wrote in memory, where nothing rots: consumers of a master read just that.
-    let ended = random.between(u64::from(victim == cluster.brokers[0]), 3);
     match ended {
         0 => {}
-        1 => world.kill(victim),
-        2 if world.ask_to_stop(victim) => {
-            while !world.has_stopped(victim) {
-                world.sleep(Duration::from_millis(50)).await;
-            }
-            world.kill(victim);
-        }
+        _ if ended == 1 || stops => world.kill(victim),
         _ => world.power_cut(victim),
     }
     if ended > 0 {
