@@ -178,7 +178,7 @@ pub trait Mapping: Send + Sync + 'static {
     fn prefault(&self, _at: usize, _len: usize) {}
 
     /// Hands a range that is written for good to the device, so that the next sync has less to do. Promises nothing, and waits
-    /// only if the device's queue is full. A failure is told by the next sync.
+    /// only for a place in the device's queue or the file system's journal. A failure is told by the next sync.
     fn write_back(&self, _at: usize, _len: usize) {}
 
     /// Brings a range into memory for reading, off the calling thread.
