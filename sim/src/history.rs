@@ -58,6 +58,11 @@ impl History {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    /// What `judge` says of everything so far, which is not copied for it. It must not ask the history itself.
+    pub fn shown_to<T>(&self, judge: impl FnOnce(&[Timed]) -> T) -> T {
+        judge(&self.events.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     fn note_place(&self, client: NodeId, what: &'static str, message: Message, (queue, offset): &mut Place) {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((known, words)) = queues.get_key_value(queue) {

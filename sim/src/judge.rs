@@ -10,7 +10,7 @@ use crate::checkers::{
     nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept,
     timed_on_time, Violation,
 };
-use crate::history::{Event, Message};
+use crate::history::{Event, Message, Timed};
 use crate::plan::{Client, Expect, Plan};
 use crate::random::Stream;
 use crate::scenarios::Verdict;
@@ -29,7 +29,10 @@ pub fn unsafe_for(plan: &Plan) -> Duration {
 
 /// Runs every checker whose promise the configuration and the faults of the plan leave standing.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
-    let timed = world.history().timed();
+    world.history().shown_to(|timed| judge_history(plan, timed, acknowledged))
+}
+
+fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
     let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
     let groups = plan.groups();
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
@@ -37,21 +40,21 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     }
     let delayed = delayed(plan);
     messages_intact(&events)?;
-    timed_kept(&timed, unsafe_for(plan))?;
+    timed_kept(timed, unsafe_for(plan))?;
     if !plan.moves_clocks() {
-        timed_on_time(&timed, None)?;
+        timed_on_time(timed, None)?;
     }
     if plan.may_lose() {
         // What was not synced may be gone and its offsets be given out again; what is there must be whole.
         let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
         offsets_dense(&found)?;
         stored_once(&as_sent(&found, &delayed))?;
-        synced_kept(&timed, unsafe_for(plan))?;
+        synced_kept(timed, unsafe_for(plan))?;
         return all_delivered(&events, &groups);
     }
-    delayed_kept(&timed)?;
+    delayed_kept(timed)?;
     if !plan.moves_clocks() {
-        delayed_on_time(&timed)?;
+        delayed_on_time(timed)?;
     }
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
@@ -61,7 +64,7 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     stored_in_order(&events)?;
     nothing_skipped(&events)?;
     all_delivered(&events, &groups)?;
-    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, world, &events, acknowledged))
+    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, timed, &events, acknowledged))
 }
 
 /// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.
@@ -70,23 +73,21 @@ fn delayed(plan: &Plan) -> BTreeSet<Message> {
     sends.filter(|send| send.delay_level > 0).map(|send| send.message).collect()
 }
 
-/// What is said of messages where they were sent to; each copy of a delayed one counts as a message of its own. One that was
+/// What is found of messages where they were sent to; each copy of a delayed one counts as a message of its own. One that was
 /// handed back lies in its group's retry queue as well, also if its consumer was told of an error: a failed sync says
 /// nothing about what it was to cover.
 fn as_sent(events: &[Event], delayed: &BTreeSet<Message>) -> Vec<Event> {
-    let handed_back = |event: &&Event| event.place().is_some_and(|(queue, _)| queue.topic.starts_with("%RETRY%"));
-    let mut events: Vec<Event> = events.iter().filter(|event| !handed_back(event)).cloned().collect();
-    for event in &mut events {
-        if let Event::Consumed(_, message, (_, offset)) | Event::Found(message, (_, offset)) = event {
-            if delayed.contains(message) {
-                *message += (*offset + 1) * 1_000_000_000;
-            }
+    let found = |event: &Event| match event {
+        Event::Found(message, place @ (queue, offset)) if !queue.topic.starts_with("%RETRY%") => {
+            let copy = if delayed.contains(message) { offset + 1 } else { 0 };
+            Some(Event::Found(message + copy * 1_000_000_000, place.clone()))
         }
-    }
-    events
+        _ => None,
+    };
+    events.iter().filter_map(found).collect()
 }
 
-fn expected(expect: Expect, plan: &Plan, world: &World, events: &[Event], acknowledged: u64) -> Verdict {
+fn expected(expect: Expect, plan: &Plan, timed: &[Timed], events: &[Event], acknowledged: u64) -> Verdict {
     let sends = plan.operations() as u64;
     match expect {
         Expect::NoFailures if acknowledged < sends => {
@@ -102,7 +103,7 @@ fn expected(expect: Expect, plan: &Plan, world: &World, events: &[Event], acknow
                 Err(Violation::new("a calm run has no duplicates", format!("{message} was delivered twice")))
             })
         }
-        Expect::TimedWithin(millis) => timed_on_time(&world.history().timed(), Some(Duration::from_millis(millis))),
+        Expect::TimedWithin(millis) => timed_on_time(timed, Some(Duration::from_millis(millis))),
         Expect::AcknowledgedPerMille(share) if acknowledged * 1_000 < sends * share => {
             Err(Violation::new("clients go on", format!("only {acknowledged} of {sends} sends were acknowledged")))
         }

@@ -78,7 +78,7 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if plan.may_lose() || plan.moves_clocks() {
         return Ok(());
     }
-    delayed_soon(&world.history().timed(), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
+    world.history().shown_to(|history| delayed_soon(history, &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2))
 }
 
 /// A timed message comes when its broker's clock shows its time, which may be an hour away once that was set back.

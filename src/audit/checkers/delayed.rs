@@ -12,28 +12,36 @@ const PRECISION: Duration = Duration::from_millis(1);
 
 /// Every message that was accepted for later is stored in the end, whatever clocks did.
 pub fn delayed_kept(history: &[Timed]) -> Result<(), Violation> {
-    let events = || history.iter().map(|(_, event)| event);
-    let found: BTreeSet<u64> =
-        events().filter(|event| matches!(event, Event::Found(..))).filter_map(Event::message).collect();
-    events().try_for_each(|event| match event {
-        Event::Scheduled(message, _) if !found.contains(message) => {
-            Err(Violation::new(NAME, format!("{message} was accepted for later and is lost")))
+    let mut missing = scheduled(history);
+    for (_, event) in history {
+        if let Event::Found(message, _) = event {
+            missing.remove(message);
         }
-        _ => Ok(()),
-    })
+    }
+    match missing.first() {
+        Some(message) => Err(Violation::new(NAME, format!("{message} was accepted for later and is lost"))),
+        None => Ok(()),
+    }
+}
+
+/// The messages that were accepted for later.
+fn scheduled(history: &[Timed]) -> BTreeSet<u64> {
+    let events = history.iter().map(|(_, event)| event);
+    events.filter(|event| matches!(event, Event::Scheduled(..))).filter_map(Event::message).collect()
 }
 
 /// [`delayed_kept`], and nobody got a message before its time, counted from the beginning of its sending.
 pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
     delayed_kept(history)?;
+    let scheduled = scheduled(history);
     let mut sent: BTreeMap<u64, Duration> = BTreeMap::new();
     let mut consumed: BTreeMap<u64, Duration> = BTreeMap::new();
     for (at, event) in history {
         match event {
-            Event::Sending(message) => {
+            Event::Sending(message) if scheduled.contains(message) => {
                 sent.insert(*message, *at);
             }
-            Event::Consumed(_, message, _) => {
+            Event::Consumed(_, message, _) if scheduled.contains(message) => {
                 consumed.entry(*message).or_insert(*at);
             }
             _ => {}

@@ -11,23 +11,23 @@ const NAME: &str = "a queue keeps the order of its sends";
 ///
 /// This is what a single log gives, whoever the senders are. Holds where no acknowledged message may be lost.
 pub fn stored_in_order(history: &[Event]) -> Result<(), Violation> {
-    // The largest offset acknowledged in each queue when a message was begun.
-    let mut largest: BTreeMap<&Queue, (u64, u64)> = BTreeMap::new();
-    let mut began: BTreeMap<u64, BTreeMap<&Queue, (u64, u64)>> = BTreeMap::new();
-    for event in history {
+    // Each queue's acknowledgements that named a larger offset than all before: the moment, the message, the offset.
+    let mut largest: BTreeMap<&Queue, Vec<(usize, u64, u64)>> = BTreeMap::new();
+    let mut began: BTreeMap<u64, usize> = BTreeMap::new();
+    for (now, event) in history.iter().enumerate() {
         match event {
             Event::Sending(message) => {
-                began.insert(*message, largest.clone());
+                began.insert(*message, now);
             }
             Event::Acknowledged(message, (queue, offset)) => {
-                let before = began.remove(message).and_then(|before| before.get(queue).copied());
-                if let Some((first, at)) = before.filter(|(_, at)| at >= offset) {
+                let (largest, began) = (largest.entry(queue).or_default(), began.remove(message).unwrap_or(0));
+                let before = &largest[..largest.partition_point(|(moment, ..)| *moment < began)];
+                if let Some((_, first, at)) = before.last().filter(|(.., at)| at >= offset) {
                     let finding = format!("{message} got offset {offset} of {queue} after {first} had got {at}");
                     return Err(Violation::new(NAME, finding));
                 }
-                let last = largest.entry(queue).or_insert((*message, *offset));
-                if *offset > last.1 {
-                    *last = (*message, *offset);
+                if largest.last().is_none_or(|(.., at)| offset > at) {
+                    largest.push((now, *message, *offset));
                 }
             }
             _ => {}

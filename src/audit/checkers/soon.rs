@@ -107,7 +107,7 @@ pub fn delayed_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Resu
         let mut got: BTreeMap<u64, Duration> = BTreeMap::new();
         for (at, event) in history {
             if let Event::Consumed(by, message, _) = event {
-                if **by == **group {
+                if **by == **group && due.contains_key(message) {
                     got.entry(*message).or_insert(*at);
                 }
             }

@@ -30,6 +30,9 @@ struct Story {
 
 fn read(history: &[Timed]) -> Story {
     let mut story = Story::default();
+    if !history.iter().any(|(_, event)| matches!(event, Event::TimedFor(..))) {
+        return story;
+    }
     for (at, event) in history {
         match event {
             Event::Sending(message) => drop(story.sent.insert(*message, *at)),
