@@ -32,7 +32,9 @@ impl Sandbox {
         // Compiled lazily, the first message would pay for it with its fuel.
         config.consume_fuel(true).compilation_mode(CompilationMode::Eager).ignore_custom_sections(true);
         let invalid = |error: Error| ModuleError::Invalid(error.to_string());
-        let module = Module::new(&Engine::new(&config), wasm).map_err(invalid)?;
+        let engine = Engine::new(&config);
+        // The translator validates as it goes, and panics at instructions behind a function's end before that is noticed.
+        let module = Module::validate(&engine, wasm).and_then(|()| Module::new(&engine, wasm)).map_err(invalid)?;
         if let Some(import) = module.imports().next() {
             let (from, name) = (import.module(), import.name());
             return Err(ModuleError::Invalid(format!("it imports `{from}.{name}`; a filter module imports nothing")));

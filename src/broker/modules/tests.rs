@@ -57,6 +57,16 @@ fn nothing_stays_of_a_call_that_failed() {
     assert_eq!(wants(&mut sandbox, b""), Ok(false));
 }
 
+#[test]
+fn instructions_behind_the_end_of_a_function_are_refused() {
+    const NOP: u8 = 0x01;
+    const END: u8 = 0x0b;
+    let mut wasm = wasm("", "(i32.const 7) nop nop nop");
+    let at = wasm.windows(3).position(|bytes| bytes == [NOP; 3]).unwrap();
+    wasm[at] = END;
+    assert!(matches!(Sandbox::new(&wasm), Err(ModuleError::Invalid(_))));
+}
+
 proptest! {
     #[test]
     fn the_example_finds_what_is_there(body in "[abc]{0,6}") {
