@@ -110,12 +110,13 @@ fn resume(recovery: &Recovery<'_>, plan: &Plan, at: u64, bad: &Bad) -> io::Resul
         return Ok(Some(plan.verify_from.min(scanner.next_record(at)?)));
     }
     // A record of the checkpoint's time may have come right behind the sync that the checkpoint tells of. One before
-    // that time was synced, and so was everything before it; after a clean exit all is.
-    let is_synced = |first: &RecordView<'_>| {
-        recovery.exit == Exit::Clean || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp
-    };
-    // Damage is never all zeros.
-    if !matches!(bad, Bad::Unwritten) {
+    // that time was synced, and so was everything before it; after a clean exit all is. What was confirmed was synced too,
+    // which also tells of the records of that last millisecond, such as those of a batch.
+    let is_written = !matches!(bad, Bad::Unwritten); // damage is never all zeros
+    let was_synced = recovery.exit == Exit::Clean || is_written && at < recovery.checkpoint.confirmed().0;
+    let is_synced =
+        |first: &RecordView<'_>| was_synced || first.store_timestamp() < recovery.checkpoint.physic_msg_timestamp;
+    if is_written {
         let next = scanner.next_record(at)?;
         if next < next_segment {
             let record = scanner.record_at(next, BodyCrc::Verify)?;

@@ -157,6 +157,22 @@ async fn damage_does_not_end_the_log() {
     assert_eq!(running.firsts("T", 0), [0, 1, 3, 4, 5]);
 }
 
+/// Store times do not tell which of a batch's records a sync has covered; the confirmed position does.
+#[tokio::test]
+async fn damage_among_records_of_one_time_does_not_end_the_log() {
+    let world = World::new(FlushMode::Sync);
+    let mut running = world.open().await;
+    for n in 0..5 {
+        running.send("T", 0, &[n; 50]).await.unwrap();
+    }
+    running.sync().await.unwrap();
+    running.maintain(START + 2_000).await;
+    let places = running.offsets("T", 0);
+    drop(running);
+    rot(&world, places[2].0 .0 + 100);
+    assert_eq!(world.open().await.firsts("T", 0), [0, 1, 3, 4]);
+}
+
 #[tokio::test]
 async fn after_a_failed_sync_even_the_newest_records_are_verified() {
     let world = World::new(FlushMode::Async);
