@@ -106,6 +106,14 @@ impl IndexService {
         self.lock().end().unwrap_or_default()
     }
 
+    /// Where the first and the last record of each file begin, oldest first.
+    pub fn spans(&self) -> Vec<(PhysicalOffset, PhysicalOffset)> {
+        let state = self.lock();
+        let current = state.current.as_ref().map(|current| current.file.header());
+        let headers = state.finished.iter().map(|file| &file.header).chain(current);
+        headers.map(|header| (header.begin_phy_offset, header.end_phy_offset)).collect()
+    }
+
     /// Indexes a record unless it already is. Records come in log order; repeats are skipped. `now` names the file if a
     /// new one is needed. After an error put the same record again later: keys already taken are recognised.
     pub fn put(&self, record: &IndexRecord<'_>, now: Millis) -> Result<(), IndexError> {

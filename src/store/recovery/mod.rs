@@ -3,6 +3,7 @@
 //! The log is the truth. Its end is where records stop; everything else derives from it. `plan` decides what is read,
 //! `queues` compares consume queues with what was read. A crash during recovery repeats it with the same result.
 
+mod index_gap;
 mod log_end;
 mod open;
 mod plan;
@@ -138,7 +139,15 @@ impl Recovery<'_> {
             crate::sometimes!("an index file was made again");
             tracing::warn!(name, reason, "deleted an index file; its records are indexed again");
         }
-        let cut = index.truncate(PhysicalOffset(end)).map_err(failed)?;
+        let gap = index_gap::first(&self.segments, &index.spans());
+        if let Some(gap) = gap {
+            tracing::warn!(
+                before = gap.0,
+                "an index file is missing; its records and all later ones are indexed again"
+            );
+        }
+        let cut =
+            index.truncate(gap.map_or(PhysicalOffset(end), |gap| gap.min(PhysicalOffset(end)))).map_err(failed)?;
         let next = index.next().0;
         let table = recovered.table.as_ref().filter(|table| {
             self.exit == Exit::Clean && loaded.deleted.is_empty() && cut == 0 && table.index_next == next

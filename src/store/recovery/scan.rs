@@ -53,11 +53,18 @@ pub(crate) struct Scanner<'a> {
     buffer: Vec<u8>,
     buffered_at: u64,
     finds_tears: bool,
+    /// Bytes that are read at a time, at least.
+    chunk: usize,
 }
 
 impl<'a> Scanner<'a> {
     pub(crate) fn new(segments: &'a Segments) -> Scanner<'a> {
-        Scanner { segments, buffer: Vec::new(), buffered_at: 0, finds_tears: true }
+        Scanner { segments, buffer: Vec::new(), buffered_at: 0, finds_tears: true, chunk: CHUNK }
+    }
+
+    /// For looks at single records, far from each other.
+    pub(super) fn record_by_record(self) -> Scanner<'a> {
+        Scanner { chunk: 0, ..self }
     }
 
     /// A planted bug: whatever fits is a record.
@@ -138,7 +145,7 @@ impl<'a> Scanner<'a> {
     }
 
     fn parse_at(&mut self, segment: &Segment, at: u64, crc: BodyCrc) -> io::Result<Result<Parsed<'_>, RecordError>> {
-        self.fill(segment, at, CHUNK.min(1 << 12))?;
+        self.fill(segment, at, 1 << 12)?;
         let size = self.bytes_at(at).first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
         // A size that reaches beyond the segment is the parser's to refuse.
         if u64::from(size) <= segment.end() - at {
@@ -159,7 +166,7 @@ impl<'a> Scanner<'a> {
         if same && self.bytes_at(at).len() >= len.min(left) {
             return Ok(());
         }
-        match len.max(CHUNK).min(left) {
+        match len.max(self.chunk).min(left) {
             len if len > self.buffer.len() => self.buffer = vec![0; len],
             len => self.buffer.truncate(len),
         }

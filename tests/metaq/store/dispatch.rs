@@ -65,6 +65,30 @@ async fn dispatch_goes_on_where_it_was_after_a_clean_exit() {
 
 /// Apache loses keys for good here: the index is newer than the checkpoint and only partly made again.
 #[tokio::test]
+async fn a_missing_index_file_is_made_again_wherever_it_stood() {
+    for missing in [None, Some(0), Some(1), Some(2)] {
+        let mut world = World::new(FlushMode::Async);
+        world.options.index_entries = 11;
+        let mut running = world.open().await;
+        for n in 0..25 {
+            send(&mut running, "T", &format!("k{n}"), &[n; 50]).await;
+            running.send("T", 0, b"without a key").await.unwrap();
+        }
+        drain(&mut running);
+        running.close().await;
+        let files = world.files("index");
+        assert_eq!(files.len(), 3);
+        missing
+            .iter()
+            .for_each(|file: &usize| std::fs::remove_file(world.path("index").join(&files[*file].0)).unwrap());
+        let mut running = world.open().await;
+        assert_eq!(running.dispatcher.position() == running.store.confirmed(), missing.is_none(), "{missing:?}");
+        drain(&mut running);
+        (0..25).for_each(|n| assert_eq!(running.query("T", &format!("k{n}")), [[n; 50]], "{missing:?}"));
+    }
+}
+
+#[tokio::test]
 async fn after_a_kill_every_key_is_found_again() {
     let world = World::new(FlushMode::Async);
     let mut running = world.open().await;

@@ -1,0 +1,38 @@
+//! Index files that are missing before or between others. Their names do not tell, so the log does.
+
+use std::io;
+
+use super::scan::Scanner;
+use crate::proto::message::record::BodyCrc;
+use crate::proto::PhysicalOffset;
+use crate::store::commit_log::Segments;
+use crate::store::dispatcher::with_index_record;
+
+/// Records that are looked at between two files. Each that a broker of ours stores has a key.
+const RECORDS_MAX: usize = 16;
+
+/// Where the first file begins that has records with keys before it which no file has. `spans` are the starts of each file's
+/// first and last record, oldest first. What cannot be read shows no gap.
+pub(super) fn first(segments: &Segments, spans: &[(PhysicalOffset, PhysicalOffset)]) -> Option<PhysicalOffset> {
+    let (log_min, mut scanner) = (segments.first()?.base(), Scanner::new(segments).record_by_record());
+    let indexed = std::iter::once(None).chain(spans.iter().map(|(_, last)| Some(last.0).filter(|at| *at >= log_min)));
+    spans.iter().zip(indexed).find_map(|((begin, _), indexed)| {
+        let from = indexed.map_or(Some(log_min), |last| scanner.behind(last).ok()?)?;
+        has_keys(&mut scanner, from, begin.0).ok()?.then_some(*begin)
+    })
+}
+
+fn has_keys(scanner: &mut Scanner<'_>, mut at: u64, end: u64) -> io::Result<bool> {
+    for _ in 0..RECORDS_MAX {
+        if at >= end {
+            break;
+        }
+        let record = scanner.record_at(at, BodyCrc::Verify)?;
+        if record.is_some_and(|record| with_index_record(&record, PhysicalOffset(at), |it| it.keys().next().is_some()))
+        {
+            return Ok(true);
+        }
+        at = scanner.behind(at)?.unwrap_or(end);
+    }
+    Ok(false)
+}
