@@ -255,8 +255,8 @@ impl GroupTable {
     }
 
     /// Takes over the groups of a slave's master; `anew` if another process tells than the last time, see
-    /// [`metadata_sync`](super::metadata_sync).
-    pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) {
+    /// [`metadata_sync`](super::metadata_sync). Returns the groups that are gone.
+    pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
         let SubscriptionGroupWrapper { data_version, subscription_group_table, mut forbidden_table } = master;
         let mut new = Table::new();
         for (name, config) in subscription_group_table {
@@ -272,9 +272,9 @@ impl GroupTable {
         for group in taken.put {
             self.publish(group);
         }
-        for name in taken.remove {
-            self.groups.remove(&name);
-            self.directory.withdraw(&name);
+        for name in &taken.remove {
+            self.groups.remove(name);
+            self.directory.withdraw(name);
         }
         if taken.whole && self.version != data_version || changed {
             self.changes += 1;
@@ -282,6 +282,7 @@ impl GroupTable {
             out.push(Effect::PersistGroups);
         }
         self.followed = Some(new);
+        taken.remove
     }
 
     /// Table and version of one moment: for `subscriptionGroup.json` and GET_ALL_SUBSCRIPTIONGROUP_CONFIG.

@@ -77,7 +77,7 @@ pub(super) async fn copy(
     let (topics, groups, mut offsets) = (
         pages(shared, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?,
         pages(shared, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
-        pages(shared, &connection, wanted.offsets, request::GET_ALL_CONSUMER_OFFSET).await?,
+        pages(shared, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?,
     );
     let delays = table(shared, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
     let transactions = offsets.as_mut().map(take_transactions).filter(|theirs| !theirs.offset_table.is_empty());

@@ -283,7 +283,11 @@ impl State {
             shared.topics().follow(topics, anew, &mut effects);
         }
         if let Some(groups) = groups {
-            shared.groups().follow(groups, anew, &mut effects);
+            let deleted = shared.groups().follow(groups, anew, &mut effects);
+            // Also what is kept for a master that may have lost it. Offsets that the master still has come next.
+            for group in deleted.iter().filter(|_| offsets.is_some()) {
+                shared.offsets().remove_group(group);
+            }
         }
         if let Some(offsets) = offsets {
             shared.offsets().follow(offsets, teller, shared.now(), &mut effects);
