@@ -201,6 +201,14 @@ pub enum Canary {
     SlaveNeverRests,
     /// The answer to a send names the first queue, whichever has the message.
     AnswerNamesFirstQueue,
+    /// The items of a batch get into the index without their own keys.
+    BatchItemsUnindexed,
+    /// A search by time finds the last of the messages of one millisecond, not the first.
+    SearchFindsLastOfEqual,
+    /// No space is held back for the writes that a deletion waits for.
+    NoBallast,
+    /// A nearly full disk refuses the delivery of the timed messages that keep its oldest file.
+    DueKeepsDiskFull,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.
@@ -240,6 +248,8 @@ pub enum BuggifySite {
     ShortPull,
     /// A waiting pull wakes for nothing.
     SpuriousWakeUp,
+    /// Only two queue files stay open, as if there were thousands.
+    FewOpenQueueFiles,
 }
 
 /// Decides which planted bugs are on and when rare behaviour happens.

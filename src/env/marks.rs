@@ -30,6 +30,7 @@ pub const MARKS: &[&str] = &[
     "a lock that ran out went to another client",
     "a late goodbye was left out",
     "a silent broker expired",
+    "a full disk took space from the ballast",
     "a broker took another one's place",
     "a slave did not follow its master",
     "a peer sent what is no frame",

@@ -47,7 +47,9 @@ impl Store {
                 RetentionEffect::ResumeWrites | RetentionEffect::DeleteSegments { .. } => {}
             }
         }
-        deleted
+        deleted?;
+        let Some(space) = queues else { return Ok(()) };
+        self.keep_ballast(space).await.map_err(StoreError::io("make the ballast file"))
     }
 
     /// The segments, oldest first, up to the one that is being written.

@@ -46,6 +46,8 @@ pub struct Store {
     pub(crate) unwanted: AtomicU64,
     /// The disk refused the space for a segment; for the next pass of retention.
     pub(crate) no_space: AtomicBool,
+    /// This process has made the [`ballast`](super::ballast), and has shed none of it since.
+    pub(crate) has_ballast: AtomicBool,
     /// Records that are damaged.
     pub(crate) damage: Damage,
     /// This process has written the log from here on, and no sync of it has failed.

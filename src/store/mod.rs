@@ -10,6 +10,7 @@
 //! `time_search`, [`recovery`].
 
 mod ahead;
+mod ballast;
 pub mod batch;
 pub mod check;
 pub mod checkpoint;

@@ -41,6 +41,11 @@ pub fn timer_log_dir(root: &Path) -> PathBuf {
     root.join("timer")
 }
 
+/// metaq's own blocks for a full disk, see [`super::ballast`]; RocketMQ ignores them.
+pub fn ballast(root: &Path) -> PathBuf {
+    root.join("ballast")
+}
+
 /// The marker that stands while the store is open.
 pub fn abort(root: &Path) -> PathBuf {
     root.join("abort")

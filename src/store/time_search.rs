@@ -4,7 +4,7 @@ use super::consume_queue::search::{first_reached, Probe};
 use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 use super::handle::Store;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::QueueOffset;
 
 /// Which message is meant by a time between two messages.
@@ -26,7 +26,9 @@ impl Store {
         boundary: Boundary,
     ) -> Result<QueueOffset, StoreError> {
         let (min, max) = (queue.min().0, queue.max().0);
+        let overshoots = self.env.canary(Canary::SearchFindsLastOfEqual);
         let before = |stored: Millis| match boundary {
+            Boundary::Lower if overshoots => stored <= time,
             Boundary::Lower => stored < time,
             Boundary::Upper => stored <= time,
         };
@@ -35,8 +37,8 @@ impl Store {
             Ok(stored.map_or(Probe::Hole, |stored| if before(stored) { Probe::Before } else { Probe::Reached }))
         })?;
         Ok(QueueOffset(match boundary {
-            Boundary::Lower => reached,
-            Boundary::Upper => reached.saturating_sub(1).max(min),
+            Boundary::Lower if !overshoots => reached,
+            _ => reached.saturating_sub(1).max(min),
         }))
     }
 }

@@ -97,9 +97,9 @@ impl Deliveries {
         self.put(due, false).await
     }
 
-    /// The same for records that are put again so that the log's beginning can be deleted: a disk that is nearly full
-    /// takes them, or it would stay so for ever.
-    pub async fn put_again<D: Due>(&mut self, due: Vec<D>) -> Vec<(D, Outcome)> {
+    /// The same for records that keep the log's beginning from being deleted: a disk that is nearly full takes their
+    /// copies, or it would stay so for ever.
+    pub async fn make_room<D: Due>(&mut self, due: Vec<D>) -> Vec<(D, Outcome)> {
         self.put(due, true).await
     }
 

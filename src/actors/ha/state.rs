@@ -141,7 +141,12 @@ impl HaState {
     /// What the disk said; the epochs are as before.
     pub async fn save_epochs(&self, epochs: Epochs) -> Result<(), ConfigSaveError> {
         let mut file = self.0.file.lock().await;
-        file.save(epochs).await?;
+        loop {
+            match file.save(epochs.clone()).await {
+                Err(ConfigSaveError::Io { error, .. }) if self.0.store.shed_ballast(&error) => {}
+                saved => break saved?,
+            }
+        }
         *lock(&self.0.epochs) = Arc::new(file.epochs().clone());
         Ok(())
     }

@@ -283,7 +283,7 @@ impl World {
     }
 
     fn trim(&mut self) {
-        self.timer.start_trim(self.end(), self.end()).unwrap();
+        self.timer.start_trim(self.end(), self.end(), self.end()).unwrap();
         let mut due = Vec::new();
         self.timer.due_for_trim(self.time().monotonic, 8, &mut due);
         self.copy(&due, &mut false, true);

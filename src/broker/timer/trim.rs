@@ -70,10 +70,16 @@ impl<L: UnitLog> Timer<L> {
 
     /// Begins to put records again that lie below `below` in the commit log, a few thousand at most, unless that is
     /// under way. [`Timer::due_for_trim`] hands them out. Deliveries of other seconds begin again when they are done.
+    /// Those that are done with already cost nothing to let go, and are as far as `unwanted`.
     ///
     /// # Errors
     /// The timer log's.
-    pub fn start_trim(&mut self, below: PhysicalOffset, log_end: PhysicalOffset) -> io::Result<()> {
+    pub fn start_trim(
+        &mut self,
+        below: PhysicalOffset,
+        unwanted: PhysicalOffset,
+        log_end: PhysicalOffset,
+    ) -> io::Result<()> {
         if self.trim.is_some() {
             return Ok(());
         }
@@ -82,7 +88,9 @@ impl<L: UnitLog> Timer<L> {
         let (mut scan_from, mut copies_end) = (log_end, PhysicalOffset(0));
         for _ in 0..TRIM_UNITS_MAX {
             match self.log.read(at)? {
-                Some(Unit::Pending(pending)) if self.stops_trim(at, &pending, below) => break,
+                Some(Unit::Pending(pending)) if pending.record >= unwanted || self.stops_trim(at, &pending, below) => {
+                    break
+                }
                 Some(Unit::Pending(pending)) if self.wheel.is_live(at, &pending) => {
                     let mut item = Item::new(at, pending);
                     if self.copied.remove(&pending.number.0) {
@@ -136,6 +144,6 @@ impl<L: UnitLog> Timer<L> {
 
     fn stops_trim(&self, at: UnitPosition, pending: &Pending, below: PhysicalOffset) -> bool {
         let young = pending.record >= below;
-        young || self.wheel.is_live(at, pending) && self.is_draining(pending.second)
+        self.wheel.is_live(at, pending) && (young || self.is_draining(pending.second))
     }
 }

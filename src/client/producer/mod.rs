@@ -153,7 +153,8 @@ impl Producer {
         self.inner.send_one(message, Target::Queue(queue.clone()), self.inner.deadline()).await
     }
 
-    /// Sends messages of one topic to one queue in one request: all are stored, one after the other, or none.
+    /// Sends messages of one topic to one queue in one request: all are stored, one after the other, or none. Only a broker
+    /// that dies before it answers may have kept the first ones alone.
     ///
     /// # Errors
     /// As [`Producer::send`]; [`Error::Invalid`] for messages that cannot share a batch: delayed ones, of different

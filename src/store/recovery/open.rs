@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use super::plan::Exit;
 use super::report::RecoveryReport;
 use super::{segments, Recovered, Recovery};
-use crate::env::{Canary, Env, FileLock, OpenMode};
+use crate::env::{BuggifySite, Canary, Env, FileLock, OpenMode};
 use crate::proto::message::record::BLANK_SIZE;
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::CheckpointFile;
@@ -61,8 +61,8 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
     if segments.len() == 0 && table.as_ref().is_some_and(|table| !table.log_end.is_multiple_of(options.segment_size)) {
         return Err(OpenError::LogMissing { directory: options.commit_log_dir });
     }
-    let (root, files_max) = (options.root.clone(), options.open_queue_files_max);
-    let files = QueueFiles::new(Arc::clone(&env.disk), root, options.queue_file_size, files_max);
+    let files_max = if env.buggify(BuggifySite::FewOpenQueueFiles) { 2 } else { options.open_queue_files_max };
+    let files = QueueFiles::new(Arc::clone(&env.disk), options.root.clone(), options.queue_file_size, files_max);
     let queues = Queues::new(usize::MAX);
     let deleted = match env.canary(Canary::ReviveDeletedTopics) {
         true => Ends::default(),
@@ -114,6 +114,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),
         no_space: AtomicBool::new(false),
+        has_ballast: AtomicBool::new(false),
         damage: Damage::default(),
         trusted_from: AtomicU64::new(log_end),
         damage_told: Seldom::default(),

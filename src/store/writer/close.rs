@@ -41,7 +41,7 @@ impl LogWriter {
     async fn write_all_queues(&mut self) -> Result<(), StoreError> {
         let files = &self.store.files;
         while let Some(queue) = self.dirty.pop_front() {
-            queue.write_tail(files, 0).map_err(StoreError::io("write a consume queue"))?;
+            self.store.write_entries(&queue, 0).map_err(StoreError::io("write a consume queue"))?;
         }
         files.sync(files.take_unsynced()).await.map_err(StoreError::io("sync the consume queues"))
     }

@@ -314,7 +314,7 @@ impl LogWriter {
         let keep = if self.dirty.len() > KEEPING_QUEUES_MAX { 0 } else { KEPT_ENTRIES };
         for _ in 0..self.dirty.len().min(QUEUES_PER_PASS) {
             let Some(queue) = self.dirty.pop_front() else { break };
-            if let Err(error) = queue.write_tail(&self.store.files, keep) {
+            if let Err(error) = self.store.write_entries(&queue, keep) {
                 self.dirty.push_front(queue);
                 self.refuse_queue_files(&error);
                 return;
@@ -330,7 +330,7 @@ impl LogWriter {
 
     /// Writes the entries of one queue whose memory is full.
     pub(super) fn write_queue(&mut self, queue: &Arc<ConsumeQueue>) {
-        if let Err(error) = queue.write_tail(&self.store.files, KEPT_ENTRIES) {
+        if let Err(error) = self.store.write_entries(queue, KEPT_ENTRIES) {
             self.refuse_queue_files(&error);
         }
     }

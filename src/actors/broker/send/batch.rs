@@ -14,9 +14,9 @@ use crate::broker::send::{RetryFacts, SendPlan, SendRequest, Target};
 use crate::broker::timer::DueSecond;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
-use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, UniqueSend};
+use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend};
 
 /// Sends that are answered together.
 #[derive(Default)]
@@ -202,7 +202,7 @@ impl SendBatch {
             queues.get(shared, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
         let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + incoming.body.len());
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
-        let hasher = KeyHasher::new(plan.topic);
+        let (hasher, has_keys) = (KeyHasher::new(plan.topic), !shared.env.canary(Canary::BatchItemsUnindexed));
         for item in batch::items(incoming.body) {
             let item = item.map_err(|error| BrokerError::BatchBody { what: error.to_string() })?;
             settings.send.check_body(item.body)?;
@@ -238,7 +238,8 @@ impl SendBatch {
                 return Err(BrokerError::Unstorable { what });
             }
             let item = self.records.push_to_group(start, Arc::clone(&queue), tags_code(planned.entry_code), group);
-            (item.unique, item.keys) = (unique, Some(hasher.hashes(Some(planned.unique_key), planned.keys)));
+            let keys = if has_keys { hasher.hashes(Some(planned.unique_key), planned.keys) } else { KeyHashes::new() };
+            (item.unique, item.keys) = (unique, Some(keys));
         }
         if let Some(permit) = &mut self.permit {
             permit.overdraw(self.records.bytes.len().saturating_sub(as_sent));

@@ -186,7 +186,10 @@ impl State {
     /// Writes down what is delivered as far as it is on disk.
     async fn settle(&mut self, myself: &ActorRef<TimerMessage>) {
         let was_trimming = self.is_trimming();
-        let settled = self.try_settle().await;
+        let mut settled = self.try_settle().await;
+        while settled.as_ref().is_err_and(|error| self.shared.store.shed_ballast(error)) {
+            settled = self.try_settle().await;
+        }
         self.trouble.note("write the timer log", &settled);
         let now = self.shared.now();
         if was_trimming && !self.is_trimming() {

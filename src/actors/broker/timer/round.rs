@@ -60,7 +60,10 @@ impl State {
             self.open = None;
             return;
         }
-        let result = self.try_round(myself).await;
+        let mut result = self.try_round(myself).await;
+        while result.as_ref().is_err_and(|error| self.shared.store.shed_ballast(error)) {
+            result = self.try_round(myself).await;
+        }
         self.trouble.note("use the timer", &result);
         if result.is_err() {
             let at = self.shared.now().plus(RETRY_MS);
@@ -186,14 +189,12 @@ impl State {
     fn for_retention(&mut self, now: Now, again: &mut Vec<TimerDue>) -> io::Result<()> {
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(()) };
         let end = self.shared.store.confirmed();
-        let below = self.shared.store.unwanted().min(self.trims.limit);
-        let is_wanted = |below: PhysicalOffset, oldest: Option<PhysicalOffset>| oldest.is_some_and(|o| o < below);
-        let oldest = timer.oldest_record()?;
-        if is_wanted(below, oldest) {
-            timer.start_trim(below, end)?;
-        } else if now.monotonic >= self.trims.next && is_wanted(self.shared.store.unwanted(), oldest) {
-            self.trims = Trims { limit: end, next: now.monotonic.plus(TRIM_EVERY_MS) };
-            timer.start_trim(self.shared.store.unwanted().min(end), end)?;
+        let unwanted = self.shared.store.unwanted().min(end);
+        if let Some(oldest) = timer.oldest_record()?.filter(|oldest| *oldest < unwanted) {
+            if oldest >= self.trims.limit && now.monotonic >= self.trims.next {
+                self.trims = Trims { limit: end, next: now.monotonic.plus(TRIM_EVERY_MS) };
+            }
+            timer.start_trim(unwanted.min(self.trims.limit), unwanted, end)?;
         }
         timer.due_for_trim(now.monotonic, DELIVER_MAX, again);
         Ok(())
@@ -208,9 +209,12 @@ impl State {
             again: again || due.pending.kind == PendingKind::Roll,
             due,
         };
+        // What is due is not put again, so its delivery is what retention waits for.
+        let is_unwanted = |due: &TimerDue| due.pending.record < self.shared.store.unwanted();
+        let is_in_the_way = again || due.iter().any(is_unwanted) && !self.shared.env.canary(Canary::DueKeepsDiskFull);
         let due = due.into_iter().map(timed).collect();
-        let outcomes = match again {
-            true => self.deliveries.put_again(due).await,
+        let outcomes = match is_in_the_way {
+            true => self.deliveries.make_room(due).await,
             false => self.deliveries.deliver(due).await,
         };
         let (mut effects, mut delivered) = (Vec::new(), 0);

@@ -1,0 +1,62 @@
+//! Space that the store holds back for making room.
+//!
+//! A segment is deleted only once the queues' entries for it are in their files and the timer log says that nothing waits in it,
+//! and a master starts only once its epoch is on disk. On a disk without a free block none of that could happen, so nothing would
+//! ever be deleted. The file `ballast` holds blocks for these writes alone: it shrinks piece by piece while one of them finds no
+//! space, so that the next segment and the index get next to nothing of it. Its content means nothing.
+
+use std::io;
+use std::sync::atomic::Ordering;
+
+use super::consume_queue::ConsumeQueue;
+use super::error::is_out_of_space;
+use super::handle::Store;
+use super::paths;
+use crate::env::{Canary, OpenMode, Space};
+
+/// The ballast is two segments, but no more than this: a page for each of 8,192 queues.
+const BYTES_MAX: u64 = 32 << 20;
+/// A disk with room for more segments has no ballast made.
+const SEGMENTS_LEFT: u64 = 64;
+/// In how many pieces it is given up.
+const PIECES: u64 = 8;
+
+impl Store {
+    /// Makes the ballast, or makes it whole again, unless the store's partition is far from full or has nothing to spare. The
+    /// length of one that an earlier process made does not say that it has its blocks.
+    pub(super) async fn keep_ballast(&self, space: Space) -> io::Result<()> {
+        let bytes = self.ballast_bytes();
+        let is_wanted = (2 * bytes..SEGMENTS_LEFT * self.options.segment_size).contains(&space.available);
+        if !is_wanted || self.env.canary(Canary::NoBallast) || self.has_ballast.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        self.env.disk.open(&paths::ballast(&self.options.root), OpenMode::CreateOrOpen)?.allocate(bytes).await?;
+        self.has_ballast.store(true, Ordering::Release);
+        Ok(())
+    }
+
+    /// Frees a piece of the ballast if `error` is for want of space. True if it did: what failed is worth another try.
+    pub fn shed_ballast(&self, error: &io::Error) -> bool {
+        let (disk, path) = (&self.env.disk, paths::ballast(&self.options.root));
+        let left = || disk.metadata(&path).ok().map(|file| file.len).filter(|len| *len > 0);
+        let Some(left) = is_out_of_space(error).then(left).flatten() else { return false };
+        crate::sometimes!("a full disk took space from the ballast");
+        self.has_ballast.store(false, Ordering::Release);
+        let rest = left.saturating_sub(self.ballast_bytes() / PIECES);
+        disk.open(&path, OpenMode::CreateOrOpen).and_then(|file| file.set_len(rest)).is_ok()
+    }
+
+    /// Writes a queue's entries to its files, with space of the ballast if there is no other; `keep` of them stay in memory too.
+    pub(super) fn write_entries(&self, queue: &ConsumeQueue, keep: usize) -> io::Result<()> {
+        loop {
+            match queue.write_tail(&self.files, keep) {
+                Err(error) if self.shed_ballast(&error) => {}
+                written => return written,
+            }
+        }
+    }
+
+    fn ballast_bytes(&self) -> u64 {
+        BYTES_MAX.min(2 * self.options.segment_size)
+    }
+}
