@@ -7,7 +7,7 @@ use futures::FutureExt;
 use metaq::client::Client;
 use metaq::config::broker::FlushDiskType;
 
-use super::client_support::{commits_are_consumed, produce, settle, Listening, Member, Owners};
+use super::client_support::{commits_are_consumed, produce, produce_gathered, settle, Listening, Member, Owners};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::plan::Plan;
@@ -56,6 +56,17 @@ pub const SCHEDULED: Scenario = Scenario {
         d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
     },
     play: |world, plan| storm(world, plan, Listening::Scheduled).boxed_local(),
+};
+
+/// Members that ask for messages, and producers whose messages gather.
+pub const POLLING: Scenario = Scenario {
+    name: "client_polling",
+    story: "members poll and give polls up, producers gather batches, while they and the broker come and go; all is consumed, \
+            no more committed",
+    draft: |d| {
+        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
+    },
+    play: |world, plan| storm(world, plan, Listening::Polling).boxed_local(),
 };
 
 /// Whatever can go wrong together, for heartbeats, locks and commits too.
@@ -111,6 +122,7 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
     let mut storm = Storm { world: world.clone(), cluster, plan, listening, members: Vec::new(), joined: 0 };
     storm.join();
     let pace = Duration::from_millis(*storm.plan.pick(&[100, 400, 1_000]));
+    let produce = if matches!(storm.listening, Listening::Polling) { produce_gathered } else { produce };
     let sending: Vec<_> =
         (0..2).map(|index| produce(&world, &storm.cluster, &format!("producer-{index}"), COUNT, pace)).collect();
     for _ in 0..storm.plan.between(6, 14) {

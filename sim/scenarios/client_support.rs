@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::channel::oneshot;
-use futures::future::{pending, select};
-use futures::FutureExt;
+use futures::future::{join_all, pending, select, Either};
+use futures::{FutureExt, StreamExt};
 use metaq::client::{
-    Action, Client, ConsumeFrom, Durability, Error, Message, NextPull, OrderlyAction, PushConsumer, Received,
-    ScheduledConsumer, SendError, Sent,
+    Action, AutoBatch, Client, ConsumeFrom, Durability, Error, Message, NextPull, OrderlyAction, PullConsumer,
+    PushConsumer, Received, ScheduledConsumer, SendError, Sent,
 };
 
 use crate::checkers::{
@@ -113,6 +113,41 @@ fn produce_partly_in_order(
     })
 }
 
+/// As [`produce`], some messages at a time, which the library gathers into batches.
+pub fn produce_gathered(
+    world: &World,
+    cluster: &Cluster,
+    name: &str,
+    count: u64,
+    pace: Duration,
+) -> madsim::task::JoinHandle<u64> {
+    let (world, node, nameservers) = (world.clone(), world.add_node(name), cluster.nameserver_addresses().join(";"));
+    let mut random = world.random(name);
+    world.clone().spawn(node, async move {
+        let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
+        let batch = AutoBatch { bytes: 2_000, hold: Duration::from_millis(random.between(1, 50)) };
+        let producer =
+            client.producer("producers").timeout(SEND_LIMIT).auto_batch(batch).start().expect("the only one");
+        let send = async |bytes: u64| {
+            let number = world.next_message();
+            world.history().add(node, Event::Sending(number));
+            let result = producer.send(Message::new(TOPIC, body_of(number, bytes as usize))).await;
+            let stored = u64::from(result.is_ok());
+            world.history().add(node, outcome(number, result));
+            stored
+        };
+        let (mut left, mut stored) = (count, 0);
+        while left > 0 {
+            let now = random.between(1, left.min(8));
+            stored += join_all((0..now).map(|_| send(random.below(500)))).await.into_iter().sum::<u64>();
+            left -= now;
+            world.sleep(Duration::from_micros(random.below(2 * now * pace.as_micros() as u64 + 1))).await;
+        }
+        client.close().await;
+        stored
+    })
+}
+
 fn outcome(number: u64, result: Result<Sent, SendError>) -> Event {
     match result {
         Ok(sent) if sent.durability != Durability::AsAsked => Event::Unknown(number),
@@ -133,12 +168,15 @@ pub enum Listening {
     Orderly(Owners),
     /// With pulls on a schedule; some calls take nothing.
     Scheduled,
+    /// By polls and streams, which are dropped at any moment.
+    Polling,
 }
 
 /// A member that runs.
 enum Running {
     Push(PushConsumer),
     Scheduled(ScheduledConsumer),
+    Polling(PullConsumer),
 }
 
 /// A member on its machine, and the way to ask it to stop.
@@ -179,14 +217,10 @@ impl Member {
                 select(first.boxed(), world.sleep(Duration::from_millis(patience.below(longest))).boxed()).await;
             }
             match start(&world, node, &client, random, listening).await {
-                Ok(consumer) => {
-                    // The scenario's end counts as being asked to stop.
-                    let _ = asked_to_stop.await;
-                    match consumer {
-                        Running::Push(consumer) => consumer.stop(GRACE).await,
-                        Running::Scheduled(consumer) => consumer.stop(GRACE).await,
-                    }
-                }
+                // The scenario's end counts as being asked to stop.
+                Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
+                Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
+                Ok(Running::Polling(consumer)) => poll(&world, node, consumer, patience, asked_to_stop).await,
                 Err(error) => world.violated(Violation::new("a member starts", error.to_string())),
             }
             client.close().await;
@@ -233,6 +267,44 @@ async fn start(
             let task = move |_, messages| scheduled(world.clone(), node, Arc::clone(&random), messages);
             builder.poll_max(4).scheduled(task).await.map(Running::Scheduled)
         }
+        Listening::Polling => {
+            let builder = client.pull_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
+            builder.poll_max(4).flow_control(16, 1 << 20).start().await.map(Running::Polling)
+        }
+    }
+}
+
+/// What it is given is consumed before it asks again, commits or closes.
+async fn poll(
+    world: &World,
+    node: NodeId,
+    mut consumer: PullConsumer,
+    mut random: Stream,
+    mut stop: oneshot::Receiver<()>,
+) {
+    while stop.try_recv() == Ok(None) {
+        let patience = world.sleep(Duration::from_millis(random.below(2_000)));
+        let asking = match random.chance(500) {
+            true => consumer.poll(Duration::from_secs(1)).map(Result::unwrap_or_default).boxed(),
+            false => consumer.stream().take(1).collect().boxed(),
+        };
+        let Either::Left((messages, _)) = select(asking, patience).await else { continue };
+        for message in messages {
+            world.sleep(pause(&mut random) / 4).await;
+            consumed(world, node, &message);
+        }
+        if random.chance(100) {
+            // One that fails is made good by the next.
+            let _ = consumer.commit().await;
+        }
+    }
+    consumer.close().await;
+}
+
+fn consumed(world: &World, node: NodeId, message: &Received) {
+    match number_of(message) {
+        Err(violation) => world.violated(violation),
+        Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(message))),
     }
 }
 
@@ -246,20 +318,12 @@ async fn scheduled(world: World, node: NodeId, random: Arc<Mutex<Stream>>, messa
     if fails {
         return NextPull::Again(pause);
     }
-    for message in messages {
-        match number_of(&message) {
-            Err(violation) => world.violated(violation),
-            Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(&message))),
-        }
-    }
+    messages.iter().for_each(|message| consumed(&world, node, message));
     NextPull::After(pause)
 }
 
 async fn told(world: World, node: NodeId, random: Arc<Mutex<Stream>>, message: Arc<Received>) -> Action {
-    match number_of(&message) {
-        Err(violation) => world.violated(violation),
-        Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(&message))),
-    }
+    consumed(&world, node, &message);
     let pause = pause(&mut random.lock().expect("no holder panics"));
     world.sleep(pause).await;
     Action::Done

@@ -1,20 +1,24 @@
 //! A topic's life: it is made, used, deleted and made again, and the broker dies at any of these moments.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::FutureExt;
+use futures::future::{join, FutureExt};
+use madsim::task::JoinHandle;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use crate::checkers::Violation;
 use crate::client::{Asker, Producer};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, BROKER_PORT};
+use crate::history::Message;
 use crate::inspect::Lives;
 use crate::model::{Answer, Request};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::world::World;
 
 /// Scenario 33.
@@ -39,15 +43,14 @@ struct Story {
     cluster: Cluster,
     asker: Asker,
     random: Stream,
+    deletions: Stream,
     lives: Lives,
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let address = format!("{}:10911", world.ip(cluster.brokers[0]));
-    let asker = Asker::new(&world, cluster.admin, &address, &cluster.broker_name(0));
-    let random = world.random("lives");
-    let mut story = Story { world, cluster, asker, random, lives: Lives::default() };
+    let (asker, random, deletions) = (asker_of(&cluster), world.random("lives"), world.random("deletions"));
+    let mut story = Story { world, cluster, asker, random, deletions, lives: Lives::default() };
     for _ in 0..LIVES {
         story.until_done(Request::MakeTopic(TOPIC.to_owned())).await?;
         story.perhaps_dies().await;
@@ -55,12 +58,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         story.send().await;
         story.perhaps_dies().await;
         story.read().await?;
-        story.until_done(Request::DeleteTopic(TOPIC.to_owned())).await?;
-        story.lives.deleted();
+        story.delete().await?;
         story.perhaps_dies().await;
         story.is_gone().await?;
     }
     Ok(())
+}
+
+fn asker_of(cluster: &Cluster) -> Asker {
+    let address = format!("{}:{BROKER_PORT}", cluster.world.ip(cluster.brokers[0]));
+    Asker::new(&cluster.world, cluster.admin, &address, &cluster.broker_name(0))
 }
 
 impl Story {
@@ -75,6 +82,52 @@ impl Story {
             self.world.sleep(Duration::from_millis(50)).await;
         }
         Ok(())
+    }
+
+    /// Deletes the topic: in peace, or while messages come and the broker dies in the middle of it.
+    async fn delete(&mut self) -> Verdict {
+        let (world, broker) = (self.world.clone(), self.cluster.brokers[0]);
+        let mut random = Stream::new(self.deletions.draw(), "deletion");
+        let is_deleted = Arc::new(AtomicBool::new(false));
+        let senders: Vec<_> = (0..random.below(4)).map(|index| self.send_until(index as u32, &is_deleted)).collect();
+        let dies = random.chance(300).then(|| (random.chance(500), *random.pick(&[1_000, 10_000, 100_000])));
+        let death = async {
+            let Some((by_power, within_us)) = dies else { return };
+            world.sleep(Duration::from_micros(random.below(within_us))).await;
+            sometimes!(!is_deleted.load(Ordering::Relaxed), "a broker died while it deleted a topic");
+            match by_power {
+                true => world.power_cut(broker),
+                false => world.kill(broker),
+            }
+            world.boot(broker);
+        };
+        let deletion = async {
+            let done = self.until_done(Request::DeleteTopic(TOPIC.to_owned())).await;
+            is_deleted.store(true, Ordering::Relaxed);
+            done
+        };
+        join(deletion, death).await.0?;
+        for sender in senders {
+            sender.await.expect("its machine has no faults").into_iter().for_each(|sent| self.lives.stored(sent));
+        }
+        self.lives.deleted();
+        Ok(())
+    }
+
+    /// Sends over a connection of its own, which makes no topic, and ends with what was acknowledged.
+    fn send_until(&self, index: u32, is_deleted: &Arc<AtomicBool>) -> JoinHandle<Vec<Message>> {
+        let (world, is_deleted, mut asker) = (self.world.clone(), Arc::clone(is_deleted), asker_of(&self.cluster));
+        self.world.spawn(self.cluster.admin, async move {
+            let mut stored = Vec::new();
+            while !is_deleted.load(Ordering::Relaxed) {
+                let message = world.next_message();
+                match asker.ask(&Request::Send((TOPIC.to_owned(), index % QUEUES), message, None), "producer").await {
+                    Some(Answer::Stored(_)) => stored.push(message),
+                    _ => world.sleep(Duration::from_millis(5)).await,
+                }
+            }
+            stored
+        })
     }
 
     async fn perhaps_dies(&mut self) {

@@ -1,7 +1,9 @@
 //! Much and nothing: a cluster under load, an overloaded one, and one that nobody uses.
 
+use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use super::{replication, slaves};
 use crate::cluster::GROUP;
 use crate::scenarios::Scenario;
 
@@ -28,6 +30,23 @@ pub const OVERLOAD: Scenario = Scenario::new(
         d.faults(0..=3, &["stall", "slow_disk", "kill", "clients_stampede"]);
     },
 );
+
+/// Records that are longer than what is read, written, copied or scanned at a time.
+pub const LARGE: Scenario = Scenario {
+    name: "large_messages",
+    story: "messages of up to a megabyte, also delayed and timed ones, through crashes and cuts of masters and slaves; all are \
+            whole, and slaves are their masters, byte for byte",
+    draft: |d| {
+        d.lan().slaves(1..=1).flush(&[SyncFlush, AsyncFlush]).set("maxMessageSize", 1 << 20);
+        d.set("mappedFileSizeCommitLog", *d.random("segments").pick(&[2 << 20, 16 << 20]));
+        d.consumer(GROUP, 50).producers(1..=3, 20..=40, &[20, 500]).delayed(100).timed(100, 500..=10_000);
+        let mut random = d.random("large");
+        d.each_send(|send| send.bytes = 8 + (random.below(1_000_000) >> random.pick(&[0, 0, 2, 10])) as u32);
+        d.faults(1..=5, &["kill", "power_cut", "stall", "cut", "clog", "client_dies", "client_stalls"]);
+        d.fault(0..=3, "members", slaves::trouble);
+    },
+    play: |world, plan| replication::play(world, plan).boxed_local(),
+};
 
 /// Scenario 26: clients that are gone without a word.
 pub const HALF_OPEN: Scenario = Scenario::new(

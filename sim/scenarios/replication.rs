@@ -13,9 +13,9 @@ use super::slaves::{ask, nothing_lost};
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, synced_kept, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults::{self, Fault, ProcessFault};
+use crate::faults::{self, Draw, Fault, ProcessFault};
 use crate::history::Event;
-use crate::judge::{judge, unsafe_for};
+use crate::judge::{as_sent, judge, unsafe_for};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::{empty_spoiled_slaves, log_length, logs_become_equal, send_junk};
@@ -37,6 +37,23 @@ pub const COPIES: Scenario = Scenario {
         members(d);
         d.faults(0..=4, &["power_cut", "kill"]);
         d.faults(0..=2, &["clean_stop", "pause"]);
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+/// Two logs that part, and are of one length.
+pub const TAIL_LOST: Scenario = Scenario {
+    name: "replication_tail_lost",
+    story: "ASYNC_FLUSH: a master loses what its slave has, and writes more than that before the slave is back; the slave notices",
+    draft: |d| {
+        d.slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000);
+        d.consumer(GROUP, 0).producers(1..=2, 200..=300, &[100]);
+        let away = |d: &mut Draw<'_>| {
+            let (machine, for_us) = (d.roster.slaves[0].clone(), d.random.between(8_000_000, 15_000_000));
+            Fault::Process(ProcessFault::Pause { machine, for_us })
+        };
+        let cut = |d: &mut Draw<'_>| Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: 1_000 });
+        d.chained(1..=2, "parting", [away, cut], 10_000);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -179,7 +196,7 @@ fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
     let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
     messages_intact(&events)?;
     offsets_dense(&found)?;
-    stored_once(&found)?;
+    stored_once(&as_sent(&found, plan))?;
     if plan.may_lose() {
         return synced_kept(&world.history().timed(), unsafe_for(plan));
     }

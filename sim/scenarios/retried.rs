@@ -157,7 +157,7 @@ fn repeat_waiting(cluster: &Cluster) -> madsim::task::JoinHandle<()> {
 }
 
 /// A half message that nobody decides about, or one whose time does not come.
-fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
+pub(super) fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
     let mut text = String::new();
     let key = format!("waiting-{number}");
     properties::append(&mut text, properties::UNIQ_KEY, &key);

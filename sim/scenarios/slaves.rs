@@ -12,7 +12,7 @@ use metaq::proto::body::{
     TopicConfigSerializeWrapper,
 };
 use metaq::proto::remoting::requests::{
-    PromoteBroker, SendHeader, SendNames, Standing, UpdateAndCreateTopic, UpdateConsumerOffset,
+    DeleteSubscriptionGroup, PromoteBroker, SendHeader, SendNames, Standing, UpdateAndCreateTopic, UpdateConsumerOffset,
 };
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
@@ -111,7 +111,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     for _ in 0..10 {
         admin.act().await;
     }
-    in_sync(&cluster).await
+    in_sync(&cluster).await?;
+    admin.deleted_are_gone().await
 }
 
 async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
@@ -322,9 +323,12 @@ async fn tables(cluster: &Cluster, node: NodeId) -> Option<Tables> {
 }
 
 pub(super) async fn offsets(cluster: &Cluster, node: NodeId) -> Option<BTreeMap<i32, i64>> {
-    let offsets = ask(cluster, node, Command::request(request::GET_ALL_CONSUMER_OFFSET)).await?;
-    let mut offsets: ConsumerOffsetSerializeWrapper = from_slice(&offsets.body).ok()?;
+    let mut offsets = all_offsets(cluster, node).await?;
     Some(offsets.offset_table.remove(&ConsumerOffsetSerializeWrapper::key(TOPIC, GROUP)).unwrap_or_default())
+}
+
+async fn all_offsets(cluster: &Cluster, node: NodeId) -> Option<ConsumerOffsetSerializeWrapper> {
+    from_slice(&ask(cluster, node, Command::request(request::GET_ALL_CONSUMER_OFFSET)).await?.body).ok()
 }
 
 pub(super) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Option<Command> {
@@ -379,11 +383,16 @@ struct Administrator<'a> {
     random: Stream,
     made: u64,
     committed: i64,
+    /// Groups with an offset that were not asked to be deleted yet.
+    groups: Vec<String>,
+    /// Those that were deleted with their offsets.
+    deleted: Vec<String>,
 }
 
 impl<'a> Administrator<'a> {
     fn new(cluster: &'a Cluster) -> Administrator<'a> {
-        Administrator { cluster, random: cluster.world.random("administrator"), made: 0, committed: 0 }
+        let random = cluster.world.random("administrator");
+        Administrator { cluster, random, made: 0, committed: 0, groups: Vec::new(), deleted: Vec::new() }
     }
 
     async fn act(&mut self) {
@@ -394,23 +403,51 @@ impl<'a> Administrator<'a> {
         self.made += 1;
         match self.random.below(8) {
             0 => drop(ask(self.cluster, master, make_topic(self.made)).await),
-            1 => {
-                let group = to_vec(&SubscriptionGroupConfig::new(format!("group-{}", self.made)));
-                let make = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group);
-                let _ = ask(self.cluster, master, make).await;
-            }
+            1 => self.make_group(master).await,
+            2 if self.groups.len() > 1 => self.delete_group(master).await,
             _ => self.commit(master).await,
         }
     }
 
+    async fn make_group(&mut self, master: NodeId) {
+        let name = format!("group-{}", self.made);
+        let make = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP);
+        let make = make.with_body(to_vec(&SubscriptionGroupConfig::new(&name)));
+        // A request that was not answered may still come, after the deletion.
+        if ask(self.cluster, master, make).await.is_some()
+            && ask(self.cluster, master, commit(&name, 1)).await.is_some()
+        {
+            self.groups.push(name);
+        }
+    }
+
+    async fn delete_group(&mut self, master: NodeId) {
+        let name = self.groups.remove(0);
+        let header = DeleteSubscriptionGroup { group_name: name.as_str().into(), clean_offset: true };
+        let delete = Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header);
+        if ask(self.cluster, master, delete).await.is_some() {
+            self.deleted.push(name);
+        }
+    }
+
+    /// No slave has kept offsets of a deleted group, or given them back to its master.
+    async fn deleted_are_gone(&self) -> Verdict {
+        let world = &self.cluster.world;
+        world.sleep(COPIED).await;
+        for node in self.cluster.members() {
+            let all = all_offsets(self.cluster, node).await.unwrap_or_default();
+            let key = |group: &String| ConsumerOffsetSerializeWrapper::key(TOPIC, group);
+            if let Some(group) = self.deleted.iter().find(|group| all.offset_table.contains_key(&key(group))) {
+                let finding = format!("{} has offsets of {group}", world.name(node));
+                return Err(Violation::new("what was deleted does not come back", finding));
+            }
+        }
+        Ok(())
+    }
+
     async fn commit(&mut self, master: NodeId) {
         self.committed = (self.committed + 1).min(MESSAGES);
-        let commit = Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&UpdateConsumerOffset {
-            consumer_group: GROUP.into(),
-            topic: TOPIC.into(),
-            queue_id: Some(0),
-            commit_offset: Some(self.committed),
-        });
+        let commit = commit(GROUP, self.committed);
         if ask(self.cluster, master, commit.clone()).await.is_some() {
             return;
         }
@@ -419,6 +456,12 @@ impl<'a> Administrator<'a> {
             sometimes!("a group commits at a slave");
         }
     }
+}
+
+fn commit(group: &str, offset: i64) -> Command {
+    let (consumer_group, topic) = (group.into(), TOPIC.into());
+    let header = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(offset) };
+    Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)
 }
 
 fn make_topic(number: u64) -> Command {

@@ -10,6 +10,7 @@ use std::sync::Mutex;
 use metaq::env::Canary;
 use serde::Serialize;
 
+use crate::inspect::LOOKED_UP;
 use crate::scenarios;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -72,6 +73,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::RebuiltWithoutTag, "broker_kill", &[SOUND]),
     row(Canary::ExpiredSegmentsHeld, "replication_expired", &["nothing piles up"]),
     row(Canary::SlaveNeverRests, "replication", &["nobody connects without a pause"]),
+    row(Canary::BatchItemsUnindexed, "calm", &[LOOKED_UP]),
+    row(Canary::SearchFindsLastOfEqual, "calm", &[LOOKED_UP]),
+    row(Canary::NoBallast, "disk_too_small", &["a broker makes room for itself", "a broker starts", COPIED]),
+    row(Canary::DueKeepsDiskFull, "disk_too_small", &["a broker makes room for itself"]),
     // Damage, promotion, and what slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),
     row(Canary::CutOffMasterLocks, "ordered_promotion", &[HOLDER, "a queue has one owner"]),
@@ -161,7 +166,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::FreshSlaveFromLastFile, "slave_disk_lost_counted", &[KEPT, COPIED, EARLY, DENSE]),
     row(Canary::AbsentSlaveCounts, "slave_disk_lost_counted", &[KEPT, EARLY, DENSE]),
     row(Canary::OrderedSendsSpread, "ordered_promotion", &["messages of a key keep their order"]),
-    row(Canary::NoNewEpoch, "replication", &[COPIED, KEPT, DENSE]),
+    row(Canary::NoNewEpoch, "replication_tail_lost", &[COPIED, KEPT, DENSE]),
     row(Canary::CommitAfterRollback, "transactions", &[AS_DECIDED]),
     row(Canary::CommitAgain, "transactions", &[AS_DECIDED]),
     row(Canary::HalvesApart, "transactions", &[AS_DECIDED]),

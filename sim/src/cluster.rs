@@ -19,10 +19,10 @@ use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
-use crate::client::{ClientError, Consumer, Remote, Routes};
+use crate::client::{ClientError, Consumer, Remote, Routes, Seeker};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
-use crate::plan::{broker_name, Client, Plan};
+use crate::plan::{broker_name, Plan};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
@@ -49,6 +49,8 @@ pub const TOPIC: &str = "orders";
 pub const QUEUES: u32 = 4;
 /// The consumer group of most scenarios.
 pub const GROUP: &str = "billing";
+/// The group of those who read to judge.
+pub const AUDITORS: &str = "auditors";
 
 /// A slave of one of the brokers.
 #[derive(Clone, Copy, Debug)]
@@ -115,11 +117,7 @@ impl Cluster {
         world.with_atlas(|atlas| *atlas = Atlas::new(copies));
         let config = plan.config().expect("a plan that was read or drawn has good settings");
         let admin = world.add_node("admin");
-        let groups = plan.clients.iter().filter_map(|client| match client {
-            Client::Consumer { group, .. } => Some(group.clone()),
-            Client::Producer { .. } => None,
-        });
-        let groups = groups.collect();
+        let groups = plan.groups().into_iter().map(str::to_owned).collect();
         let (world, named) = (world.clone(), plan.named);
         let cluster = Cluster { world: world.clone(), admin, nameservers, brokers, slaves, config, groups, named };
         for node in &cluster.nameservers {
@@ -277,11 +275,12 @@ impl Cluster {
 
     /// Every queue of the topic.
     pub fn queues(&self) -> Vec<Queue> {
-        let brokers = 0..self.brokers.len();
-        brokers
-            .flat_map(|index| (0..QUEUES).map(move |id| (index, id)))
-            .map(|(index, id)| Queue::new(&self.broker_name(index), TOPIC, id))
-            .collect()
+        (0..self.brokers.len()).flat_map(|index| self.queues_of(index)).collect()
+    }
+
+    /// Those at one broker.
+    pub fn queues_of(&self, index: usize) -> Vec<Queue> {
+        (0..QUEUES).map(|id| Queue::new(&self.broker_name(index), TOPIC, id)).collect()
     }
 
     /// The queues of a group for messages that were handed back.
@@ -326,11 +325,26 @@ impl Cluster {
                 }
             }
         }
+        if let Err(violation) = self.look_up().await {
+            self.world.violated_too(violation);
+        }
+    }
+
+    /// Some messages of each queue are found by key, id and time too.
+    async fn look_up(&self) -> Result<(), Violation> {
+        let mut random = self.world.random("look up");
+        for (index, broker) in self.brokers.iter().enumerate() {
+            let mut seeker = Seeker::new(&self.world, self.admin, *broker);
+            for queue in self.queues_of(index) {
+                seeker.find_some(&queue, &mut random).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn find(&self, queue: Queue) -> Result<(), ClientError> {
         let (world, nameservers) = (self.world.clone(), self.nameserver_addresses());
-        Consumer::new(world, self.admin, &nameservers, queue, "auditors").find_all().await
+        Consumer::new(world, self.admin, &nameservers, queue, AUDITORS).find_all().await
     }
 }
 

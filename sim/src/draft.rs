@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use metaq::config::broker::FlushDiskType;
 
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
-use crate::plan::{Client, Expect, Plan, Quality, Send, Timed};
+use crate::plan::{Client, Expect, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
 
 /// A plan in the making. A scenario first says who is there, then what clients do, then what goes wrong.
@@ -14,6 +14,8 @@ pub struct Draft {
     seed: u64,
     /// Machines of clients that the scenario starts itself, and for how long they work.
     own_clients: (Vec<String>, u64),
+    /// Nothing is drawn that the scenario has not asked for.
+    is_usual: bool,
 }
 
 /// Limits of bodies' sizes.
@@ -75,7 +77,7 @@ impl Draft {
             rest_ms: 0,
             expect: Vec::new(),
         };
-        let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000) };
+        let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000), is_usual: false };
         draft.flush(&[FlushDiskType::SyncFlush]);
         for (key, values) in SETTINGS {
             let mut random = draft.random(key);
@@ -87,10 +89,45 @@ impl Draft {
         draft
     }
 
-    /// The finished plan.
+    /// The finished plan. In some, producers send in bursts, and somebody looks their messages up.
     pub fn finish(mut self) -> Plan {
         self.plan.faults.sort_by_key(|timed| timed.at_us);
+        let mut random = self.random("habits");
+        let (bursts, seeks) = (random.chance(400), random.chance(300));
+        if bursts && !self.is_usual {
+            self.bursts(self.random("bursts"));
+        }
+        if seeks && !self.is_usual && self.plan.operations() > 0 {
+            // Some hundred looks.
+            let pause_ms = (self.plan.workload_us() / 100_000).max(10);
+            self.plan.clients.push(Client::Seeker { name: "seeker".to_owned(), pause_ms });
+        }
         self.plan
+    }
+
+    /// Lets sends follow each other in batches, or without waiting for answers. Their pauses go to the first of each burst.
+    fn bursts(&mut self, mut random: Stream) {
+        // Where acknowledgements are counted all ask for one, and no batch is too large.
+        let is_counted = !self.plan.expect.is_empty();
+        let manners = [Manner::Batched, Manner::Batched, Manner::Pipelined, Manner::Oneway];
+        let (manners, bytes_max) = if is_counted { (&manners[..3], 3_000) } else { (&manners[..], 5_000) };
+        let per_mille = *random.pick(&[200, 600, 900]);
+        let waits = |send: &Send| send.delay_level > 0 || send.timer_ms > 0;
+        for client in &mut self.plan.clients {
+            let Client::Producer { sends, .. } = client else { continue };
+            let mut first = 0;
+            for index in 1..sends.len() {
+                let bytes: u32 = sends[first..=index].iter().map(|send| send.bytes + 100).sum();
+                let manner = *random.pick(manners);
+                let is_illegal = manner == Manner::Batched && sends[index - 1..=index].iter().any(waits);
+                if !random.chance(per_mille) || is_illegal || bytes > bytes_max {
+                    first = index;
+                    continue;
+                }
+                sends[index].manner = manner;
+                sends[first].after_us += std::mem::take(&mut sends[index].after_us);
+            }
+        }
     }
 
     /// A stream of random numbers for one purpose.
@@ -125,8 +162,15 @@ impl Draft {
         self.set("flushDiskType", mode)
     }
 
-    /// Takes back the settings that were drawn: intervals are RocketMQ's, and files still small.
+    /// All links are good, until a fault says otherwise.
+    pub fn lan(&mut self) -> &mut Draft {
+        self.plan.network = Quality::Lan;
+        self
+    }
+
+    /// Takes back the settings that were drawn: intervals are RocketMQ's, files still small, and clients have no habits.
     pub fn usual(&mut self) -> &mut Draft {
+        self.is_usual = true;
         self.plan.settings.retain(|set, _| !is_drawn(set));
         self
     }
@@ -162,9 +206,7 @@ impl Draft {
             message: (index + 1) * 10_000 + number,
             bytes: size(&mut random),
             queue: random.below(1_000) as u32,
-            delay_level: 0,
-            timer_ms: 0,
-            recall_ms: 0,
+            ..Send::default()
         });
         let sends = sends.collect();
         self.plan.clients.push(Client::Producer { name, sends });

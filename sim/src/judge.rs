@@ -38,7 +38,6 @@ fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
-    let delayed = delayed(plan);
     messages_intact(&events)?;
     timed_kept(timed, unsafe_for(plan))?;
     if !plan.moves_clocks() {
@@ -48,7 +47,7 @@ fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
         // What was not synced may be gone and its offsets be given out again; what is there must be whole.
         let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
         offsets_dense(&found)?;
-        stored_once(&as_sent(&found, &delayed))?;
+        stored_once(&as_sent(&found, plan))?;
         synced_kept(timed, unsafe_for(plan))?;
         return all_delivered(&events, &groups);
     }
@@ -59,7 +58,7 @@ fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
     handed_back_again(&events)?;
-    stored_once(&as_sent(&events, &delayed))?;
+    stored_once(&as_sent(&events, plan))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
     nothing_skipped(&events)?;
@@ -76,7 +75,8 @@ fn delayed(plan: &Plan) -> BTreeSet<Message> {
 /// What is found of messages where they were sent to; each copy of a delayed one counts as a message of its own. One that was
 /// handed back lies in its group's retry queue as well, also if its consumer was told of an error: a failed sync says
 /// nothing about what it was to cover.
-fn as_sent(events: &[Event], delayed: &BTreeSet<Message>) -> Vec<Event> {
+pub fn as_sent(events: &[Event], plan: &Plan) -> Vec<Event> {
+    let delayed = delayed(plan);
     let found = |event: &Event| match event {
         Event::Found(message, place @ (queue, offset)) if !queue.topic.starts_with("%RETRY%") => {
             let copy = if delayed.contains(message) { offset + 1 } else { 0 };

@@ -40,14 +40,14 @@ pub struct Plan {
     /// Number of brokers: `broker-0` and so on.
     pub brokers: usize,
     /// Number of slaves of each broker: `broker-0-slave-1` and so on.
-    #[serde(default, skip_serializing_if = "is_none")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub slaves: usize,
     /// How links are.
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
     pub quirks: bool,
     /// Whether NameServers are called by their machines' names, not by addresses.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub named: bool,
     /// Settings of all brokers, by RocketMQ's keys, where they are not the usual ones of simulations.
     pub settings: BTreeMap<String, String>,
@@ -59,7 +59,7 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lasting: Vec<Fault>,
     /// How long the run goes on at least, from the workload's begin.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub rest_ms: u64,
     /// What must hold besides the promises of every run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -104,11 +104,18 @@ pub enum Client {
         /// The group.
         group: String,
         /// Of 1,000 messages, how many it hands back once.
-        #[serde(default, skip_serializing_if = "is_zero")]
+        #[serde(default, skip_serializing_if = "is_default")]
         hands_back_per_mille: u64,
         /// When it starts.
-        #[serde(default, skip_serializing_if = "is_zero")]
+        #[serde(default, skip_serializing_if = "is_default")]
         at_us: u64,
+    },
+    /// Looks messages up at every broker and slave while producers send.
+    Seeker {
+        /// The machine.
+        name: String,
+        /// The longest pause between two looks at one of them.
+        pause_ms: u64,
     },
 }
 
@@ -125,14 +132,32 @@ pub struct Send {
     /// Which queue, counted through the queues the client knows.
     pub queue: u32,
     /// The delay level, from 1 on.
-    #[serde(default, skip_serializing_if = "is_zero_level")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub delay_level: u32,
     /// Milliseconds that it waits in the timer; 0 is no time of its own.
-    #[serde(default, skip_serializing_if = "is_zero_level")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub timer_ms: u32,
     /// Milliseconds after its answer at which it is taken back; 0 is never.
-    #[serde(default, skip_serializing_if = "is_zero_level")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub recall_ms: u32,
+    /// How it follows the one before.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub manner: Manner,
+}
+
+/// How a send follows the one before it. All but the first have no pause, and go to the same broker in the same write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Manner {
+    /// When that has ended.
+    #[default]
+    Alone,
+    /// In one batch with it.
+    Batched,
+    /// In a request of its own.
+    Pipelined,
+    /// In a request of its own that gets no answer.
+    Oneway,
 }
 
 /// What must hold in a run besides the promises of every run.
@@ -159,24 +184,8 @@ pub fn slave_name(broker: &str, id: u64) -> String {
     format!("{broker}-slave-{id}")
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-fn is_false(flag: &bool) -> bool {
-    !*flag
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-fn is_none(number: &usize) -> bool {
-    *number == 0
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-fn is_zero(number: &u64) -> bool {
-    *number == 0
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-fn is_zero_level(number: &u32) -> bool {
-    *number == 0
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// A line of the text form is broken up when it would be longer.
@@ -250,7 +259,7 @@ impl Plan {
     pub fn groups(&self) -> Vec<&str> {
         let groups = self.clients.iter().filter_map(|client| match client {
             Client::Consumer { group, .. } => Some(group.as_str()),
-            Client::Producer { .. } => None,
+            Client::Producer { .. } | Client::Seeker { .. } => None,
         });
         groups.collect()
     }
@@ -296,7 +305,7 @@ impl Client {
     /// Its machine.
     pub fn name(&self) -> &str {
         match self {
-            Client::Producer { name, .. } | Client::Consumer { name, .. } => name,
+            Client::Producer { name, .. } | Client::Consumer { name, .. } | Client::Seeker { name, .. } => name,
         }
     }
 
@@ -304,7 +313,7 @@ impl Client {
     pub fn sends(&self) -> &[Send] {
         match self {
             Client::Producer { sends, .. } => sends,
-            Client::Consumer { .. } => &[],
+            Client::Consumer { .. } | Client::Seeker { .. } => &[],
         }
     }
 }

@@ -84,6 +84,8 @@ mod superseded;
 mod slave_topics;
 #[path = "../scenarios/slaves.rs"]
 mod slaves;
+#[path = "../scenarios/small_disk.rs"]
+mod small_disk;
 #[path = "../scenarios/stalls.rs"]
 mod stalls;
 #[path = "../scenarios/store_crash.rs"]
@@ -190,6 +192,7 @@ pub const ALL: &[Scenario] = &[
     upkeep::SLAVE_SYNCS,
     upkeep::NAMESERVER_OUT,
     replication::COPIES,
+    replication::TAIL_LOST,
     replication::LAGGING,
     replication::MASTER_LOST,
     replication::MASTER_LOST_UNSYNCED,
@@ -208,6 +211,7 @@ pub const ALL: &[Scenario] = &[
     disks::SLOW,
     disks::FAILED_SYNC,
     disks::FULL,
+    small_disk::TOO_SMALL,
     data_lost::DERIVED,
     data_lost::SLAVE_DISK,
     slave_disks::COUNTED,
@@ -215,6 +219,7 @@ pub const ALL: &[Scenario] = &[
     load::BUSY,
     load::IDLE,
     load::OVERLOAD,
+    load::LARGE,
     load::HALF_OPEN,
     timers::CALM,
     timers::POWER_CUT,
@@ -226,6 +231,7 @@ pub const ALL: &[Scenario] = &[
     client_groups::ORDERED,
     client_groups::RETRIES,
     client_groups::SCHEDULED,
+    client_groups::POLLING,
     client_edges::LOCK_LOST,
     client_edges::STALE_ROUTES,
     client_edges::LATE_ANSWERS,

@@ -4,14 +4,20 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::select;
+use futures::FutureExt;
+
 use crate::checkers::Violation;
-use crate::client::{Consumer, Producer};
+use crate::client::{Consumer, Producer, Seeker};
 use crate::cluster::{Cluster, TOPIC};
 use crate::history::Queue;
-use crate::plan::{Client, Plan, Send};
+use crate::plan::{Client, Manner, Plan, Send};
 use crate::world::{NodeId, World};
 
-/// How far a producer is. It outlives the producer's process.
+/// A producer's sends, those together that go in one write.
+type Bursts = Arc<[Vec<Send>]>;
+
+/// How far a producer is in its bursts. It outlives the producer's process.
 #[derive(Default)]
 struct Progress {
     next: AtomicUsize,
@@ -34,11 +40,13 @@ impl Workload {
             let node = world.add_node(client.name());
             match client {
                 Client::Producer { sends, .. } => {
-                    let progress = Arc::new(Progress { total: sends.len(), ..Progress::default() });
+                    let bursts = sends.chunk_by(|_, next| next.manner != Manner::Alone);
+                    let bursts: Bursts = bursts.map(<[Send]>::to_vec).collect();
+                    let progress = Arc::new(Progress { total: bursts.len(), ..Progress::default() });
                     producers.push(progress.clone());
-                    let (nameservers, sends) = (cluster.nameserver_addresses(), Arc::new(sends.clone()));
+                    let nameservers = cluster.nameserver_addresses();
                     world.set_program(node, move |world| {
-                        run_producer(world, node, &nameservers, sends.clone(), progress.clone());
+                        run_producer(world, node, &nameservers, bursts.clone(), progress.clone());
                     });
                     world.run_program(node);
                 }
@@ -47,6 +55,7 @@ impl Workload {
                     world.set_program(node, move |_| run_consumer(&cluster, node, &group, per_mille));
                     world.later(Duration::from_micros(*at_us), move |world| world.run_program(node));
                 }
+                Client::Seeker { pause_ms, .. } => run_seeker(cluster, node, *pause_ms, plan),
             }
         }
         Workload { world, producers }
@@ -67,15 +76,14 @@ impl Workload {
     }
 }
 
-fn run_producer(world: &World, node: NodeId, nameservers: &[String], sends: Arc<Vec<Send>>, progress: Arc<Progress>) {
+fn run_producer(world: &World, node: NodeId, nameservers: &[String], bursts: Bursts, progress: Arc<Progress>) {
     let mut producer = Producer::new(world.clone(), node, nameservers, TOPIC);
     let clock = world.env(node).clock;
     world.spawn(node, async move {
         // A message on which an earlier life died is not sent again: what became of it is unknown.
-        while let Some(send) = sends.get(progress.next.fetch_add(1, Ordering::Relaxed)) {
-            clock.sleep(Duration::from_micros(send.after_us)).await;
-            let acknowledged = producer.send(send).await;
-            progress.acknowledged.fetch_add(u64::from(acknowledged), Ordering::Relaxed);
+        while let Some(burst) = bursts.get(progress.next.fetch_add(1, Ordering::Relaxed)) {
+            clock.sleep(Duration::from_micros(burst[0].after_us)).await;
+            progress.acknowledged.fetch_add(producer.send_burst(burst).await, Ordering::Relaxed);
         }
     });
 }
@@ -90,6 +98,18 @@ fn run_consumer(cluster: &Cluster, node: NodeId, group: &str, hands_back_per_mil
         for queue in cluster.retry_queues(group) {
             world.spawn(node, consumer(queue).run());
         }
+    }
+}
+
+/// It asks masters and slaves, whatever they become, until a little after producers should have ended.
+fn run_seeker(cluster: &Cluster, node: NodeId, pause_ms: u64, plan: &Plan) {
+    let world = &cluster.world;
+    let lasts = Duration::from_micros(plan.workload_us()) + Duration::from_secs(2);
+    let slaves = cluster.slaves.iter().map(|slave| (slave.broker, slave.node));
+    for (index, broker) in cluster.brokers.iter().copied().enumerate().chain(slaves) {
+        let random = world.random(&format!("seeker {}", broker.0));
+        let looks = Box::pin(Seeker::new(world, node, broker).run(cluster.queues_of(index), random, pause_ms));
+        world.spawn(node, select(looks, world.sleep(lasts)).map(drop));
     }
 }
 

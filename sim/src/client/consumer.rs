@@ -25,7 +25,9 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// `sysFlag` of a pull: commit the offset, hold if there is nothing, the subscription comes along.
 const COMMIT: i32 = 1;
 const SUSPEND: i32 = 2;
-const SUBSCRIPTION: i32 = 4;
+pub(super) const SUBSCRIPTION: i32 = 4;
+/// Messages that a pull asks for.
+const PULLED_MAX: i32 = 32;
 
 /// A consumer of one queue.
 pub struct Consumer {
@@ -93,7 +95,7 @@ impl Consumer {
         let mut next = 0;
         loop {
             let route = self.route().await?;
-            let request = self.pull(next, SUBSCRIPTION);
+            let request = pull(&self.group, &self.queue, next, SUBSCRIPTION, PULLED_MAX);
             let answer = self.routes.ask(&route, &self.queue.broker, request, CALL_LIMIT).await?;
             match answer.code {
                 response::SUCCESS => {}
@@ -123,7 +125,7 @@ impl Consumer {
                 next
             }
         };
-        let request = self.pull(next, COMMIT | SUSPEND | SUBSCRIPTION);
+        let request = pull(&self.group, &self.queue, next, COMMIT | SUSPEND | SUBSCRIPTION, PULLED_MAX);
         let answer = self.routes.ask(&route, &self.queue.broker, request, HOLD + CALL_LIMIT).await?;
         match answer.code {
             response::SUCCESS => {
@@ -206,25 +208,6 @@ impl Consumer {
         }
     }
 
-    fn pull(&self, from: u64, sys_flag: i32) -> Command {
-        Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-            consumer_group: self.group.as_str().into(),
-            topic: (*self.queue.topic).into(),
-            queue_id: self.queue.id as i32,
-            queue_offset: from as i64,
-            max_msg_nums: 32,
-            sys_flag,
-            commit_offset: from as i64,
-            suspend_timeout_millis: HOLD.as_millis() as i64,
-            subscription: Some("*".into()),
-            sub_version: 0,
-            expression_type: Some("TAG".into()),
-            max_msg_bytes: None,
-            request_source: None,
-            proxy_forward_client_id: None,
-        })
-    }
-
     /// The messages of a body. One that is damaged is a broken promise.
     fn records(&self, body: &[u8]) -> Vec<Pulled> {
         let mut records = Vec::new();
@@ -244,6 +227,26 @@ impl Consumer {
         }
         records
     }
+}
+
+/// A pull of `count` messages at most, without a filter.
+pub(super) fn pull(group: &str, queue: &Queue, from: u64, sys_flag: i32, count: i32) -> Command {
+    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
+        consumer_group: group.into(),
+        topic: (*queue.topic).into(),
+        queue_id: queue.id as i32,
+        queue_offset: from as i64,
+        max_msg_nums: count,
+        sys_flag,
+        commit_offset: from as i64,
+        suspend_timeout_millis: HOLD.as_millis() as i64,
+        subscription: Some("*".into()),
+        sub_version: 0,
+        expression_type: Some("TAG".into()),
+        max_msg_bytes: None,
+        request_source: None,
+        proxy_forward_client_id: None,
+    })
 }
 
 fn next_of(answer: &Command) -> Option<u64> {

@@ -9,6 +9,7 @@ mod message;
 mod producer;
 mod remote;
 mod routes;
+mod seeker;
 
 pub use asker::Asker;
 pub use consumer::Consumer;
@@ -17,3 +18,4 @@ pub use message::{body_of, check_properties, message_of, properties_of};
 pub use producer::Producer;
 pub use remote::Remote;
 pub use routes::{ClientError, Routes};
+pub use seeker::Seeker;

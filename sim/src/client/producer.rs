@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metaq::proto::body::TopicRouteData;
+use metaq::proto::body::{QueueData, TopicRouteData};
+use metaq::proto::message::batch;
 use metaq::proto::remoting::requests::{RecallMessage, SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command, Text};
 
 use super::routes::CALL_LIMIT;
 use super::{body_of, ClientError, Routes};
-use crate::history::{Event, Message, Queue};
-use crate::plan::Send;
+use crate::history::{Event, Place, Queue};
+use crate::plan::{Manner, Send};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
@@ -67,42 +68,54 @@ impl Producer {
 
     /// Sends one message once; true if it was acknowledged. A broker that did not answer is looked up anew next time.
     pub async fn send(&mut self, send: &Send) -> bool {
-        let Some((route, broker, id)) = self.choose(send.queue).await else {
+        self.send_burst(std::slice::from_ref(send)).await == 1
+    }
+
+    /// Sends messages to the broker of the first, in one write; says how many were acknowledged.
+    pub async fn send_burst(&mut self, burst: &[Send]) -> u64 {
+        let Some((route, broker, id)) = self.choose(burst[0].queue).await else {
             sometimes!("a client found no route");
-            return false;
+            return 0;
         };
-        let message = send.message;
-        self.world.history().add(self.node, Event::Sending(message));
-        let request = self.request(send, id);
-        let answer = self.routes.ask(&route, &broker, request, CALL_LIMIT).await;
-        let handle = answer.as_ref().ok().and_then(|answer| answer.ext("recallHandle").map(str::to_owned));
-        let event = match answer {
-            Ok(answer) if send.timer_ms > 0 && handle.is_some() => {
-                let wait = Duration::from_millis(u64::from(send.timer_ms));
-                match outcome(message, &broker, &self.topic, &answer) {
-                    Event::Acknowledged(..) => Event::TimedFor(message, wait),
-                    event => event,
+        burst.iter().for_each(|send| self.world.history().add(self.node, Event::Sending(send.message)));
+        let parts: Vec<&[Send]> = burst.chunk_by(|_, next| next.manner == Manner::Batched).collect();
+        let queues = route.queue_datas.iter().find(|data| data.broker_name == broker).map_or(1, queues_used);
+        // The first goes where it was chosen to, the others to any queue beside that.
+        let id_of = |send: &Send| (id + send.queue.abs_diff(burst[0].queue) as i32) % queues;
+        let mut requests: Vec<Command> = parts.iter().map(|part| self.request(part, id_of(&part[0]))).collect();
+        let mut answers = vec![None; requests.len()];
+        let Some(master) = self.routes.master(&route, &broker) else {
+            burst.iter().for_each(|send| self.ended(send, Event::Refused(send.message)));
+            return 0;
+        };
+        // What was not answered is unknown, whatever the error.
+        let _ = master.call_all(&mut requests, &mut answers, CALL_LIMIT).await;
+        let mut acknowledged = 0;
+        for (part, answer) in parts.into_iter().zip(&answers) {
+            let handle = answer.as_ref().and_then(|answer| answer.ext("recallHandle"));
+            for (index, send) in part.iter().enumerate() {
+                let place = |id, first| (Queue::new(&broker, &self.topic, id), first + index as u64);
+                let event = answer.as_ref().map_or(Event::Unknown(send.message), |answer| outcome(send, answer, place));
+                let is_timed = matches!(event, Event::TimedFor(..));
+                acknowledged += u64::from(is_timed || matches!(event, Event::Acknowledged(..) | Event::Scheduled(..)));
+                sometimes!(index > 0 && matches!(event, Event::Refused(_)), "a batch was refused");
+                self.ended(send, event);
+                if let Some(handle) = handle.filter(|_| is_timed && send.recall_ms > 0) {
+                    self.recall_later(send, route.clone(), broker.clone(), handle.to_owned());
                 }
             }
-            Ok(answer) => match (outcome(message, &broker, &self.topic, &answer), delay(send.delay_level)) {
-                (Event::Acknowledged(..), Some(delay)) => Event::Scheduled(message, delay),
-                (event, _) => event,
-            },
-            Err(ClientError::NoRoute) => Event::Refused(message),
-            Err(_) => Event::Unknown(message),
-        };
-        sometimes!(matches!(event, Event::Refused(_)), "a send was refused");
-        sometimes!(matches!(event, Event::Unknown(_)), "a send ended without a clear answer");
-        let acknowledged = matches!(event, Event::Acknowledged(..) | Event::Scheduled(..) | Event::TimedFor(..));
-        if !acknowledged {
-            self.route = None;
-        }
-        let is_timed = matches!(event, Event::TimedFor(..));
-        self.world.history().add(self.node, event);
-        if let Some(handle) = handle.filter(|_| is_timed && send.recall_ms > 0) {
-            self.recall_later(send, route, broker, handle);
         }
         acknowledged
+    }
+
+    /// Records what became of a send.
+    fn ended(&mut self, send: &Send, event: Event) {
+        if matches!(event, Event::Refused(_) | Event::Unknown(_)) && send.manner != Manner::Oneway {
+            sometimes!(matches!(event, Event::Refused(_)), "a send was refused");
+            sometimes!(matches!(event, Event::Unknown(_)), "a send ended without a clear answer");
+            self.route = None;
+        }
+        self.world.history().add(self.node, event);
     }
 
     /// Takes a message back when its time has nearly come, or sooner.
@@ -140,7 +153,7 @@ impl Producer {
             .queue_datas
             .iter()
             .filter(|data| self.broker.as_ref().is_none_or(|only| *only == data.broker_name))
-            .flat_map(|data| (0..data.write_queue_nums.min(4)).map(|id| (&data.broker_name, id)))
+            .flat_map(|data| (0..queues_used(data)).map(|id| (&data.broker_name, id)))
             .collect();
         if queues.is_empty() {
             self.route = None;
@@ -151,9 +164,40 @@ impl Producer {
         Some((route, broker, id))
     }
 
-    fn request(&mut self, send: &Send, id: i32) -> Command {
-        let level = send.delay_level;
-        let mut properties = match (level, send.timer_ms) {
+    /// The request for one message, or for a batch of several.
+    fn request(&self, sends: &[Send], id: i32) -> Command {
+        let body = |send: &Send| body_of(send.message, send.bytes as usize);
+        let (code, properties, body) = match sends {
+            [send] => (request::SEND_MESSAGE_V2, self.properties(send), body(send)),
+            _ => {
+                let mut items = Vec::new();
+                for send in sends {
+                    let item = batch::Item { flag: 0, body: &body(send), properties: &self.properties(send) };
+                    batch::push_item(&mut items, &item).expect("it is small");
+                }
+                (request::SEND_BATCH_MESSAGE, String::new(), items)
+            }
+        };
+        let header = SendHeader {
+            properties: Text::plain(&properties),
+            producer_group: "producers".into(),
+            topic: self.topic.as_str().into(),
+            default_topic: "TBW102".into(),
+            default_topic_queue_nums: 4,
+            queue_id: id,
+            born_timestamp: self.routes.env().clock.now().0,
+            batch: sends.len() > 1,
+            ..SendHeader::default()
+        };
+        let request = Command::request(code).with_ext(&(SendNames::V2, &header)).with_body(body);
+        match sends[0].manner {
+            Manner::Oneway => request.oneway(),
+            _ => request,
+        }
+    }
+
+    fn properties(&self, send: &Send) -> String {
+        let mut properties = match (send.delay_level, send.timer_ms) {
             (0, 0) => String::new(),
             (0, millis) => format!("TIMER_DELAY_MS\u{1}{millis}\u{2}"),
             (level, _) => format!("DELAY\u{1}{level}\u{2}"),
@@ -165,32 +209,31 @@ impl Producer {
         if self.keyed {
             properties.push_str(&format!("UNIQ_KEY\u{1}message-{}\u{2}", send.message));
         }
-        let header = SendHeader {
-            properties: Text::plain(&properties),
-            producer_group: "producers".into(),
-            topic: self.topic.as_str().into(),
-            default_topic: "TBW102".into(),
-            default_topic_queue_nums: 4,
-            queue_id: id,
-            born_timestamp: self.routes.env().clock.now().0,
-            ..SendHeader::default()
-        };
-        let body = body_of(send.message, send.bytes as usize);
-        Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body)
+        properties
     }
 }
 
-/// What an answer says about a message. Only codes that are given before anything is stored prove that it is not.
-fn outcome(message: Message, broker: &str, topic: &str, answer: &Command) -> Event {
-    let number = |name: &str| answer.ext(name).and_then(|value| value.parse::<u64>().ok());
-    match answer.code {
-        response::SUCCESS => match (number("queueId"), number("queueOffset")) {
-            (Some(id), Some(offset)) => Event::Acknowledged(message, (Queue::new(broker, topic, id as u32), offset)),
-            _ => Event::Unknown(message),
-        },
-        response::SYSTEM_BUSY | response::TOPIC_NOT_EXIST | response::NO_PERMISSION | response::MESSAGE_ILLEGAL => {
-            Event::Refused(message)
+/// How many of a broker's queues are sent to.
+fn queues_used(data: &QueueData) -> i32 {
+    data.write_queue_nums.min(4)
+}
+
+/// What an answer says about a message, which lies at the `place` of the queue and offset that it names. Only codes that are
+/// given before anything is stored prove that it is not.
+fn outcome(send: &Send, answer: &Command, place: impl Fn(u32, u64) -> Place) -> Event {
+    let (message, number) = (send.message, |name: &str| answer.ext(name).and_then(|value| value.parse::<u64>().ok()));
+    match (answer.code, number("queueId").zip(number("queueOffset"))) {
+        (response::SUCCESS, Some(_)) if send.timer_ms > 0 && answer.ext("recallHandle").is_some() => {
+            Event::TimedFor(message, Duration::from_millis(u64::from(send.timer_ms)))
         }
+        (response::SUCCESS, Some((id, offset))) => match delay(send.delay_level) {
+            Some(delay) => Event::Scheduled(message, delay),
+            None => Event::Acknowledged(message, place(id as u32, offset)),
+        },
+        (
+            response::SYSTEM_BUSY | response::TOPIC_NOT_EXIST | response::NO_PERMISSION | response::MESSAGE_ILLEGAL,
+            _,
+        ) => Event::Refused(message),
         _ => Event::Unknown(message),
     }
 }

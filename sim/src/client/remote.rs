@@ -1,4 +1,4 @@
-//! One request after the other to one server.
+//! Requests to one server, and their answers.
 
 use std::future::poll_fn;
 use std::io;
@@ -40,22 +40,38 @@ impl Remote {
     /// Sends a request and waits for its answer, for `limit` in all. After an error the connection is closed, and
     /// whether the server has carried the request out is unknown.
     pub async fn call(&mut self, request: Command, limit: Duration) -> io::Result<Command> {
-        let clock = self.env.clock.clone();
-        let answer = match select(Box::pin(self.exchange(request)), clock.sleep(limit)).await {
-            Either::Left((answer, _)) => answer,
-            Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
-        };
-        if answer.is_err() {
-            self.disconnect();
-        }
-        answer
+        let mut answers = [None];
+        self.call_all(&mut [request], &mut answers, limit).await?;
+        let [answer] = answers;
+        answer.ok_or_else(|| io::Error::other("a one-way request has no answer"))
     }
 
-    async fn exchange(&mut self, mut request: Command) -> io::Result<Command> {
-        self.opaque += 1;
-        request.opaque = self.opaque;
+    /// As [`Remote::call`], with several requests in one write. Answers go to the places of their requests as they come, so
+    /// some may be there after an error.
+    pub async fn call_all(
+        &mut self,
+        requests: &mut [Command],
+        answers: &mut [Option<Command>],
+        limit: Duration,
+    ) -> io::Result<()> {
+        let clock = self.env.clock.clone();
+        let ended = match select(Box::pin(self.exchange(requests, answers)), clock.sleep(limit)).await {
+            Either::Left((ended, _)) => ended,
+            Either::Right(_) => Err(io::ErrorKind::TimedOut.into()),
+        };
+        if ended.is_err() {
+            self.disconnect();
+        }
+        ended
+    }
+
+    async fn exchange(&mut self, requests: &mut [Command], answers: &mut [Option<Command>]) -> io::Result<()> {
         let mut bytes = Vec::new();
-        request.encode(Serialization::Json, &mut bytes).map_err(io::Error::other)?;
+        for request in requests.iter_mut() {
+            self.opaque += 1;
+            request.opaque = self.opaque;
+            request.encode(Serialization::Json, &mut bytes).map_err(io::Error::other)?;
+        }
         let stream = match &mut self.stream {
             Some(stream) => stream,
             None => {
@@ -68,15 +84,17 @@ impl Remote {
         while sent < bytes.len() {
             sent += poll_fn(|cx| stream.poll_write(cx, &bytes[sent..])).await?;
         }
-        loop {
-            while let Some(frame) = frame::next(&self.received).map_err(io::Error::other)? {
+        while requests.iter().zip(&*answers).any(|(request, answer)| !request.is_oneway() && answer.is_none()) {
+            if let Some(frame) = frame::next(&self.received).map_err(io::Error::other)? {
                 let command = Command::decode(&frame).map_err(io::Error::other)?;
                 let len = frame.len;
                 self.received.drain(..len);
                 // Servers may ask something too; these clients do not listen.
-                if command.is_response() && command.opaque == self.opaque {
-                    return Ok(command);
+                let asked = |request: &Command| command.is_response() && command.opaque == request.opaque;
+                if let Some(index) = requests.iter().position(asked) {
+                    answers[index] = Some(command);
                 }
+                continue;
             }
             let chunk = &mut self.chunk[..];
             match poll_fn(|cx| stream.poll_read(cx, chunk)).await? {
@@ -84,5 +102,6 @@ impl Remote {
                 len => self.received.extend_from_slice(&self.chunk[..len]),
             }
         }
+        Ok(())
     }
 }

@@ -73,10 +73,14 @@ impl Routes {
         request: Command,
         limit: Duration,
     ) -> Result<Command, ClientError> {
-        let address = route.broker_datas.iter().find(|data| data.broker_name == broker);
-        let address = address.and_then(|data| data.broker_addrs.get(&0)).ok_or(ClientError::NoRoute)?;
+        let master = self.master(route, broker).ok_or(ClientError::NoRoute)?;
+        master.call(request, limit).await.map_err(ClientError::NoAnswer)
+    }
+
+    /// The master of a broker of `route`, if it has one.
+    pub fn master(&mut self, route: &TopicRouteData, broker: &str) -> Option<&mut Remote> {
+        let address = route.broker_datas.iter().find(|data| data.broker_name == broker)?.broker_addrs.get(&0)?;
         let env = &self.env;
-        let remote = self.brokers.entry(address.clone()).or_insert_with(|| Remote::new(env.clone(), address.clone()));
-        remote.call(request, limit).await.map_err(ClientError::NoAnswer)
+        Some(self.brokers.entry(address.clone()).or_insert_with(|| Remote::new(env.clone(), address.clone())))
     }
 }

@@ -41,6 +41,8 @@ impl Faults for SimFaults {
             let mut stream = Stream::new(self.seed, &format!("{site:?}"));
             stream.chance(ACTIVE_PER_MILLE).then_some(stream)
         });
-        stream.as_mut().is_some_and(|stream| stream.chance(FIRE_PER_MILLE))
+        // That one is visited once in a process's life.
+        let always = site == BuggifySite::FewOpenQueueFiles;
+        stream.as_mut().is_some_and(|stream| always || stream.chance(FIRE_PER_MILLE))
     }
 }

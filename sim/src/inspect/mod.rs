@@ -3,17 +3,21 @@
 //! Each is a plain function or state machine over what was seen, tested with sights that it must reject and sights that it
 //! must accept, like the [`checkers`](crate::checkers) of histories.
 
+mod expiry;
 mod holdings;
 mod lives;
 mod logs;
+mod lookups;
 mod owners;
 mod reconnects;
 mod slave_offsets;
 mod stores;
 
+pub use expiry::{only_oldest_expire, OLDEST_GO};
 pub use holdings::Holdings;
 pub use lives::Lives;
 pub use logs::{same_log, Segments};
+pub use lookups::{Lookups, Record, Sight, LOOKED_UP};
 pub use owners::Ownership;
 pub use slave_offsets::SlaveOffsets;
 
@@ -29,8 +33,9 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let roster = plan.roster();
     let nodes = |names: &[String]| names.iter().filter_map(|name| world.find(name)).collect::<Vec<_>>();
     let (brokers, nameservers) = (nodes(&[roster.brokers, roster.slaves].concat()), nodes(&roster.nameservers));
-    let spoiled = brokers.iter().any(|node| world.disk(*node).is_spoiled());
+    let spoiled = world.has_spoiled_data();
     follow(&as_promised(world, plan, &brokers, spoiled))?;
+    world.lesser_violation().map_or(Ok(()), Err)?;
     for server in brokers.iter().chain(&nameservers) {
         reconnects::have_pauses(world, *server)?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;

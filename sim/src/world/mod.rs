@@ -291,6 +291,11 @@ impl World {
         self.with(node, |n| n.drive.clone())
     }
 
+    /// Whether any disk has changed or lost what was synced. Slaves may have copies of that.
+    pub fn has_spoiled_data(&self) -> bool {
+        self.nodes().values().any(|node| node.drive.is_spoiled())
+    }
+
     /// A node's name.
     pub fn name(&self, node: NodeId) -> String {
         self.with(node, |n| n.name.clone())

@@ -11,6 +11,8 @@ use crate::checkers::Violation;
 #[derive(Default)]
 pub(super) struct Verdict {
     pub(super) violation: Option<Violation>,
+    /// One that counts only if the story finds no other.
+    pub(super) lesser: Option<Violation>,
     pub(super) waker: Option<Waker>,
 }
 
@@ -23,6 +25,16 @@ impl World {
         if let Some(waker) = verdict.waker.take() {
             waker.wake();
         }
+    }
+
+    /// Reports a broken promise that is likely to follow from another, which would tell more: the last look comes back to it.
+    pub fn violated_too(&self, violation: Violation) {
+        self.verdict().lesser.get_or_insert(violation);
+    }
+
+    /// The first that was reported by [`World::violated_too`].
+    pub fn lesser_violation(&self) -> Option<Violation> {
+        self.verdict().lesser.clone()
     }
 
     /// Completes with the first broken promise.
