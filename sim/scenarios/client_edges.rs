@@ -11,7 +11,8 @@ use metaq::config::broker::FlushDiskType;
 use metaq::proto::body::{to_vec, LockBatchRequestBody};
 use metaq::proto::remoting::{request, Command};
 
-use super::client_support::{commits_are_consumed, produce, settle, Listening, Member};
+use super::client_producers::produce;
+use super::client_support::{commits_are_consumed, settle, Listening, Member};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{Cluster, GROUP, TOPIC};

@@ -7,7 +7,8 @@ use futures::FutureExt;
 use metaq::client::Client;
 use metaq::config::broker::FlushDiskType;
 
-use super::client_support::{commits_are_consumed, produce, produce_gathered, settle, Listening, Member, Owners};
+use super::client_producers::{produce, produce_gathered};
+use super::client_support::{commits_are_consumed, settle, Listening, Member, Owners};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::plan::Plan;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
-use super::client_support::produce;
+use super::client_producers::produce;
 use super::slaves::promote_newest;
 use crate::checkers::{works_again, Violation};
 use crate::cluster::Cluster;

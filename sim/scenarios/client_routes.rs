@@ -7,7 +7,8 @@ use futures::FutureExt;
 use metaq::client::{Client, Message};
 use metaq::config::broker::FlushDiskType::SyncFlush;
 
-use super::client_support::{produce, Listening, Member, SETTLE};
+use super::client_producers::produce;
+use super::client_support::{Listening, Member, SETTLE};
 use super::slaves::{begin_in_sync, promote_newest};
 use crate::checkers::{everything_consumed, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};

@@ -10,7 +10,8 @@ use metaq::client::{
 };
 use metaq::config::broker::FlushDiskType;
 
-use super::client_support::{produce, SETTLE};
+use super::client_producers::produce;
+use super::client_support::SETTLE;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::plan::Plan;

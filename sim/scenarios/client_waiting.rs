@@ -6,7 +6,8 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::client_support::{produce, settle, Listening, Member};
+use super::client_producers::produce;
+use super::client_support::{settle, Listening, Member};
 use crate::checkers::{delivered_soon, Violation};
 use crate::cluster::{Cluster, GROUP};
 use crate::history::Event;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
-use super::client_support::{key_of, produce_in_order, settle, Listening, Member as Participant, Owners};
+use super::client_producers::{key_of, produce_in_order};
+use super::client_support::{settle, Listening, Member as Participant, Owners};
 use super::slaves::{bring_back, lose_master, promote_newest};
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;

@@ -11,7 +11,8 @@ use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
 use metaq::proto::remoting::requests::GetMaxOffset;
 use metaq::proto::remoting::{own_request, request, Command};
 
-use super::client_support::{commits_are_consumed, produce, settle, Listening, Member};
+use super::client_producers::produce;
+use super::client_support::{commits_are_consumed, settle, Listening, Member};
 use super::slaves::{ask, in_sync, make_group, offsets};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, TOPIC};

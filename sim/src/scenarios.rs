@@ -14,6 +14,8 @@ use crate::world::World;
 mod client_edges;
 #[path = "../scenarios/client_groups.rs"]
 mod client_groups;
+#[path = "../scenarios/client_producers.rs"]
+mod client_producers;
 #[path = "../scenarios/client_promotion.rs"]
 mod client_promotion;
 #[path = "../scenarios/client_routes.rs"]
@@ -74,6 +76,8 @@ mod lost_masters;
 mod promoted;
 #[path = "../scenarios/slave_disks.rs"]
 mod slave_disks;
+#[path = "../scenarios/slave_metadata.rs"]
+mod slave_metadata;
 #[path = "../scenarios/slave_reads.rs"]
 mod slave_reads;
 #[path = "../scenarios/succession.rs"]
@@ -157,7 +161,7 @@ pub const ALL: &[Scenario] = &[
     registers::REGISTERS,
     deleted_topic::DELETED,
     goodbyes::GOODBYES,
-    slaves::METADATA,
+    slave_metadata::METADATA,
     slaves::PROMOTION,
     client_promotion::CLIENTS,
     promoted::WAITING,
