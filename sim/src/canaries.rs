@@ -10,7 +10,7 @@ use std::sync::Mutex;
 use metaq::env::Canary;
 use serde::Serialize;
 
-use crate::inspect::LOOKED_UP;
+use crate::inspect::{LOOKED_UP, OLDEST_GO};
 use crate::scenarios;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -77,6 +77,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::SearchFindsLastOfEqual, "calm", &[LOOKED_UP]),
     row(Canary::NoBallast, "disk_too_small", &["a broker makes room for itself", "a broker starts", COPIED]),
     row(Canary::DueKeepsDiskFull, "disk_too_small", &["a broker makes room for itself"]),
+    row(Canary::QueueFileExpiresEarly, "disk_too_small", &[OLDEST_GO]),
     // Damage, promotion, and what slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),
     row(Canary::CutOffMasterLocks, "ordered_promotion", &[HOLDER, "a queue has one owner"]),

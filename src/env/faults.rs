@@ -207,6 +207,8 @@ pub enum Canary {
     SearchFindsLastOfEqual,
     /// No space is held back for the writes that a deletion waits for.
     NoBallast,
+    /// A queue's file expires with its first entry, not with its last.
+    QueueFileExpiresEarly,
     /// A nearly full disk refuses the delivery of the timed messages that keep its oldest file.
     DueKeepsDiskFull,
 }

@@ -145,7 +145,9 @@ impl Store {
             if !queue.is_deleted() {
                 let (min, max) = (queue.min().0, queue.max().0);
                 let min = first_living(min, max, self.log.min(), |number| queue.entry(&self.files, number))?;
-                queue.raise_min(min);
+                let of_file = self.files.file_size() / CQ_UNIT_SIZE as u64;
+                let is_hasty = self.env.canary(Canary::QueueFileExpiresEarly);
+                queue.raise_min(if is_hasty { min.next_multiple_of(of_file).min(max) } else { min });
                 self.delete_queue_files(queue)?;
             }
         }
