@@ -106,6 +106,11 @@ impl IndexService {
         self.lock().end().unwrap_or_default()
     }
 
+    /// The store time of the last record in a full file; 0 without one.
+    pub fn finished_until(&self) -> Millis {
+        self.lock().finished.last().map_or(Millis(0), |file| file.header.end_timestamp)
+    }
+
     /// Where the first and the last record of each file begin, oldest first.
     pub fn spans(&self) -> Vec<(PhysicalOffset, PhysicalOffset)> {
         let state = self.lock();

@@ -21,6 +21,7 @@ use crate::store::deleted_topics::{DeletedTopics, Ends};
 use crate::store::dispatcher::Dispatcher;
 use crate::store::error::{is_out_of_space, OpenError};
 use crate::store::handle::{Counters, Store};
+use crate::store::index::IndexService;
 use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
@@ -51,7 +52,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
     let exit = mark_open(env, &options.root).await?;
 
     let path = paths::checkpoint(&options.root);
-    let (checkpoint_file, checkpoint) =
+    let (checkpoint_file, mut checkpoint) =
         CheckpointFile::open(&*env.disk, &path).map_err(OpenError::io("open", &path))?;
     let (mut queue_table, table) = open_queue_table(env, &options.root)?;
     let mut deleted_topics = DeletedTopics::open(env, &options.root)?;
@@ -78,6 +79,12 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         queue_table = forget_queue_table(env, &options.root).await?;
     }
     let (index, dispatch_from) = recovery.load_index(&recovered)?;
+    // Files that are made again have old times, for which the checkpoint must not vouch before they are synced.
+    let indexed = index.as_ref().map(IndexService::finished_until);
+    if let Some(indexed) = indexed.filter(|indexed| *indexed < checkpoint.index_msg_timestamp) {
+        checkpoint.index_msg_timestamp = indexed;
+        checkpoint_file.save(&checkpoint).await.map_err(OpenError::io("write", &path))?;
+    }
     let Recovery { segments, files, queues, .. } = recovery;
     queues.set_max(options.queues_max);
     repairs.extend(recovered.repairs);

@@ -1,6 +1,9 @@
 //! The index follows the log.
 
+use std::sync::atomic::Ordering;
+
 use metaq::env::{Millis, OpenMode};
+use metaq::store::checkpoint::Checkpoint;
 use metaq::store::{Dispatched, FlushMode};
 
 use super::support::{message, Running, World, SEGMENT, START};
@@ -71,6 +74,7 @@ async fn a_missing_index_file_is_made_again_wherever_it_stood() {
         world.options.index_entries = 11;
         let mut running = world.open().await;
         for n in 0..25 {
+            world.clock.0.store(START + i64::from(n), Ordering::Relaxed);
             send(&mut running, "T", &format!("k{n}"), &[n; 50]).await;
             running.send("T", 0, b"without a key").await.unwrap();
         }
@@ -83,6 +87,8 @@ async fn a_missing_index_file_is_made_again_wherever_it_stood() {
             .for_each(|file: &usize| std::fs::remove_file(world.path("index").join(&files[*file].0)).unwrap());
         let mut running = world.open().await;
         assert_eq!(running.dispatcher.position() == running.store.confirmed(), missing.is_none(), "{missing:?}");
+        let vouched = Checkpoint::decode(&std::fs::read(world.path("checkpoint")).unwrap()).index_msg_timestamp;
+        assert_eq!(vouched.0, [0, START + 9, START + 19][missing.unwrap_or(2)], "only for the full files that stay");
         drain(&mut running);
         (0..25).for_each(|n| assert_eq!(running.query("T", &format!("k{n}")), [[n; 50]], "{missing:?}"));
     }
