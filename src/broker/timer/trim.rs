@@ -70,7 +70,7 @@ impl<L: UnitLog> Timer<L> {
 
     /// Begins to put records again that lie below `below` in the commit log, a few thousand at most, unless that is
     /// under way. [`Timer::due_for_trim`] hands them out. Deliveries of other seconds begin again when they are done.
-    /// Those that are done with already cost nothing to let go, and are as far as `unwanted`.
+    /// Records that are done with need no copy, so those are let go up to `unwanted`, which is not below `below`.
     ///
     /// # Errors
     /// The timer log's.
