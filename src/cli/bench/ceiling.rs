@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::{json, Value};
 
 use super::ballast::Ballast;
@@ -12,11 +12,14 @@ use super::measured::{grouped, median, span, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::console::say;
+use crate::env::real::process;
 
 /// The probe's log. It begins anew when it is full, so its pages are present from the first message on.
 const PROBE_BYTES: u64 = 1 << 30;
 /// Messages that are there before pulls are measured, in bytes of bodies.
 const PRELOAD_BYTES: u64 = 200 << 20;
+/// Messages a second of the open loop.
+const OPEN_LOOP_RATE: f64 = 50_000.0;
 
 /// Work that is done by both.
 #[derive(Clone, Copy, Debug)]
@@ -146,18 +149,22 @@ pub struct Case {
     pub work: Work,
     /// One row each.
     pub metrics: Vec<Metric>,
+    /// Bytes a second that go to the disk beside the probe, which has none itself. A disk at work costs time that no thread here
+    /// uses: a virtual machine's is driven by its host, on the machine's own share of the processors.
+    pub disk_beside_probe: Option<f64>,
 }
 
 /// The cases of the whole table, with bodies of `size` bytes.
 pub fn cases(size: usize) -> Vec<Case> {
     let sends = |name, connections, in_flight, batch, rate, metrics: &[Metric]| {
         let work = Work::Sends(Sends { connections, in_flight, size, batch, rate });
-        Case { name, work, metrics: metrics.to_vec() }
+        Case { name, work, metrics: metrics.to_vec(), disk_beside_probe: None }
     };
     let pulls = |name, groups| {
         let pulls = Pulls { connections: groups, in_flight: 4, groups, records: 32, at_end: AtEnd::Again };
-        Case { name, work: Work::Pulls { pulls, size }, metrics: vec![Metric::Rate] }
+        Case { name, work: Work::Pulls { pulls, size }, metrics: vec![Metric::Rate], disk_beside_probe: None }
     };
+    let open_loop = |name| sends(name, 8, 1, 1, Some(OPEN_LOOP_RATE), &[Metric::Latency(0.99), Metric::Latency(0.999)]);
     vec![
         sends("send 1 x 64", 1, 64, 1, None, &[Metric::Rate]),
         sends("send 64 x 1", 64, 1, 1, None, &[Metric::Rate]),
@@ -165,7 +172,9 @@ pub fn cases(size: usize) -> Vec<Case> {
         pulls("pull 32, one group", 1),
         pulls("pull 32, two groups", 2),
         sends("lone send", 1, 1, 1, None, &[Metric::Latency(0.5), Metric::Latency(0.99)]),
-        sends("open loop 50k/s", 8, 1, 1, Some(50_000.0), &[Metric::Latency(0.99), Metric::Latency(0.999)]),
+        open_loop("open loop 50k/s"),
+        // Bodies only: a broker writes more.
+        Case { disk_beside_probe: Some(OPEN_LOOP_RATE * size.max(1) as f64), ..open_loop("open loop, with disk") },
     ]
 }
 
@@ -186,7 +195,11 @@ pub fn compare(
     let ballast = if writes { Some(Ballast::new(ground)?) } else { None };
     let turn = |target: &Target| {
         ballast.as_ref().map_or(Ok(()), Ballast::fill)?;
-        run(bench, case.work, target, extent)
+        let work = || run(bench, case.work, target, extent);
+        match case.disk_beside_probe.filter(|_| target.address == probe.address) {
+            Some(bytes_per_second) => beside_disk(ground, bytes_per_second, work),
+            None => work(),
+        }
     };
     let mut measured = Vec::new();
     for round in 0..rounds {
@@ -207,6 +220,14 @@ pub fn honesty(bench: &Bench, probe: &Probe, topic: &str, size: usize, rounds: u
         measured.push((echo, run(bench, Work::Sends(sends), &probe.target(topic), extent)?));
     }
     Ok(Row::of("probe against echo", Metric::Latency(0.5), &measured))
+}
+
+fn beside_disk(ground: &Ground, bytes_per_second: f64, work: impl FnOnce() -> Result<Measured>) -> Result<Measured> {
+    let path = ground.folder("writes");
+    let measured = process::beside_writes(&path, bytes_per_second, work);
+    let removed = ground.env.disk.remove_file(&path);
+    let measured = measured.and_then(|measured| removed.map(|()| measured));
+    measured.with_context(|| format!("cannot write {} past the page cache: try another --data", path.display()))?
 }
 
 fn run(bench: &Bench, work: Work, target: &Target, extent: Extent) -> Result<Measured> {

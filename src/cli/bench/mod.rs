@@ -279,7 +279,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                     &common,
                     &ground,
                     &target,
-                    Case { name: "send", work: Work::Sends(sends), metrics },
+                    Case { name: "send", work: Work::Sends(sends), metrics, disk_beside_probe: None },
                 );
             }
             let measured = bench.produce(&target, sends, common.extent(5.0))?;
@@ -289,8 +289,12 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
             let (ground, pulls) = (common.ground()?, pulls.pulls());
             let (target, broker) = common.target(&bench, &ground, common.start)?;
             if against_ceiling {
-                let case =
-                    Case { name: "pull", work: Work::Pulls { pulls, size: common.size }, metrics: vec![Metric::Rate] };
+                let case = Case {
+                    name: "pull",
+                    work: Work::Pulls { pulls, size: common.size },
+                    metrics: vec![Metric::Rate],
+                    disk_beside_probe: None,
+                };
                 return against(&bench, &common, &ground, &target, case);
             }
             if broker.is_some() {

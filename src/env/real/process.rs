@@ -3,7 +3,7 @@
 use std::fs;
 use std::io;
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
@@ -145,6 +145,31 @@ pub fn sync_times(path: &Path, count: usize) -> io::Result<Vec<Duration>> {
         times.push(start.elapsed());
     }
     Ok(times)
+}
+
+/// Does `work` while a thread hands the device `bytes_per_second`, as cheaply as that can be done: from one buffer to the end of
+/// a new file at `path`, past the page cache, without a sync.
+///
+/// # Errors
+/// The disk's; some file systems have no way past the page cache.
+pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() -> T) -> io::Result<T> {
+    const PIECE: usize = 512 << 10;
+    let file = fs::OpenOptions::new().create_new(true).write(true).custom_flags(libc::O_DIRECT).open(path)?;
+    // A mapping begins with a page, as direct writes need it.
+    let mut piece = memmap2::MmapMut::map_anon(PIECE)?;
+    piece.fill(1);
+    let (start, each) = (Instant::now(), Duration::from_secs_f64(PIECE as f64 / bytes_per_second));
+    let is_done = AtomicBool::new(false);
+    let write = |number: u32| {
+        std::thread::sleep((each * number).saturating_sub(start.elapsed()));
+        file.write_all_at(&piece, u64::from(number) * PIECE as u64)
+    };
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| (0..).take_while(|_| !is_done.load(Ordering::Relaxed)).try_for_each(write));
+        let result = work();
+        is_done.store(true, Ordering::Relaxed);
+        writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(|()| result)
+    })
 }
 
 /// CPUs this process may use.
