@@ -15,6 +15,7 @@ use metaq::proto::remoting::requests::{PromoteBroker, SendHeader, SendNames, Sta
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
 
+use super::one_master::OneMaster;
 use crate::checkers::{
     acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_in_order, stored_once,
     Violation,
@@ -23,7 +24,7 @@ use crate::client::{body_of, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
-use crate::inspect::SlaveOffsets;
+use crate::inspect::{SlaveOffsets, Tables};
 use crate::net::{Barred, LinkState};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -78,11 +79,12 @@ async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
     }
     world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
     let master = cluster.brokers[0];
-    let trouble = lose_master(&cluster, &mut random);
+    let (watch, trouble) = (OneMaster::watch(&cluster), lose_master(&cluster, &mut random));
     world.sleep(Duration::from_millis(random.below(6_000))).await;
     promote_newest(&mut cluster).await?;
     world.sleep(Duration::from_millis(random.between(100, 40_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
+    drop(watch);
     workload.finished().await;
     end_in_sync(&cluster, &plan).await?;
     let events = world.history().events();
@@ -188,10 +190,12 @@ pub(super) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
         let promote = Command::request(own_request::PROMOTE_BROKER)
             .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
         let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
+        cluster.masters(slave.broker).promoting(slave.node);
         let answer = Remote::new(world.env(cluster.admin), address).call(promote, LIMIT * 10).await;
         match answer {
             Ok(answer) if answer.code == response::SUCCESS => {
                 world.note(slave.node, "promoted", &[], "");
+                cluster.masters(slave.broker).promoted();
                 cluster.promoted(slave);
                 return Ok(());
             }
@@ -238,12 +242,10 @@ pub(super) async fn in_sync(cluster: &Cluster) -> Verdict {
         loop {
             let (master, copy) =
                 (tables(cluster, cluster.brokers[slave.broker]).await, tables(cluster, slave.node).await);
-            if master.is_some() && master == copy {
-                break;
-            }
+            let both = copy.zip(master).ok_or_else(|| "or its master does not answer".to_owned());
+            let Err(finding) = both.and_then(|(copy, master)| copy.are_those_of(&master)) else { break };
             if world.now() > deadline {
-                let finding = format!("{} has {copy:?}, its master {master:?}", world.name(slave.node));
-                return Err(Violation::new(SAME, finding));
+                return Err(Violation::new(SAME, format!("{} {finding}", world.name(slave.node))));
             }
             world.sleep(Duration::from_millis(500)).await;
         }
@@ -251,17 +253,14 @@ pub(super) async fn in_sync(cluster: &Cluster) -> Verdict {
     Ok(())
 }
 
-/// Names of topics with their queues, names of groups, offsets of the topic's queues.
-type Tables = (BTreeMap<String, i32>, Vec<String>, BTreeMap<i32, i64>);
-
 async fn tables(cluster: &Cluster, node: NodeId) -> Option<Tables> {
     let topics = ask(cluster, node, Command::request(request::GET_ALL_TOPIC_CONFIG)).await?;
     let topics: TopicConfigSerializeWrapper = from_slice(&topics.body).ok()?;
     let groups = ask(cluster, node, Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
     let groups: SubscriptionGroupWrapper = from_slice(&groups.body).ok()?;
     let queues = topics.topic_config_table.into_iter().map(|(name, topic)| (name, topic.write_queue_nums));
-    let groups = groups.subscription_group_table.into_keys();
-    Some((queues.collect(), groups.collect(), offsets(cluster, node).await?))
+    let groups = groups.subscription_group_table.into_iter().map(|(name, group)| (name, group.retry_max_times));
+    Some(Tables { topics: queues.collect(), groups: groups.collect(), offsets: offsets(cluster, node).await? })
 }
 
 pub(super) async fn offsets(cluster: &Cluster, node: NodeId) -> Option<BTreeMap<i32, i64>> {
@@ -278,8 +277,8 @@ pub(super) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Op
 }
 
 /// Sends a message that no history knows to a broker, whatever routes say; the code of the answer, if one comes.
-pub(super) async fn send_to(cluster: &Cluster, node: NodeId) -> Option<i32> {
-    let header = SendHeader { topic: TOPIC.into(), ..SendHeader::default() };
+pub(super) async fn send_to(cluster: &Cluster, node: NodeId, topic: &str) -> Option<i32> {
+    let header = SendHeader { topic: topic.into(), ..SendHeader::default() };
     let send = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(0, 8));
     call(cluster, node, send).await.map(|answer| answer.code)
 }

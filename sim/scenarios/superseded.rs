@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::response;
 
 use super::lost_masters::started;
-use super::slaves::{begin_in_sync, end_well, promote_newest, send_to};
-use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, Violation};
+use super::one_master::{send_once, OneMaster};
+use super::slaves::{begin_in_sync, end_well, promote_newest};
+use crate::checkers::{acknowledged_kept, all_delivered, messages_intact};
 use crate::cluster::{GROUP, HA_PORT};
 use crate::history::{Event, Timed};
 use crate::net::{Barred, LinkState};
@@ -56,7 +56,7 @@ async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
     let workload = Workload::start(&cluster, &plan);
     world.sleep(Duration::from_micros(random.below(plan.workload_us() / 2 + 1))).await;
-    let master = cluster.brokers[0];
+    let (master, watch) = (cluster.brokers[0], OneMaster::watch(&cluster));
     world.kill(master);
     let during = random.chance(500);
     if during {
@@ -72,10 +72,9 @@ async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
         cluster.boot_once_as_master(master, 0);
     }
     started(&cluster, master).await;
-    if send_to(&cluster, master).await == Some(response::SUCCESS) {
-        return Err(Violation::new("a broker has one master", "the old one has acknowledged a message"));
-    }
+    send_once(&cluster, master).await;
     workload.finished().await;
+    drop(watch);
     world.kill(master);
     end_well(&cluster, &plan).await?;
     acknowledged_kept(&sent_since(&world, promoted))

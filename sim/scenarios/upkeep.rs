@@ -13,7 +13,7 @@ use metaq::proto::remoting::response;
 
 use super::slaves::{begin_in_sync, end_well, send_to};
 use crate::checkers::{acknowledged_kept, Violation};
-use crate::cluster::{Cluster, NAMESERVER_PORT};
+use crate::cluster::{Cluster, NAMESERVER_PORT, TOPIC};
 use crate::judge::judge;
 use crate::plan::{Expect, Plan};
 use crate::scenarios::{Scenario, Verdict};
@@ -95,7 +95,7 @@ async fn set_back(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(broker).stall(Duration::from_secs(5));
     let jump = Duration::from_millis(world.random("jump").below(1_000));
     world.later(jump, move |world| world.shift_clock(broker, -3_600_000));
-    let code = send_to(&cluster, broker).await;
+    let code = send_to(&cluster, broker, TOPIC).await;
     world.sleep(SOON).await;
     // Retention deletes nothing that this table does not cover.
     let synced = world.env(broker).disk.exists(Path::new("/data/store/queueTable"));

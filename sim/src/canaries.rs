@@ -208,6 +208,9 @@ pub struct Hunt {
     pub by: String,
 }
 
+/// The last [`table`] of all hunts. One that is out of date only makes hunts longer: `sim canaries > sim/canaries.txt`.
+pub const KEPT_TABLE: &str = include_str!("../canaries.txt");
+
 impl Planted {
     /// The seed that found it, by an earlier [`table`].
     fn seed_in(&self, table: &str) -> Option<u64> {

@@ -130,6 +130,9 @@ impl Oscillator {
 impl State {
     fn monotonic(&self, now: Duration) -> Duration {
         let (since, own) = self.since;
+        if self.drift_ppm == 0 {
+            return own + now.saturating_sub(since);
+        }
         let passed = now.saturating_sub(since).as_nanos() as i128;
         own + Duration::from_nanos((passed + passed * i128::from(self.drift_ppm) / 1_000_000).max(0) as u64)
     }

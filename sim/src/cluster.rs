@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::channel::oneshot;
@@ -22,6 +23,7 @@ use crate::checkers::Violation;
 use crate::client::{ClientError, Consumer, Remote, Routes, Seeker};
 use crate::disk::Atlas;
 use crate::history::{Event, Queue};
+use crate::inspect::Masters;
 use crate::plan::{broker_name, Plan};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -81,6 +83,8 @@ pub struct Cluster {
     groups: Vec<String>,
     /// Whether NameServers are called by name.
     named: bool,
+    /// By broker; shared with all clones.
+    masters: Arc<[Mutex<Masters>]>,
 }
 
 impl Cluster {
@@ -119,7 +123,9 @@ impl Cluster {
         let admin = world.add_node("admin");
         let groups = plan.groups().into_iter().map(str::to_owned).collect();
         let (world, named) = (world.clone(), plan.named);
-        let cluster = Cluster { world: world.clone(), admin, nameservers, brokers, slaves, config, groups, named };
+        let masters = brokers.iter().map(|first| Mutex::new(Masters::new(*first))).collect();
+        let cluster =
+            Cluster { world: world.clone(), admin, nameservers, brokers, slaves, config, groups, named, masters };
         for node in &cluster.nameservers {
             let node = *node;
             world.set_program(node, move |world| run_nameserver(world, node));
@@ -162,6 +168,11 @@ impl Cluster {
         self.world.boot(node);
         self.brokers[slave.broker] = node;
         self.make_topic(slave.broker).await;
+    }
+
+    /// Who may take the messages of broker `index`, as far as promotions have told.
+    pub fn masters(&self, index: usize) -> MutexGuard<'_, Masters> {
+        self.masters[index].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A slave has become the master while it ran, and is from its next start on. The old master comes back as a slave.

@@ -98,6 +98,9 @@ enum Action {
         /// Only those whose names contain this.
         #[arg(default_value = "")]
         only: String,
+        /// Begin each with the seed that found it last time, by sim/canaries.txt; seeds are counted from there.
+        #[arg(long, conflicts_with = "shrink")]
+        quick: bool,
         /// Hunts at the same time.
         #[arg(long, default_value_t = 2)]
         jobs: usize,
@@ -190,7 +193,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
                 _ => Ok(ExitCode::SUCCESS),
             }
         }
-        Action::Canaries { only, jobs, json, shrink } => hunt_canaries(&only, jobs, json, shrink),
+        Action::Canaries { only, jobs, json, shrink, quick } => hunt_canaries(&only, jobs, json, shrink, quick),
         Action::Run { which, json, branch } => play(&which, Watch { print: false, branch }, json),
         Action::Replay(which) => play(&which, Watch { print: true, branch: None }, false),
         Action::Shrink { which, out, jobs, runs, cpu } => {
@@ -225,9 +228,10 @@ fn play(which: &Which, watch: Watch, json: bool) -> anyhow::Result<ExitCode> {
 }
 
 /// Hunts planted bugs and prints the table.
-fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool) -> anyhow::Result<ExitCode> {
+fn hunt_canaries(only: &str, jobs: usize, json: bool, shrink: bool, quick: bool) -> anyhow::Result<ExitCode> {
     let (binary, small) = (std::env::current_exe()?, Mutex::new(Vec::new()));
-    let hunts = canaries::hunt_all(&binary, only, "", jobs, &|hunt| {
+    let earlier = if quick { canaries::KEPT_TABLE } else { "" };
+    let hunts = canaries::hunt_all(&binary, only, earlier, jobs, &|hunt| {
         let state = if hunt.found { "found" } else { "NOT FOUND" };
         eprintln!("{state} {} in {} after {} seeds", hunt.canary, hunt.scenario, hunt.seeds);
         if let Some(made) = shrink.then(|| canaries::make_small(&binary, hunt)).flatten() {

@@ -10,6 +10,7 @@ pub const ALL: &[&str] = &[
     "a group commits at a slave",
     "a store was checked at the end of a run",
     "an old master goes on for a while",
+    "a master acknowledged what was sent to all members",
     "a former owner commits after the broker's crash",
     "a promoted broker dies soon",
     "a broker died between a reset and its taking up",

@@ -5,6 +5,7 @@
 //! others as they were. What is left to the seed while the plan runs (latencies, how a write tears, the order of tasks)
 //! also comes from streams by purpose.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -217,6 +218,13 @@ impl Plan {
 
     /// The brokers' settings.
     pub fn config(&self) -> anyhow::Result<BrokerConfig> {
+        thread_local! {
+            /// The last answer. A run asks a dozen times, which took a quarter of a short one's time.
+            static LAST: RefCell<Option<(BTreeMap<String, String>, BrokerConfig)>> = const { RefCell::new(None) };
+        }
+        if let Some((_, config)) = LAST.with_borrow(Clone::clone).filter(|(settings, _)| *settings == self.settings) {
+            return Ok(config);
+        }
         let mut config = BrokerConfig::default();
         for (key, value) in usual_settings() {
             config.set(key, &value)?;
@@ -224,6 +232,7 @@ impl Plan {
         for (key, value) in &self.settings {
             config.set(key, value)?;
         }
+        LAST.set(Some((self.settings.clone(), config.clone())));
         Ok(config)
     }
 

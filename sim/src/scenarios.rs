@@ -52,6 +52,8 @@ mod many_topics;
 mod model;
 #[path = "../scenarios/nameservers.rs"]
 mod nameservers;
+#[path = "../scenarios/one_master.rs"]
+mod one_master;
 #[path = "../scenarios/order.rs"]
 mod order;
 #[path = "../scenarios/ping.rs"]

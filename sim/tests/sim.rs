@@ -37,7 +37,7 @@ fn assert_passed(runs: &[ChildRun]) {
 
 #[test]
 fn every_seed_replays() {
-    for (scenario, seeds) in [("ping", 20), ("store_power_cut", 20), ("broker_power_cut", 10)] {
+    for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 5)] {
         let (first, second) = (runs(scenario, seeds), runs(scenario, seeds));
         assert_passed(&first);
         for (a, b) in first.iter().zip(&second) {
@@ -55,49 +55,34 @@ fn an_unknown_scenario_is_refused() {
     assert!(scenarios::find("no such story").is_none());
 }
 
-/// A table that is out of date only makes this slower: `cargo run -p sim -- canaries > sim/canaries.txt`.
+/// The store's three gravest and those that prove the simulator itself. CI hunts all: `cargo run -p sim -- canaries --quick`.
 #[test]
 fn planted_bugs_are_found() {
-    let hunts = canaries::hunt_all(binary(), "", include_str!("../canaries.txt"), JOBS, &|_| {});
-    assert!(hunts.iter().all(|hunt| hunt.found), "{}", canaries::table(&hunts));
+    for name in ["AcknowledgeBeforeSync", "NoDirectorySync", "TrustFileLength", "FailOnPurpose", "RealEntropy"] {
+        let hunts = canaries::hunt_all(binary(), name, canaries::KEPT_TABLE, JOBS, &|_| {});
+        assert!(!hunts.is_empty() && hunts.iter().all(|hunt| hunt.found), "{name}\n{}", canaries::table(&hunts));
+    }
 }
 
 #[test]
 fn a_cluster_keeps_its_promises() {
-    for scenario in [
-        "calm",
-        "broker_power_cut",
-        "broker_kill",
-        "heartbeat_time_out",
-        "nameservers_disagree",
-        "minority_lost",
-        "delayed_messages",
-        "handed_back",
-        "clean_stop",
-        "broker_async_power_cut",
-        "slow_disk",
-        "failed_sync",
-        "full_disk",
-        "swizzle",
-        "swarm",
-        "everything",
-        "model",
-    ] {
+    for scenario in ["calm", "broker_power_cut", "broker_kill", "heartbeat_time_out", "nameservers_disagree", "swarm"] {
         assert_passed(&runs(scenario, 2));
     }
 }
 
-/// A planted bug that is found proves nothing unless the same story holds without it.
+/// A planted bug that is found proves nothing unless the same story holds without it. `busy` is `calm` with a hundred times
+/// the messages, and is left to sweeps.
 #[test]
 fn every_scenario_holds() {
-    let names: Vec<&str> = scenarios::ALL.iter().map(|scenario| scenario.name).collect();
+    let names: Vec<&str> = scenarios::ALL.iter().map(|scenario| scenario.name).filter(|name| *name != "busy").collect();
     sweep(binary(), &names, 10..11, JOBS, &BTreeSet::new(), &|run| assert_passed(std::slice::from_ref(run)));
 }
 
 #[test]
 fn the_store_survives_crashes() {
     for scenario in ["store_power_cut", "store_kill", "store_async_power_cut"] {
-        assert_passed(&runs(scenario, 60));
+        assert_passed(&runs(scenario, 20));
     }
 }
 

@@ -132,7 +132,7 @@ impl Store {
         let (min, end) = (self.log.min(), self.log.flushed().min(self.log.confirmed()));
         let mut at = if from.0 < min || from.0 >= end { min } else { from.0 };
         let stop = end.min(at.saturating_add(most));
-        let mut scanner = Scanner::new(&segments);
+        let mut scanner = Scanner::new(&segments).for_bytes(stop.saturating_sub(at));
         while at < stop {
             at = match scanner.behind(at).and_then(|behind| match behind {
                 Some(behind) => Ok(behind),

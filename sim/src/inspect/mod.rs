@@ -8,18 +8,22 @@ mod holdings;
 mod lives;
 mod logs;
 mod lookups;
+mod masters;
 mod owners;
 mod reconnects;
 mod slave_offsets;
 mod stores;
+mod tables;
 
 pub use expiry::{only_oldest_expire, OLDEST_GO};
 pub use holdings::Holdings;
 pub use lives::Lives;
 pub use logs::{same_log, Segments};
 pub use lookups::{Lookups, Record, Sight, LOOKED_UP};
+pub use masters::{Masters, Term};
 pub use owners::Ownership;
 pub use slave_offsets::SlaveOffsets;
+pub use tables::Tables;
 
 use crate::checkers::follow;
 use crate::history::Event;

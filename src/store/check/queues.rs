@@ -241,7 +241,6 @@ impl QueueChecker {
             state.first_elsewhere.get_or_insert(at);
             return Ok(());
         }
-        let (file, byte) = state.place(number);
         if state.first.is_some() && number > state.next {
             let (file, byte) = state.place(state.next);
             let what = format!("entries {} to {} point to no record of this queue", state.next, number - 1);
@@ -250,20 +249,20 @@ impl QueueChecker {
         state.first.get_or_insert(number);
         state.next = state.next.max(number + 1);
         report.queue_entries += 1;
+        let mut damage = |field: u64, what: String| {
+            let (file, byte) = self.queues[queue].place(number);
+            report.damage(&file, byte + field, what);
+        };
         if found.size != wanted.size {
-            let what = format!("entry {number} has size {}, its record {}", found.size, wanted.size);
-            report.damage(&file, byte + 8, what);
+            damage(8, format!("entry {number} has size {}, its record {}", found.size, wanted.size));
         }
         if found.batch != wanted.batch {
-            report.damage(&file, byte + 20, format!("entry {number} is not of the batch its record is"));
+            damage(20, format!("entry {number} is not of the batch its record is"));
         }
         match self.tags_code(queue, &found, stored)? {
             Some(code) if code == wanted.tags_code => {}
-            Some(code) => {
-                let what = format!("entry {number} has tags code {code}, its record {}", wanted.tags_code);
-                report.damage(&file, byte + 12, what);
-            }
-            None => report.damage(&file, byte + 12, format!("entry {number} points to no unit in consumequeue_ext")),
+            Some(code) => damage(12, format!("entry {number} has tags code {code}, its record {}", wanted.tags_code)),
+            None => damage(12, format!("entry {number} points to no unit in consumequeue_ext")),
         }
         Ok(())
     }

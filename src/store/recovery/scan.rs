@@ -67,6 +67,11 @@ impl<'a> Scanner<'a> {
         Scanner { chunk: 0, ..self }
     }
 
+    /// For a walk that ends after so many bytes: what lies behind them is not read ahead.
+    pub(crate) fn for_bytes(self, bytes: u64) -> Scanner<'a> {
+        Scanner { chunk: bytes.min(CHUNK as u64) as usize, ..self }
+    }
+
     /// A planted bug: whatever fits is a record.
     pub(super) fn blind_to_tears(self, blind: bool) -> Scanner<'a> {
         Scanner { finds_tears: !blind, ..self }

@@ -1,0 +1,88 @@
+//! Slaves have their master's tables.
+
+use std::collections::BTreeMap;
+use std::fmt::{Debug, Display};
+
+/// What a broker says of its tables.
+#[derive(Clone, Debug, Default)]
+pub struct Tables {
+    /// Topics and the number of their queues.
+    pub topics: BTreeMap<String, i32>,
+    /// Groups and how often a message of theirs is tried again.
+    pub groups: BTreeMap<String, i32>,
+    /// Offsets of one group in one topic, by queue.
+    pub offsets: BTreeMap<i32, i64>,
+}
+
+impl Tables {
+    /// Whether these are a copy of the `master`'s.
+    ///
+    /// # Errors
+    /// Words for the first difference.
+    pub fn are_those_of(&self, master: &Tables) -> Result<(), String> {
+        same("the queues of topic", &self.topics, &master.topics)?;
+        same("the retries of group", &self.groups, &master.groups)?;
+        same("the offset in queue", &self.offsets, &master.offsets)
+    }
+}
+
+fn same<K, V>(what: &str, copy: &BTreeMap<K, V>, master: &BTreeMap<K, V>) -> Result<(), String>
+where
+    K: Ord + Display,
+    V: PartialEq + Debug,
+{
+    match master.keys().chain(copy.keys()).find(|key| copy.get(key) != master.get(key)) {
+        Some(key) => Err(format!("has {:?} for {what} {key}, its master {:?}", copy.get(key), master.get(key))),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::judges;
+    use super::*;
+
+    type Change = fn(&mut Tables);
+
+    /// A master's tables and a copy of them, each after a change of its own.
+    fn check((at_master, at_slave): &(Change, Change)) -> Result<(), String> {
+        let mut master = Tables {
+            topics: [("a".into(), 4), ("b".into(), 1)].into(),
+            groups: [("g".into(), 16)].into(),
+            offsets: [(0, 7), (1, 0)].into(),
+        };
+        let mut slave = master.clone();
+        at_master(&mut master);
+        at_slave(&mut slave);
+        slave.are_those_of(&master)
+    }
+
+    #[test]
+    fn slaves_have_their_masters_tables() {
+        let nothing: Change = |_| {};
+        let new_topic: Change = |tables| tables.topics.extend([("c".into(), 8)]);
+        let more_queues: Change = |tables| tables.topics.extend([("a".into(), 8)]);
+        let no_group: Change = |tables| tables.groups.clear();
+        let commit: Change = |tables| tables.offsets.extend([(0, 8)]);
+        let no_zero: Change = |tables| tables.offsets.retain(|_, offset| *offset > 0);
+        judges(
+            check,
+            &[
+                ((new_topic, nothing), "a topic is missing"),
+                ((more_queues, nothing), "a topic is as it was"),
+                ((no_group, nothing), "a deleted group is still there"),
+                ((commit, nothing), "an offset is behind"),
+                ((nothing, commit), "an offset is ahead"),
+                ((nothing, no_zero), "an offset of 0 is none"),
+                ((more_queues, new_topic), "both have changed, each in its own way"),
+            ],
+            &[
+                ((nothing, nothing), "nothing has changed"),
+                ((new_topic, new_topic), "a new topic is copied"),
+                ((more_queues, more_queues), "a change is copied"),
+                ((no_group, no_group), "a deletion is copied"),
+                ((commit, commit), "an offset is copied"),
+            ],
+        );
+    }
+}
