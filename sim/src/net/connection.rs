@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -173,5 +174,44 @@ impl Connection {
     pub(super) fn is_over(&self) -> bool {
         let idle = |i: usize| self.ways[i].segments.is_empty() || self.ends[i].socket == Socket::Vanished;
         !self.ends[0].socket.is_held() && !self.ends[1].socket.is_held() && idle(0) && idle(1)
+    }
+}
+
+/// All connections, by their numbers, which begin with 1 and are given out once. A packet asks for its own a dozen times.
+#[derive(Default)]
+pub(super) struct Connections(Vec<Option<Box<Connection>>>);
+
+impl Connections {
+    /// Adds one and returns its number.
+    pub(super) fn add(&mut self, connection: Connection) -> u64 {
+        self.0.push(Some(Box::new(connection)));
+        self.0.len() as u64
+    }
+
+    pub(super) fn get(&self, id: u64) -> Option<&Connection> {
+        self.0[id as usize - 1].as_deref()
+    }
+
+    pub(super) fn get_mut(&mut self, id: u64) -> Option<&mut Connection> {
+        self.0[id as usize - 1].as_deref_mut()
+    }
+
+    /// Forgets a connection if it is over.
+    pub(super) fn reap(&mut self, id: u64) {
+        self.0[id as usize - 1].take_if(|connection| connection.is_over());
+    }
+
+    /// The numbers given out so far.
+    pub(super) fn ids(&self) -> RangeInclusive<u64> {
+        1..=self.0.len() as u64
+    }
+
+    /// Both ends of each.
+    pub(super) fn ends(&self) -> impl Iterator<Item = &End> {
+        self.0.iter().flatten().flat_map(|connection| &connection.ends)
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (u64, &mut Connection)> {
+        (1..).zip(&mut self.0).filter_map(|(id, connection)| Some((id, connection.as_deref_mut()?)))
     }
 }

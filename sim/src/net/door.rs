@@ -117,7 +117,7 @@ impl SimNet {
         let mut connection = Connection::new(ends);
         connection.ways[0].window = inner.window(peer);
         connection.ways[1].window = inner.window(self.node);
-        let id = inner.add(connection);
+        let id = inner.connections.add(connection);
         network.trace.note(self.node, "net connect", &[id, u64::from(local.port()), u64::from(address.port())], "");
         let at = network.agenda.now() + network.link(&mut inner, self.node, peer).latency();
         let server = network.clone();
@@ -147,7 +147,7 @@ impl Network {
     fn established(&self, id: u64, server: NodeId, address: SocketAddr) {
         let mut inner = self.lock();
         if !inner.is_powered(server) {
-            if let Some(connection) = inner.connections.get_mut(&id) {
+            if let Some(connection) = inner.connections.get_mut(id) {
                 connection.ends[1].socket = Socket::Vanished;
             }
             return;
@@ -160,7 +160,7 @@ impl Network {
                 }
             }
             None => {
-                if let Some(connection) = inner.connections.get_mut(&id) {
+                if let Some(connection) = inner.connections.get_mut(id) {
                     connection.ends[1].socket = Socket::Closed;
                 }
                 self.send_reset(&mut inner, id, 1);
@@ -230,7 +230,7 @@ impl SimListener {
                 port.waker = Some(cx.waker().clone());
                 return Poll::Pending;
             };
-            if let Some(connection) = inner.connections.get(&id) {
+            if let Some(connection) = inner.connections.get(id) {
                 let [client, server] = [connection.ends[0].address, connection.ends[1].address];
                 self.door.network.trace.note(self.door.node, "net accept", &[id], "");
                 let stream = self.door.stream(id, 1, [server, client]);
@@ -289,7 +289,7 @@ impl Stream for SimStream {
             return Poll::Ready(Ok(0));
         }
         let mut inner = self.network.lock();
-        let connection = inner.connections.get_mut(&self.id).ok_or(io::ErrorKind::NotConnected)?;
+        let connection = inner.connections.get_mut(self.id).ok_or(io::ErrorKind::NotConnected)?;
         let end = &mut connection.ends[self.end];
         if let Socket::Failed(kind) = end.socket {
             return Poll::Ready(Err(kind.into()));
@@ -312,7 +312,7 @@ impl Stream for SimStream {
             return Poll::Ready(Ok(0));
         }
         let mut inner = self.network.lock();
-        let connection = inner.connections.get_mut(&self.id).ok_or(io::ErrorKind::NotConnected)?;
+        let connection = inner.connections.get_mut(self.id).ok_or(io::ErrorKind::NotConnected)?;
         if let Socket::Failed(kind) = connection.ends[self.end].socket {
             return Poll::Ready(Err(kind.into()));
         }

@@ -22,7 +22,7 @@ impl Network {
 
     /// Segments were added to a way: sees to their arrival and to giving up on them.
     pub(super) fn started(&self, inner: &mut Inner, id: WayId) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         let Some((first, _)) = way.segments.front() else { return };
         let first = *first;
@@ -36,7 +36,7 @@ impl Network {
 
     /// Makes the agenda entry for the first segment of a way, unless there is one.
     pub(super) fn schedule_first(&self, inner: &mut Inner, id: WayId, at: Duration) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         if !way.scheduled && !way.segments.is_empty() {
             way.scheduled = true;
@@ -45,7 +45,7 @@ impl Network {
     }
 
     fn arrive(&self, inner: &mut Inner, id: WayId) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         connection.ways[id.1].scheduled = false;
         let (from, to) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
         let gone = connection.ends[id.1].socket == Socket::Vanished;
@@ -65,7 +65,7 @@ impl Network {
             return self.retransmit(inner, id, gone);
         }
         let now = self.agenda.now();
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         connection.ways[id.1].pause = RETRANSMIT_MIN;
         while let Some((at, _)) = connection.ways[id.1].segments.front() {
             if *at > now {
@@ -85,7 +85,7 @@ impl Network {
                     self.trace.note(to, "net unwanted", &numbers, "");
                     connection.ways[id.1].segments.clear();
                     self.send_reset(inner, id.0, 1 - id.1);
-                    return self.reap(inner, id.0);
+                    return inner.connections.reap(id.0);
                 }
                 Segment::Fin => {
                     self.trace.note(to, "net end", &numbers, "");
@@ -102,16 +102,16 @@ impl Network {
             self.schedule_first(inner, id, at);
         }
         self.acknowledge(inner, id, Haste::Later);
-        self.reap(inner, id.0);
+        inner.connections.reap(id.0);
     }
 
     /// The first segment was lost: it comes again after a pause, if its sender is still there to send it.
     fn retransmit(&self, inner: &mut Inner, id: WayId, gone: bool) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         if gone {
             way.segments.clear();
-            return self.reap(inner, id.0);
+            return inner.connections.reap(id.0);
         }
         way.pause = way.pause.max(RETRANSMIT_MIN);
         let again = self.agenda.now() + way.pause;
@@ -121,7 +121,7 @@ impl Network {
 
     /// Tells the sender of a way what has arrived and what was read.
     pub(super) fn acknowledge(&self, inner: &mut Inner, id: WayId, haste: Haste) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         if connection.ways[id.1].acknowledging >= Some(haste) {
             return;
         }
@@ -133,7 +133,7 @@ impl Network {
     }
 
     fn acknowledged(&self, inner: &mut Inner, id: WayId) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let (sender, receiver) = (connection.ends[id.1].node, connection.ends[1 - id.1].node);
         // Who lost its power acknowledges nothing any more.
         if connection.ends[1 - id.1].socket == Socket::Vanished || connection.forgotten {
@@ -143,7 +143,7 @@ impl Network {
             let at = self.agenda.now() + RETRANSMIT_MIN * 2;
             return self.later(at, move |network, inner| network.acknowledged(inner, id));
         }
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         way.acknowledging = None;
         way.known_arrived = way.arrived;
@@ -157,7 +157,7 @@ impl Network {
 
     /// The reader took bytes: a sender that is, or will soon be, out of room hears of it.
     pub(super) fn consumed(&self, inner: &mut Inner, id: WayId, bytes: u64) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         way.consumed += bytes;
         if way.sent - way.known_consumed > way.window() / 2 {
@@ -167,7 +167,7 @@ impl Network {
 
     /// Sends a reset from an end to its peer. It is not sent again if it is lost.
     pub(super) fn send_reset(&self, inner: &mut Inner, id: u64, end: usize) {
-        let Some(connection) = inner.connections.get(&id) else { return };
+        let Some(connection) = inner.connections.get(id) else { return };
         if connection.forgotten {
             return;
         }
@@ -178,16 +178,16 @@ impl Network {
                 return;
             }
             network.trace.note(to, "net reset", &[id], "");
-            let Some(connection) = inner.connections.get_mut(&id) else { return };
+            let Some(connection) = inner.connections.get_mut(id) else { return };
             connection.ends[1 - end].fail(io::ErrorKind::ConnectionReset);
             connection.ways[1 - end].segments.clear();
-            network.reap(inner, id);
+            inner.connections.reap(id);
         });
     }
 
     /// Ends a connection whose bytes up to `mark` were not acknowledged in time.
     fn check_progress(&self, inner: &mut Inner, id: WayId, mark: u64) {
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         let way = &mut connection.ways[id.1];
         let sender = &mut connection.ends[id.1];
         way.watched = false;
@@ -203,6 +203,6 @@ impl Network {
         self.trace.note(sender.node, "net gave up", &[id.0, id.1 as u64], "");
         sender.fail(io::ErrorKind::TimedOut);
         way.segments.clear();
-        self.reap(inner, id.0);
+        inner.connections.reap(id.0);
     }
 }

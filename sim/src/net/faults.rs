@@ -65,7 +65,7 @@ impl Network {
             for (_, host) in inner.hosts.iter_mut().filter(|(node, _)| core.contains(node)) {
                 host.faults = HostFaults::default();
             }
-            for connection in inner.connections.values_mut() {
+            for (_, connection) in inner.connections.iter_mut() {
                 for way in 0..2 {
                     if core.contains(&connection.ends[1 - way].node) {
                         connection.ways[way].window = 0;
@@ -158,7 +158,7 @@ impl Network {
         if let Some(host) = inner.hosts.get_mut(&node) {
             host.faults.window = bytes;
         }
-        for connection in inner.connections.values_mut() {
+        for (_, connection) in inner.connections.iter_mut() {
             for way in 0..2 {
                 if connection.ends[1 - way].node == node {
                     connection.ways[way].window = bytes;
@@ -175,7 +175,7 @@ impl Network {
     pub fn forget_connections(&self, a: NodeId, b: NodeId) -> usize {
         let mut inner = self.lock();
         let mut count = 0;
-        for connection in inner.connections.values_mut().filter(|connection| connection.is_between(a, b)) {
+        for (_, connection) in inner.connections.iter_mut().filter(|(_, connection)| connection.is_between(a, b)) {
             connection.forgotten = true;
             count += 1;
         }
@@ -192,20 +192,20 @@ impl Network {
                 connection.ends[end].fail(io::ErrorKind::ConnectionReset);
                 connection.ways[end].segments.clear();
             }
-            ids.push(*id);
+            ids.push(id);
         }
         if !ids.is_empty() {
             marks::mattered("reset_connections");
         }
         self.trace.note(a, "net reset both", &[u64::from(b.0), ids.len() as u64], "");
-        ids.iter().for_each(|id| self.reap(&mut inner, *id));
+        ids.iter().for_each(|id| inner.connections.reap(*id));
         ids.len()
     }
 
     /// Takes bytes that a program wrote: cuts them into frames where rules ask for it, and sends what comes through.
     pub(super) fn written(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
         let hold = !inner.rules.is_empty();
-        let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+        let Some(connection) = inner.connections.get_mut(id.0) else { return };
         if !hold && connection.ways[id.1].cutter.passes(bytes) {
             return self.send(inner, id, bytes);
         }
@@ -220,7 +220,7 @@ impl Network {
 
     fn send_frame(&self, inner: &mut Inner, id: WayId, nodes: (NodeId, NodeId), mut frame: Vec<u8>) {
         let Inner { rules, connections, .. } = inner;
-        let Some(connection) = connections.get_mut(&id.0) else { return };
+        let Some(connection) = connections.get_mut(id.0) else { return };
         let [first, second] = &mut connection.ways;
         let (there, back) = if id.1 == 0 { (first, second) } else { (second, first) };
         let Some((fault, code, kind)) = rules.judge(nodes, &frame, &mut there.cutter, &mut back.cutter) else {
@@ -253,7 +253,7 @@ impl Network {
 
     /// Puts bytes on a way, behind those that are there.
     pub(super) fn send(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
-        let Some(connection) = inner.connections.get(&id.0) else { return };
+        let Some(connection) = inner.connections.get(id.0) else { return };
         if connection.ways[id.1].shut || connection.ends[id.1].socket != Socket::Open {
             return;
         }
@@ -264,7 +264,7 @@ impl Network {
             let (segment, after) = rest.split_at(link.segment(rest.len()));
             let arrival = link.arrival(now, segment.len());
             rest = after;
-            let Some(connection) = inner.connections.get_mut(&id.0) else { return };
+            let Some(connection) = inner.connections.get_mut(id.0) else { return };
             connection.ways[id.1].push(arrival, Segment::Data(segment.to_vec()));
         }
         self.started(inner, id);
@@ -279,7 +279,7 @@ impl Inner {
         if most == usize::MAX {
             return false;
         }
-        let ends = self.connections.values().flat_map(|connection| &connection.ends);
+        let ends = self.connections.ends();
         ends.filter(|end| end.node == node && end.socket.is_held()).count() + more > most
     }
 

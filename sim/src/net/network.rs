@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::Waker;
 use std::time::Duration;
 
-use super::connection::{Connection, Segment, Socket};
+use super::connection::{Connections, Segment, Socket};
 use super::faults::HostFaults;
 use super::frames::Rules;
 use super::link::{Link, LinkSettings, LinkState};
@@ -39,9 +39,8 @@ pub(super) struct Host {
 pub(super) struct Inner {
     pub(super) hosts: BTreeMap<NodeId, Host>,
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
-    pub(super) connections: BTreeMap<u64, Connection>,
+    pub(super) connections: Connections,
     pub(super) rules: Rules,
-    next_connection: u64,
 }
 
 /// The network of one simulation.
@@ -60,9 +59,8 @@ impl Network {
         let inner = Inner {
             hosts: BTreeMap::new(),
             links: BTreeMap::new(),
-            connections: BTreeMap::new(),
+            connections: Connections::default(),
             rules: Rules::new(Stream::new(seed, "frame rules")),
-            next_connection: 0,
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
     }
@@ -108,7 +106,7 @@ impl Network {
     /// How many sockets a node's process holds whose end has arrived there, in order or by a failure.
     pub fn dead_sockets(&self, node: NodeId) -> usize {
         let inner = self.lock();
-        let ends = inner.connections.values().flat_map(|connection| &connection.ends);
+        let ends = inner.connections.ends();
         ends.filter(|end| end.node == node && end.socket.is_held() && (end.ended || end.socket != Socket::Open)).count()
     }
 
@@ -128,10 +126,9 @@ impl Network {
     /// The process of a node dies; its kernel closes what it held.
     pub fn kill(&self, node: NodeId) {
         let mut inner = self.lock();
-        let ids: Vec<u64> = inner.connections.keys().copied().collect();
-        for id in ids {
+        for id in inner.connections.ids() {
             for end in 0..2 {
-                if inner.connections.get(&id).is_some_and(|connection| connection.ends[end].node == node) {
+                if inner.connections.get(id).is_some_and(|connection| connection.ends[end].node == node) {
                     self.close(&mut inner, id, end);
                 }
             }
@@ -144,13 +141,13 @@ impl Network {
     /// The machine loses its power: silence.
     pub fn power_off(&self, node: NodeId) {
         let mut inner = self.lock();
-        for connection in inner.connections.values_mut() {
+        for (_, connection) in inner.connections.iter_mut() {
             for end in connection.ends.iter_mut().filter(|end| end.node == node) {
                 end.socket = Socket::Vanished;
                 end.input.clear();
             }
         }
-        inner.connections.retain(|_, connection| !connection.is_over());
+        inner.connections.ids().for_each(|id| inner.connections.reap(id));
         if let Some(host) = inner.hosts.get_mut(&node) {
             host.ports.clear();
             host.powered = false;
@@ -189,7 +186,7 @@ impl Network {
 
     /// Sends the end of stream behind everything written.
     pub(super) fn shut(&self, inner: &mut Inner, id: u64, end: usize) {
-        let Some(connection) = inner.connections.get(&id) else { return };
+        let Some(connection) = inner.connections.get(id) else { return };
         if connection.ways[end].shut {
             return;
         }
@@ -199,7 +196,7 @@ impl Network {
             self.send(inner, (id, end), &held);
         }
         let arrival = self.link(inner, from, to).arrival(self.agenda.now(), 0);
-        let Some(connection) = inner.connections.get_mut(&id) else { return };
+        let Some(connection) = inner.connections.get_mut(id) else { return };
         connection.ways[end].shut = true;
         connection.ways[end].push(arrival, Segment::Fin);
         self.started(inner, (id, end));
@@ -207,7 +204,7 @@ impl Network {
 
     /// The program lets go of an end. Unread bytes turn the farewell into a reset, as in Linux.
     pub(super) fn close(&self, inner: &mut Inner, id: u64, end: usize) {
-        let Some(connection) = inner.connections.get_mut(&id) else { return };
+        let Some(connection) = inner.connections.get_mut(id) else { return };
         let before = std::mem::replace(&mut connection.ends[end].socket, Socket::Closed);
         match before {
             Socket::Open if !connection.ends[end].input.is_empty() => {
@@ -220,30 +217,16 @@ impl Network {
             Socket::Failed(_) | Socket::Closed => {}
             Socket::Vanished => connection.ends[end].socket = Socket::Vanished,
         }
-        self.reap(inner, id);
-    }
-
-    /// Forgets a connection that is over.
-    pub(super) fn reap(&self, inner: &mut Inner, id: u64) {
-        if inner.connections.get(&id).is_some_and(Connection::is_over) {
-            inner.connections.remove(&id);
-        }
+        inner.connections.reap(id);
     }
 }
 
 /// What is held of a frame whose end will not come.
 fn connection_rest(inner: &mut Inner, id: u64, end: usize) -> Vec<u8> {
-    inner.connections.get_mut(&id).map(|connection| connection.ways[end].cutter.rest()).unwrap_or_default()
+    inner.connections.get_mut(id).map(|connection| connection.ways[end].cutter.rest()).unwrap_or_default()
 }
 
 impl Inner {
-    /// Adds a connection.
-    pub(super) fn add(&mut self, connection: Connection) -> u64 {
-        self.next_connection += 1;
-        self.connections.insert(self.next_connection, connection);
-        self.next_connection
-    }
-
     /// A port nobody listens on.
     pub(super) fn free_port(&mut self, node: NodeId) -> io::Result<u16> {
         let host = self.hosts.get_mut(&node).ok_or(io::ErrorKind::NotConnected)?;
