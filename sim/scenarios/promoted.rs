@@ -92,7 +92,9 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     let master = cluster.brokers[0];
     if world.random("log").chance(500) {
         hold_log(&cluster);
+        let held = world.now();
         world.sleep(Duration::from_millis(world.random("held").below(15_000))).await;
+        world.history().shown_to(|history| nothing_decided_since(history, held))?;
     }
     let trouble = lose_master(&cluster, &mut random);
     world.sleep(Duration::from_millis(random.below(6_000))).await;
@@ -116,6 +118,22 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     judge_timed(&world.history().timed())?;
     delayed_kept(&world.history().timed())?;
     transactions_as_decided(&of_transactions(&events), Promises::default())
+}
+
+/// No slave has got anything since `held`, so no decision that was made since then is safe, however often it is told.
+fn nothing_decided_since(history: &[Timed], held: Duration) -> Verdict {
+    let mut made_before = BTreeSet::new();
+    for (at, event) in history {
+        match event {
+            Event::Deciding(message, _) if *at <= held => drop(made_before.insert(message)),
+            Event::Decided(message, _) if !made_before.contains(message) => {
+                let finding = format!("{message} was said to be decided, and no slave has that");
+                return Err(Violation::new("a decision is as safe as a message", finding));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 fn judge_timed(history: &[Timed]) -> Verdict {

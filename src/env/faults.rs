@@ -77,8 +77,12 @@ pub enum Canary {
     TopicNotSaved,
     /// What has changed since `topics.json` was written is not looked at when a broker starts.
     TopicChangesForgotten,
+    /// A request that changes nothing is answered at once, though it repeats one whose save has failed.
+    RepeatedChangeNotSaved,
     /// A goodbye on an old connection removes what was registered since on a newer one.
     LateGoodbye,
+    /// A NameServer goes by a changed kv config that it could not save.
+    UnsavedKvCounts,
     /// A broker that registers again is still tied to its old connection, and goes with it.
     OldConnectionCounts,
     /// Brokers that register in time are taken for dead.
@@ -153,6 +157,8 @@ pub enum Canary {
     HalvesApart,
     /// A transaction can be committed as often as its producer says so (#1517).
     CommitAgain,
+    /// A decision that is told again is answered as done while no slave has it.
+    RepeatedDecisionUnsafe,
     /// A transaction whose producer was asked often enough goes nowhere.
     NoGivenUpTopic,
     /// A question that nobody was there to hear counts as one.

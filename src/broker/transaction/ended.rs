@@ -73,6 +73,11 @@ impl Ended {
         self.decisions.get(id).filter(|end| end.halves.contains(&offset)).map(|end| end.decision)
     }
 
+    /// Where the record lies that ended the transaction, if that is remembered.
+    pub(super) fn position(&self, id: &TransactionId) -> Option<PhysicalOffset> {
+        self.decisions.get(id).map(|end| end.position)
+    }
+
     /// If a half at `position` lies before the end of the transaction: the last half that its op names.
     pub(super) fn reaches(&self, id: &TransactionId, position: PhysicalOffset) -> Option<QueueOffset> {
         self.decisions.get(id).filter(|end| position < end.position).map(|end| *end.halves.end())

@@ -201,6 +201,11 @@ impl HalfLedger {
         self.stand(open, place);
     }
 
+    /// Whether the decision about a transaction that has ended lately lies below `confirmed` in the log.
+    pub fn has_ended_below(&self, id: &TransactionId, confirmed: PhysicalOffset) -> bool {
+        self.ended.position(id).is_some_and(|position| position < confirmed)
+    }
+
     /// A producer decides.
     pub fn on_end(&self, end: &End, now: Millis) -> Verdict {
         let ended = |decision| if end.offset < self.next { Verdict::Ended(decision) } else { Verdict::Unknown };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::resumed::{mark, resumed};
-use super::{Done, State, TransactionRequest};
+use super::{unclear, Done, State, TransactionRequest};
 use crate::actors::broker::errors::store_failure;
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::broker::admin::statistics::TopicCounters;
@@ -173,7 +173,13 @@ impl State {
     fn too_late(&self, end: &End, wanted: Decision, stands: Option<Decision>) -> Result<Prepared, BrokerError> {
         if stands == Some(wanted) {
             tracing::debug!(id = %end.id.key, group = %end.id.group, "a transaction is ended once more");
-            return Ok(Prepared::Done);
+            // Who asks again may have been told the first time that slaves or the disk do not have it yet.
+            let confirmed = self.shared.store.confirmed();
+            let is_safe = self.ledger.as_ref().is_some_and(|ledger| ledger.has_ended_below(&end.id, confirmed));
+            return match is_safe || self.shared.env.canary(Canary::RepeatedDecisionUnsafe) {
+                true => Ok(Prepared::Done),
+                false => Err(unclear("the decision is stored, and not safe yet")),
+            };
         }
         let id = end.id.key.to_string();
         self.shared.carry_out(vec![Effect::Report(Report::LateEnd { id: end.id.clone(), wanted, stands })]);

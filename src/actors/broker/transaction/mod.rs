@@ -300,34 +300,33 @@ impl State {
     }
 }
 
+/// For a producer whose decision may stand or be lost.
+fn unclear(what: &str) -> BrokerError {
+    BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") }
+}
+
 /// What became of a batch.
 struct Outcomes(Option<Appended>);
 
 impl Outcomes {
     /// Whether a producer may be told that it is done: it is as safe as a message that is answered with SEND_OK.
     fn are_safe(&self) -> Result<(), BrokerError> {
-        let unclear = |what: &str| {
-            Err(BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") })
-        };
         match self.0.as_ref().map(|appended| appended.durability) {
-            Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => unclear("too few slaves have it"),
-            Some(Durability::SyncTimedOut) => unclear("the log was not synced in time"),
+            Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => Err(unclear("too few slaves have it")),
+            Some(Durability::SyncTimedOut) => Err(unclear("the log was not synced in time")),
             _ => Ok(()),
         }
     }
 
     /// Where an item was stored. A slow sync is no reason to decide a second time.
     fn stored(&self, item: usize) -> Result<Stored, BrokerError> {
-        let unclear = |what: &str| {
-            Err(BrokerError::StoreFailed { what: format!("{what}: the transaction may or may not have ended") })
-        };
-        let Some(appended) = &self.0 else { return unclear("the log writer has stopped") };
+        let Some(appended) = &self.0 else { return Err(unclear("the log writer has stopped")) };
         if appended.durability == Durability::SyncFailed {
-            return unclear("the log could not be synced");
+            return Err(unclear("the log could not be synced"));
         }
         match appended.results.get(item) {
             Some(result) => result.clone().map_err(|error| super::errors::store_failure(&error)),
-            None => unclear("the log writer gave no result"),
+            None => Err(unclear("the log writer gave no result")),
         }
     }
 }
