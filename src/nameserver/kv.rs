@@ -29,7 +29,7 @@ pub type KvTable = BTreeMap<String, String>;
 
 /// All namespaces. A namespace stays when its last key is deleted, as in RocketMQ, where "empty" and "never existed" are
 /// answered differently.
-#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KvConfig {
     #[serde(rename = "configTable", default)]
     tables: BTreeMap<String, KvTable>,

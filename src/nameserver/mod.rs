@@ -31,8 +31,8 @@ pub use views::UnitList;
 /// Something to be done outside. Effects are carried out before the answer they came with is sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Write this text to `kvConfigPath`, atomically.
-    SaveKvConfig(String),
+    /// Write this to `kvConfigPath`, atomically. It counts once [`NameServer::kv_saved`] is told.
+    SaveKvConfig(KvConfig),
     /// Write these keys with their values to `configStorePath`, atomically.
     SaveSettings(Vec<(String, String)>),
     /// Close a connection whose broker was silent for too long.

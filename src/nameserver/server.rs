@@ -49,6 +49,16 @@ impl NameServer {
         &self.routes
     }
 
+    /// Whether requests with this code may change a file. The next such one must wait until that is saved, or has failed.
+    pub fn saves(code: i32) -> bool {
+        matches!(code, request::PUT_KV_CONFIG | request::DELETE_KV_CONFIG | request::UPDATE_NAMESRV_CONFIG)
+    }
+
+    /// What an [`Effect::SaveKvConfig`] held is safe: answers go by it from now on.
+    pub fn kv_saved(&mut self, kv: KvConfig) {
+        self.kv = kv;
+    }
+
     /// A connection is closed: the brokers last heard on it are gone.
     pub fn connection_closed(&mut self, connection: ConnectionId, effects: &mut Vec<Effect>) {
         self.routes.connection_closed(connection, effects);
@@ -154,14 +164,15 @@ impl NameServer {
         list_if(self.settings().enable_topic_list, || self.routes.unit_topics(list))
     }
 
-    fn put_kv(&mut self, ext: &ExtFields<'_>, effects: &mut Vec<Effect>) -> Result<Response, FieldError> {
+    fn put_kv(&self, ext: &ExtFields<'_>, effects: &mut Vec<Effect>) -> Result<Response, FieldError> {
         let PutKvConfig { namespace: Some(namespace), key: Some(key), value } = PutKvConfig::decode(ext)? else {
             return Ok(Response::error(response::SYSTEM_ERROR, "namespace or key is null"));
         };
-        if let Err(error) = self.kv.put(&namespace, &key, &value, self.settings().max_kv_config_entries) {
+        let mut kv = self.kv.clone();
+        if let Err(error) = kv.put(&namespace, &key, &value, self.settings().max_kv_config_entries) {
             return Ok(Response::error(response::SYSTEM_ERROR, error.to_string()));
         }
-        effects.push(Effect::SaveKvConfig(self.kv.to_text()));
+        effects.push(Effect::SaveKvConfig(kv));
         Ok(Response::success())
     }
 
@@ -175,11 +186,12 @@ impl NameServer {
         })
     }
 
-    fn delete_kv(&mut self, ext: &ExtFields<'_>, effects: &mut Vec<Effect>) -> Result<Response, FieldError> {
+    fn delete_kv(&self, ext: &ExtFields<'_>, effects: &mut Vec<Effect>) -> Result<Response, FieldError> {
         let asked = DeleteKvConfig::decode(ext)?;
-        if self.kv.delete(&asked.namespace, &asked.key) {
-            effects.push(Effect::SaveKvConfig(self.kv.to_text()));
-        }
+        let mut kv = self.kv.clone();
+        // Saved also if the key is not there: a put whose save failed may have left it in the file.
+        kv.delete(&asked.namespace, &asked.key);
+        effects.push(Effect::SaveKvConfig(kv));
         Ok(Response::success())
     }
 

@@ -107,6 +107,22 @@ impl<T> Loaded<T> {
     }
 }
 
+/// Sees that the names in a directory, its own and all above it survive a power cut: who made them may have died before the sync.
+///
+/// # Errors
+/// The disk's. That a directory cannot be listed or written is none: nothing was made there.
+pub async fn sync_names(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+    use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
+    for above in directory.ancestors() {
+        match disk.sync_dir(if above == Path::new("") { Path::new(".") } else { above }).await {
+            // File systems that cannot be written may have no sync at all, which Linux calls an invalid argument.
+            Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | InvalidInput) => {}
+            synced => synced?,
+        }
+    }
+    Ok(())
+}
+
 /// One config file and its backup. Saves need `&mut`, so they never overlap.
 pub struct ConfigFile {
     disk: Arc<dyn Disk>,
@@ -184,19 +200,13 @@ impl ConfigFile {
             return Err(ConfigSaveError::TooLarge { path: self.path.clone(), len, limit: self.len_max });
         }
         let directory = self.path.parent().unwrap_or(Path::new("")).to_path_buf();
-        self.make_directory(&directory).await?;
+        if !self.disk.exists(&directory) {
+            self.disk.create_dir_all(&directory).map_err(|error| self.failed("make the directory of", error))?;
+            sync_names(&*self.disk, &directory).await.map_err(|error| self.failed("sync the directories of", error))?;
+        }
         self.write_new(content).await?;
         self.put_in_place()?;
         self.disk.sync_dir(&directory).await.map_err(|error| self.failed("sync the directory of", error))
-    }
-
-    async fn make_directory(&self, directory: &Path) -> Result<(), ConfigSaveError> {
-        if self.disk.exists(directory) {
-            return Ok(());
-        }
-        self.disk.create_dir_all(directory).map_err(|error| self.failed("make the directory of", error))?;
-        let Some(above) = directory.parent() else { return Ok(()) };
-        self.disk.sync_dir(above).await.map_err(|error| self.failed("sync the directory above", error))
     }
 
     /// Step 1. The file is made anew, never emptied: after an earlier failure its old name may share the bytes of a

@@ -47,7 +47,11 @@ impl World {
         let mut command = Command::request(code);
         command.ext = ext.iter().copied().collect();
         let head = Head { code, version, ext: command.ext_fields().unwrap(), ..Head::default() };
+        let before = self.effects.len();
         let answer = self.server.handle(self.now, ConnectionId(connection), &head, body, &mut self.effects);
+        if let [Effect::SaveKvConfig(kv)] = &self.effects[before..] {
+            self.server.kv_saved(kv.clone());
+        }
         self.server.routes().check();
         answer
     }

@@ -29,7 +29,9 @@ fn kv_config_is_saved_at_every_change() {
     let put = [("namespace", "ORDER_TOPIC_CONFIG"), ("key", "T"), ("value", "a:4")];
     assert_eq!(world.ask(request::PUT_KV_CONFIG, &put), Response::success());
     let saved = |effect: &Effect| match effect {
-        Effect::SaveKvConfig(text) => KvConfig::parse(text).unwrap().get("ORDER_TOPIC_CONFIG", "T").map(str::to_owned),
+        Effect::SaveKvConfig(kv) => {
+            KvConfig::parse(&kv.to_text()).unwrap().get("ORDER_TOPIC_CONFIG", "T").map(str::to_owned)
+        }
         other => panic!("{other:?}"),
     };
     assert_eq!(world.effects.drain(..).map(|effect| saved(&effect)).collect::<Vec<_>>(), [Some("a:4".into())]);
@@ -40,7 +42,7 @@ fn kv_config_is_saved_at_every_change() {
     for _ in 0..2 {
         assert_eq!(world.ask(request::DELETE_KV_CONFIG, &put[..2]), Response::success());
     }
-    assert_eq!(world.effects.iter().map(saved).collect::<Vec<_>>(), [None]);
+    assert_eq!(world.effects.iter().map(saved).collect::<Vec<_>>(), [None, None]);
     assert_eq!(world.register(1, &broker).body, br#"{"table":{}}"#);
     let missing = "No config item, Namespace: ORDER_TOPIC_CONFIG Key: T";
     assert_eq!(world.ask(request::GET_KV_CONFIG, &put[..2]), Response::error(response::QUERY_NOT_FOUND, missing));

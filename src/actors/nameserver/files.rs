@@ -1,0 +1,67 @@
+//! What a NameServer keeps on its disk: the kv config, and settings that were changed by request.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+
+use crate::actors::settings_file::SettingsFile;
+use crate::config::nameserver::NameServerSettings;
+use crate::env::{Disk, Env};
+use crate::nameserver::{Effect, KvConfig};
+use crate::store::config_file::{sync_names, ConfigFile, Loaded};
+
+/// The most bytes of the kv config.
+const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;
+
+pub(super) struct Files {
+    disk: Arc<dyn Disk>,
+    kv_directory: PathBuf,
+    kv: ConfigFile,
+    settings: SettingsFile,
+}
+
+impl Files {
+    /// The files below `data`, and the kv config. No power cut takes that one back any more.
+    pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig)> {
+        let (disk, path) = (Arc::clone(&env.disk), data.join(&settings.kv_config_path));
+        let kv_directory = path.parent().unwrap_or(data).to_owned();
+        disk.create_dir_all(&kv_directory).with_context(|| format!("cannot make {}", kv_directory.display()))?;
+        let parse = |bytes: &[u8]| -> Result<KvConfig> { Ok(KvConfig::parse(std::str::from_utf8(bytes)?)?) };
+        let (kv, loaded) = ConfigFile::open(Arc::clone(&disk), path, KV_CONFIG_BYTES_MAX, parse)?;
+        if let Loaded::Backup { .. } = &loaded {
+            tracing::warn!("kvConfig.json cannot be read, its backup is used");
+        }
+        let loaded = loaded.into_value();
+        if loaded.is_some() {
+            // The last process may have died between giving the file its name and the sync of that.
+            sync_names(&*disk, &kv_directory)
+                .await
+                .with_context(|| format!("cannot sync {}", kv_directory.display()))?;
+        }
+        let settings = SettingsFile::new(Arc::clone(&disk), data.join(&settings.config_store_path));
+        Ok((Files { disk, kv_directory, kv, settings }, loaded.unwrap_or_default()))
+    }
+
+    /// Carries out an effect, if it is one on a file.
+    ///
+    /// # Errors
+    /// A text that names the file and what the disk said; it is logged too.
+    pub(super) async fn save(&mut self, effect: &Effect) -> Result<(), String> {
+        match effect {
+            Effect::SaveKvConfig(kv) => self.save_kv(kv).await.map_err(|error| {
+                let text = format!("cannot save {}: {error}", self.kv.path().display());
+                tracing::error!("{text}");
+                text
+            }),
+            Effect::SaveSettings(changes) => self.settings.save(changes).await,
+            Effect::Close(_) | Effect::NotifyMinBroker { .. } => Ok(()),
+        }
+    }
+
+    async fn save_kv(&mut self, kv: &KvConfig) -> std::io::Result<()> {
+        // Not at the start: most NameServers never save anything.
+        sync_names(&*self.disk, &self.kv_directory).await?;
+        Ok(self.kv.save(kv.to_text().as_bytes()).await?)
+    }
+}

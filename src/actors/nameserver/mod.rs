@@ -1,0 +1,305 @@
+//! The NameServer as an actor: it owns the rules, answers requests one after the other, and carries out their effects
+//! before the answer goes out. Only requests that change a file wait for the disk, and for each other.
+
+mod files;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::sync::oneshot;
+
+use self::files::Files;
+use super::net::{Answer, ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service};
+use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
+use crate::config::nameserver::NameServerSettings;
+use crate::env::{Canary, ConnectionId, Env, Millis};
+use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
+use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
+use crate::proto::remoting::{encode_response, request, response, Command, Head, RawFrame, Response, Serialization};
+
+/// The most bytes of requests under way, and of one connection's: brokers register with all their topics at once.
+const REQUEST_BYTES_MAX: usize = 256 << 20;
+/// See [`REQUEST_BYTES_MAX`].
+const REQUEST_BYTES_PER_CONNECTION_MAX: usize = 64 << 20;
+/// What a request under way costs besides its frame, about.
+const REQUEST_BYTES: usize = 256;
+/// How long connections get to take their last answers.
+const DRAIN_LIMIT: Duration = Duration::from_secs(2);
+
+/// A running NameServer.
+pub struct NameServerHandle {
+    actor: ActorRef<NameServerMessage>,
+    listener: ListenerHandle,
+}
+
+impl NameServerHandle {
+    /// Starts a NameServer that listens on `address` and keeps its kv config below `data`.
+    ///
+    /// # Errors
+    /// If the address is taken or the kv config cannot be read.
+    pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
+        let (files, kv) = Files::open(env, &settings, data).await?;
+        let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
+        let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
+        let arguments = Arguments { env: env.clone(), rules, files, scan_every };
+        let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
+        let service = Arc::new(NameServerService { actor: actor.clone(), flow: ByteBudget::new(REQUEST_BYTES_MAX) });
+        let listener = match ListenerHandle::start(env, address, service, ListenerOptions::default()).await {
+            Ok(listener) => listener,
+            Err(error) => {
+                actor.stop(None);
+                return Err(error);
+            }
+        };
+        Ok(NameServerHandle { actor, listener })
+    }
+
+    /// The address it listens on.
+    pub fn address(&self) -> SocketAddr {
+        self.listener.address()
+    }
+
+    /// Stops listening, lets connections take their last answers, ends.
+    pub async fn stop(self) {
+        self.listener.drain(DRAIN_LIMIT).await;
+        self.actor.stop(None);
+    }
+}
+
+/// Time-outs of brokers are measured in monotonic time: a corrected wall clock expires nobody.
+fn now(env: &Env) -> Millis {
+    env.clock.monotonic_ms()
+}
+
+/// What the NameServer is told.
+pub enum NameServerMessage {
+    /// A connection was accepted.
+    Connected {
+        /// How to reach its peer.
+        handle: ConnectionHandle,
+    },
+    /// A request came.
+    Request(Request),
+    /// What a request has changed is saved, or could not be.
+    Saved(Box<Saved>),
+    /// A connection is gone.
+    Closed {
+        /// Which.
+        connection: ConnectionId,
+    },
+    /// Time to look for silent brokers.
+    Scan,
+}
+
+/// A request that outlives the read it came with.
+pub struct Request {
+    connection: ConnectionId,
+    code: i32,
+    serialization: Serialization,
+    header: Vec<u8>,
+    body: Vec<u8>,
+    reply: oneshot::Sender<Response>,
+    /// Its bytes count for as long as they are held, also when its connection is gone.
+    _permit: Permit,
+}
+
+/// The end of a save.
+pub struct Saved {
+    files: Files,
+    /// The kv config that counts from now on.
+    kv: Option<KvConfig>,
+    answer: Response,
+    reply: oneshot::Sender<Response>,
+}
+
+struct NameServerActor;
+
+struct Arguments {
+    env: Env,
+    rules: NameServer,
+    files: Files,
+    scan_every: Duration,
+}
+
+struct State {
+    env: Env,
+    rules: NameServer,
+    /// `None` while a save has them.
+    files: Option<Files>,
+    /// Requests that need the files meanwhile; [`REQUEST_BYTES_MAX`] bounds them.
+    waiting: VecDeque<Request>,
+    connections: BTreeMap<ConnectionId, ConnectionHandle>,
+}
+
+impl Actor for NameServerActor {
+    type Msg = NameServerMessage;
+    type State = State;
+    type Arguments = Arguments;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        arguments: Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        let Arguments { env, rules, files, scan_every } = arguments;
+        myself.send_interval(scan_every, || NameServerMessage::Scan);
+        Ok(State { env, rules, files: Some(files), waiting: VecDeque::new(), connections: BTreeMap::new() })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        let mut effects = Vec::new();
+        match message {
+            NameServerMessage::Connected { handle } => {
+                state.connections.insert(handle.id(), handle);
+            }
+            NameServerMessage::Request(request) if NameServer::saves(request.code) => state.waiting.push_back(request),
+            NameServerMessage::Request(request) => {
+                let answer = state.answer(&request, &mut effects);
+                state.tell_peers(&mut effects);
+                let _ = request.reply.send(answer);
+            }
+            NameServerMessage::Saved(saved) => {
+                let Saved { files, kv, answer, reply } = *saved;
+                kv.into_iter().for_each(|kv| state.rules.kv_saved(kv));
+                state.files = Some(files);
+                let _ = reply.send(answer);
+            }
+            NameServerMessage::Closed { connection } => {
+                state.connections.remove(&connection);
+                state.rules.connection_closed(connection, &mut effects);
+            }
+            NameServerMessage::Scan => state.rules.tick(now(&state.env), &mut effects),
+        }
+        state.tell_peers(&mut effects);
+        state.save_next(myself);
+        Ok(())
+    }
+}
+
+impl State {
+    fn answer(&mut self, request: &Request, effects: &mut Vec<Effect>) -> Response {
+        match Head::parse(request.serialization, &request.header) {
+            Ok(head) => self.rules.handle(now(&self.env), request.connection, &head, &request.body, effects),
+            Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
+        }
+    }
+
+    fn tell_peers(&self, effects: &mut Vec<Effect>) {
+        for effect in effects.drain(..) {
+            match effect {
+                Effect::Close(connection) => {
+                    self.connections.get(&connection).into_iter().for_each(ConnectionHandle::close)
+                }
+                Effect::NotifyMinBroker { connection, change } => {
+                    if let Some(handle) = self.connections.get(&connection) {
+                        // A broker that misses it asks for its group itself.
+                        let _ = handle.send_one_way(min_broker_changed(&change));
+                    }
+                }
+                Effect::SaveKvConfig(_) | Effect::SaveSettings(_) => debug_assert!(false, "`saves` lacks a request"),
+            }
+        }
+    }
+
+    /// Takes up the next request that changes a file. A task saves it: routes do not wait for a disk.
+    fn save_next(&mut self, myself: ActorRef<NameServerMessage>) {
+        let Some(mut files) = self.files.take_if(|_| !self.waiting.is_empty()) else { return };
+        let Some(request) = self.waiting.pop_front() else { return };
+        let mut effects = Vec::new();
+        let mut answer = self.answer(&request, &mut effects);
+        let unsaved_counts = self.env.canary(Canary::UnsavedKvCounts);
+        ractor::concurrency::spawn(async move {
+            let mut counts = None;
+            for effect in effects {
+                let saved = files.save(&effect).await;
+                if let (Effect::SaveKvConfig(kv), true) = (effect, saved.is_ok() || unsaved_counts) {
+                    counts = Some(kv);
+                }
+                if let Err(remark) = saved {
+                    answer = Response::error(response::SYSTEM_ERROR, remark);
+                }
+            }
+            let saved = Saved { files, kv: counts, answer, reply: request.reply };
+            // If the NameServer has stopped, nobody waits for this.
+            let _ = myself.cast(NameServerMessage::Saved(Box::new(saved)));
+        });
+    }
+}
+
+fn min_broker_changed(change: &MinBrokerChange) -> Command {
+    Command::request(request::NOTIFY_MIN_BROKER_ID_CHANGE).oneway().with_ext(&NotifyMinBrokerIdChange {
+        min_broker_id: Some(change.min_broker_id),
+        broker_name: Some(change.broker_name.as_str().into()),
+        min_broker_addr: Some(change.min_broker_address.as_str().into()),
+        offline_broker_addr: change.offline_address.as_deref().map(Into::into),
+        ha_broker_addr: change.ha_address.as_deref().map(Into::into),
+    })
+}
+
+/// Hands requests of connections to the actor.
+struct NameServerService {
+    actor: ActorRef<NameServerMessage>,
+    flow: ByteBudget,
+}
+
+/// One connection, and the bytes of its requests under way.
+struct NameServerConnection {
+    id: ConnectionId,
+    flow: SessionFlow,
+}
+
+impl Service for NameServerService {
+    type Connection = NameServerConnection;
+
+    fn connected(&self, handle: ConnectionHandle, _: SocketAddr) -> NameServerConnection {
+        let id = handle.id();
+        let _ = self.actor.cast(NameServerMessage::Connected { handle });
+        NameServerConnection { id, flow: SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone()) }
+    }
+
+    fn request(
+        &self,
+        connection: &mut NameServerConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        let (serialization, opaque, oneway) = (frame.serialization, head.opaque, head.is_oneway());
+        let permit = match connection.flow.acquire(frame.len + REQUEST_BYTES) {
+            Ok(permit) => permit,
+            Err(error) => {
+                if !oneway {
+                    let busy = Response::error(error.code(), error.to_string());
+                    encode_response(&mut output.bytes, serialization, opaque, &busy);
+                }
+                return Ok(());
+            }
+        };
+        let (reply, answered) = oneshot::channel();
+        let (header, body) = (frame.header.to_vec(), frame.body.to_vec());
+        let request =
+            Request { connection: connection.id, code: head.code, serialization, header, body, reply, _permit: permit };
+        let _ = self.actor.cast(NameServerMessage::Request(request));
+        output.later(Box::pin(async move {
+            let response = answered.await.ok().filter(|_| !oneway)?;
+            Some(Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer)
+        }));
+        Ok(())
+    }
+
+    fn submit(&self, _: &mut NameServerConnection, _: &mut Output) {}
+
+    fn disconnected(&self, connection: NameServerConnection) {
+        let _ = self.actor.cast(NameServerMessage::Closed { connection: connection.id });
+    }
+}
