@@ -164,7 +164,7 @@ fn commit(group: &str, offset: i64) -> Command {
     Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)
 }
 
-fn make_topic(number: u64) -> Command {
+pub(super) fn make_topic(number: u64) -> Command {
     Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
         topic: format!("topic-{number}").into(),
         default_topic: None,

@@ -21,7 +21,7 @@ use crate::checkers::{
     Violation,
 };
 use crate::client::{body_of, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, GROUP, TOPIC};
+use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};
@@ -187,24 +187,29 @@ pub(super) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
         }
         let newest = logs.into_iter().max_by(|one, other| one.1.cmp(&other.1).then(one.2.compare(&other.2)));
         let Some((slave, ..)) = newest else { return Err(Violation::new("a slave can be promoted", "there is none")) };
-        let promote = Command::request(own_request::PROMOTE_BROKER)
-            .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
-        let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
-        cluster.masters(slave.broker).promoting(slave.node);
-        let answer = Remote::new(world.env(cluster.admin), address).call(promote, LIMIT * 10).await;
-        match answer {
-            Ok(answer) if answer.code == response::SUCCESS => {
-                world.note(slave.node, "promoted", &[], "");
-                cluster.masters(slave.broker).promoted();
-                cluster.promoted(slave);
-                return Ok(());
-            }
-            _ if world.now() > deadline => {
-                return Err(Violation::new("a slave can be promoted", format!("{answer:?}")));
-            }
-            _ => world.sleep(Duration::from_millis(500)).await,
+        match promote(cluster, slave).await {
+            Ok(()) => return Ok(()),
+            Err(why) if world.now() > deadline => return Err(Violation::new("a slave can be promoted", why)),
+            Err(_) => world.sleep(Duration::from_millis(500)).await,
         }
     }
+}
+
+/// Asks a slave once to become the master; an error says what it answered instead.
+pub(super) async fn promote(cluster: &mut Cluster, slave: Slave) -> Result<(), String> {
+    let world = cluster.world.clone();
+    let promote = Command::request(own_request::PROMOTE_BROKER)
+        .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
+    let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
+    cluster.masters(slave.broker).promoting(slave.node);
+    let answer = Remote::new(world.env(cluster.admin), address).call(promote, LIMIT * 10).await;
+    if !answer.as_ref().is_ok_and(|answer| answer.code == response::SUCCESS) {
+        return Err(format!("{answer:?}"));
+    }
+    world.note(slave.node, "promoted", &[], "");
+    cluster.masters(slave.broker).promoted();
+    cluster.promoted(slave);
+    Ok(())
 }
 
 /// How a broker says that its replication stands.
@@ -253,7 +258,7 @@ pub(super) async fn in_sync(cluster: &Cluster) -> Verdict {
     Ok(())
 }
 
-async fn tables(cluster: &Cluster, node: NodeId) -> Option<Tables> {
+pub(super) async fn tables(cluster: &Cluster, node: NodeId) -> Option<Tables> {
     let topics = ask(cluster, node, Command::request(request::GET_ALL_TOPIC_CONFIG)).await?;
     let topics: TopicConfigSerializeWrapper = from_slice(&topics.body).ok()?;
     let groups = ask(cluster, node, Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;

@@ -50,6 +50,8 @@ mod load;
 mod many_topics;
 #[path = "../scenarios/model.rs"]
 mod model;
+#[path = "../scenarios/nameserver_disk.rs"]
+mod nameserver_disk;
 #[path = "../scenarios/nameservers.rs"]
 mod nameservers;
 #[path = "../scenarios/one_master.rs"]
@@ -62,6 +64,8 @@ mod ping;
 mod resets;
 #[path = "../scenarios/retried.rs"]
 mod retried;
+#[path = "../scenarios/promotion_fails.rs"]
+mod promotion_fails;
 #[path = "../scenarios/registers.rs"]
 mod registers;
 #[path = "../scenarios/replication.rs"]
@@ -102,6 +106,8 @@ mod store_damaged;
 mod swarm;
 #[path = "../scenarios/timers.rs"]
 mod timers;
+#[path = "../scenarios/told_again.rs"]
+mod told_again;
 #[path = "../scenarios/transaction_support.rs"]
 mod transaction_support;
 #[path = "../scenarios/transactions.rs"]
@@ -158,9 +164,11 @@ pub const ALL: &[Scenario] = &[
     nameservers::HEARTBEAT_TIME_OUT,
     nameservers::DISAGREEMENT,
     nameservers::MINORITY_LOST,
+    nameserver_disk::KV_CONFIG,
     many_topics::MANY_TOPICS,
     model::MODEL,
     registers::REGISTERS,
+    told_again::TOLD_AGAIN,
     deleted_topic::DELETED,
     goodbyes::GOODBYES,
     slave_metadata::METADATA,
@@ -168,6 +176,7 @@ pub const ALL: &[Scenario] = &[
     client_promotion::CLIENTS,
     promoted::WAITING,
     promoted::RETENTION,
+    promotion_fails::PROMOTION_FAILS,
     clock_jumps::JUMPS,
     bit_rot::ROT,
     bit_rot::LAST,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::config::properties::{self, BYTES_MAX};
 use crate::env::{Disk, OpenMode};
+use crate::store::config_file::sync_names;
 
 /// Where settings changed by request are kept.
 pub struct SettingsFile {
@@ -21,7 +22,7 @@ enum Encoding {
 }
 
 impl Encoding {
-    fn encode(self, text: String) -> io::Result<Vec<u8>> {
+    fn encode(&self, text: String) -> io::Result<Vec<u8>> {
         let byte = |c| u8::try_from(c).map_err(|_| io::Error::other(format!("it is not UTF-8 and cannot hold `{c}`")));
         match self {
             Encoding::Utf8 => Ok(text.into_bytes()),
@@ -71,7 +72,8 @@ impl SettingsFile {
     }
 
     /// Writes the changed keys; comments, order and all other keys stay as they are now, whoever wrote them. When this
-    /// returns `Ok` they have survived a sync. At every moment the file is complete, old or new.
+    /// returns `Ok` they have survived a sync. At every moment the file is complete, old or new; after an error it is the old one,
+    /// unless the disk has refused to put that back too.
     ///
     /// # Errors
     /// A text that names the file and what the disk said; it is logged too.
@@ -94,12 +96,25 @@ impl SettingsFile {
             _ => Path::new("."),
         };
         self.disk.create_dir_all(directory)?;
+        sync_names(&*self.disk, directory).await?;
         let (text, encoding) = match SettingsFile::read_with_encoding(&*self.disk, &path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Encoding::Utf8),
             read => read?,
         };
         let bytes = encoding.encode(properties::edited(&text, changes))?;
-        let mut new = path.clone().into_os_string();
+        self.replace(&path, &bytes).await?;
+        let synced = self.disk.sync_dir(directory).await;
+        if synced.is_err() {
+            // Who is told of a failure goes on with the old settings, and so must the next start, as far as the disk lets it.
+            self.replace(&path, &encoding.encode(text)?).await?;
+            let _ = self.disk.sync_dir(directory).await;
+        }
+        synced
+    }
+
+    /// Gives the name to a new file whose bytes are synced.
+    async fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        let mut new = path.as_os_str().to_owned();
         new.push(".tmp");
         let new = PathBuf::from(new);
         match self.disk.remove_file(&new) {
@@ -107,12 +122,11 @@ impl SettingsFile {
             _ => {}
         }
         let file = self.disk.open(&new, OpenMode::CreateNew)?;
-        file.write_at(0, &bytes)?;
-        if self.disk.exists(&path) {
-            self.disk.copy_permissions(&path, &new)?;
+        file.write_at(0, bytes)?;
+        if self.disk.exists(path) {
+            self.disk.copy_permissions(path, &new)?;
         }
         file.sync().await?;
-        self.disk.rename(&new, &path)?;
-        self.disk.sync_dir(directory).await
+        self.disk.rename(&new, path)
     }
 }

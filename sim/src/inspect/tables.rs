@@ -32,7 +32,7 @@ where
     V: PartialEq + Debug,
 {
     match master.keys().chain(copy.keys()).find(|key| copy.get(key) != master.get(key)) {
-        Some(key) => Err(format!("has {:?} for {what} {key}, its master {:?}", copy.get(key), master.get(key))),
+        Some(key) => Err(format!("has {:?} for {what} {key}, and should have {:?}", copy.get(key), master.get(key))),
         None => Ok(()),
     }
 }

@@ -246,10 +246,8 @@ impl PromotionArguments {
             let (key, queue, was, is) = (&lowered.key, lowered.queue_id, lowered.was, lowered.is);
             tracing::warn!(key, queue, was, is, "a group had consumed messages that this broker never got");
         }
-        match lowered.is_empty() {
-            true => Ok(()),
-            false => self.shared.carry_out_now(vec![Effect::PersistOffsets]).await,
-        }
+        // Also if none was lowered now: an earlier attempt may have done that and failed to save them.
+        self.shared.carry_out_now(vec![Effect::PersistOffsets]).await
     }
 
     /// Whatever the old master still says of its log and of its tables is older from now on.

@@ -4,6 +4,7 @@ use super::{only_on_master, Call, Refused};
 use crate::actors::broker::keeper::SettingsError;
 use crate::broker::{attributes, BrokerError, Effect};
 use crate::config::broker::UpdateError;
+use crate::env::Canary;
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
     from_slice, to_vec, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType,
@@ -46,8 +47,11 @@ async fn update_topics(call: &Call, configs: Vec<TopicConfig>) -> Result<Respons
 }
 
 /// A request that changes nothing may repeat one whose save has failed or is not over: its success tells of the disk too.
-async fn answer_when_saved(call: &Call, effects: Vec<Effect>, save: Effect) -> Result<Response, Refused> {
-    call.shared.carry_out_now(if effects.is_empty() { vec![save] } else { effects }).await?;
+async fn answer_when_saved(call: &Call, mut effects: Vec<Effect>, save: Effect) -> Result<Response, Refused> {
+    if !effects.contains(&save) && !call.shared.env.canary(Canary::RepeatedChangeNotSaved) {
+        effects.push(save);
+    }
+    call.shared.carry_out_now(effects).await?;
     Ok(Response::success())
 }
 
@@ -128,9 +132,12 @@ pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
         call.shared.wall(),
         &mut effects,
     )?;
-    call.shared.carry_out_now(effects).await?;
+    let answer = match header.readable {
+        Some(_) => answer_when_saved(call, effects, Effect::PersistGroups).await?,
+        None => Response::success(),
+    };
     let body = GroupForbidden { group: header.group.into_owned(), readable, topic: header.topic.into_owned() };
-    Ok(Response::success().with_body(to_vec(&body)))
+    Ok(answer.with_body(to_vec(&body)))
 }
 
 /// 25. Saved before it is answered.
