@@ -25,7 +25,7 @@ use super::commit_log::Segments;
 use super::consume_queue::{ConsumeQueue, QueueEntry, QueueFiles};
 use super::deleted_topics::Ends;
 use super::derive;
-use super::error::OpenError;
+use super::error::{is_out_of_space, OpenError};
 use super::index::{IndexGeometry, IndexOptions, IndexService};
 use super::options::StoreOptions;
 use super::paths;
@@ -113,6 +113,13 @@ impl Recovery<'_> {
                 }
                 repairs.extend(finished.repairs);
                 unwritten.extend(finished.unwritten);
+            }
+            if short_queue.is_some() {
+                // The table vouches for the entries that were made again, and the next recovery looks at its last one only.
+                match self.files.sync(self.files.take_unsynced()).await {
+                    Err(error) if is_out_of_space(&error) => {}
+                    synced => synced.map_err(io())?,
+                }
             }
         }
         Ok(Recovered { plan, end, table, incomplete, unwritten, repairs })

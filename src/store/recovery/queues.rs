@@ -292,6 +292,7 @@ impl QueueReplay {
         if waiting.is_empty() || self.extent.min < self.extent.next {
             self.extent.min = self.first_at_or_above(files, log_min)?;
         }
+        self.remove_strays(files)?;
         let (queue, was) = (self.name(), self.was);
         if self.replaced > 0 {
             self.repairs.push(Repair::EntriesReplaced { queue: queue.clone(), count: self.replaced });
@@ -309,6 +310,14 @@ impl QueueReplay {
         self.queue.publish(next);
         let unwritten = (!waiting.is_empty()).then_some(self.queue);
         Ok(Finished { repairs: self.repairs, unwritten })
+    }
+
+    /// A power cut may bring back an expired file without the one behind it. RocketMQ does not start with such a gap.
+    fn remove_strays(&mut self, files: &QueueFiles) -> io::Result<()> {
+        let first = files.base(self.extent.min * UNIT);
+        let is_gap = |pair: &[u64]| pair[1] <= first && pair[0] + files.file_size() < pair[1];
+        let strays = self.bases.windows(2).rposition(is_gap).map_or(0, |last| last + 1);
+        self.bases.drain(..strays).try_for_each(|base| files.remove(&self.queue, base))
     }
 
     /// Whether the log skipped numbers of this queue.
