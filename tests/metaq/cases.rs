@@ -1,6 +1,13 @@
 //! Field faults that need a whole broker to show. Every function is named by its case; `tests/CASES.md` lists them all.
 
 mod connections;
+mod folders;
+mod health;
+mod limits;
 mod listed;
+mod messages;
 mod metadata;
+mod roles;
+mod settings;
 mod storage;
+mod tools;

@@ -12,6 +12,8 @@ const LIMIT: Duration = Duration::from_secs(30);
 pub fn metaq(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_metaq"));
     command.args(args).env_remove("NAMESRV_ADDR").env_remove("METAQ_LOG").env("NO_COLOR", "1").stdin(Stdio::null());
+    // A broker's default store is in the home folder: no test may reach the user's.
+    command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
     command
 }
 
@@ -57,6 +59,7 @@ impl Process {
         let limited = format!("ulimit -Sn {files}; exec \"$0\" \"$@\"");
         let mut shell = Command::new("sh");
         shell.args(["-c", &limited, env!("CARGO_BIN_EXE_metaq")]).args(args).stdin(Stdio::null());
+        shell.env("HOME", env!("CARGO_TARGET_TMPDIR"));
         Process::spawn(shell)
     }
 

@@ -1,0 +1,1 @@
+//! Store folders that a broker locks, opens or refuses.

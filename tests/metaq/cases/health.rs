@@ -1,0 +1,1 @@
+//! What `cluster health` and the statistics report.

@@ -1,0 +1,1 @@
+//! Budgets for files, memory and work.

@@ -1,0 +1,1 @@
+//! What a broker accepts, it serves.

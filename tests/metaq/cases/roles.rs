@@ -1,0 +1,1 @@
+//! Saved roles, addresses and registration.
