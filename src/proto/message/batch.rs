@@ -4,7 +4,8 @@
 //! totalSize i32 | magic i32 0 | bodyCRC i32 0 | flag i32 | bodyLength i32 | body | propertiesLength i16 | properties
 //! ```
 //!
-//! Each item becomes a record of its own; queue, time and sysFlag come from the request's header.
+//! Each item becomes a record of its own; queue, time and sysFlag come from the request's header. `totalSize` is
+//! not read: RocketMQ goes by the inner lengths, and some clients write a wrong total.
 
 use super::record::PROPERTIES_MAX;
 use super::view::i32_at;
@@ -27,7 +28,7 @@ pub struct Item<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BatchError {
-    /// An item ends behind the batch, or its lengths do not add up.
+    /// An item ends behind the batch, or its body length is negative.
     #[error("the batch's item at byte {at} has lengths that do not fit")]
     Malformed {
         /// Where the item begins.
@@ -81,14 +82,13 @@ fn item(batch: &[u8], at: usize) -> Result<(Item<'_>, usize), BatchError> {
     if rest.len() < ITEM_OVERHEAD {
         return Err(malformed);
     }
-    let total = usize::try_from(i32_at(rest, 0)).map_err(|_| malformed)?;
     let body_length = usize::try_from(i32_at(rest, 16)).map_err(|_| malformed)?;
     let body = rest.get(20..).and_then(|rest| rest.get(..body_length)).ok_or(malformed)?;
     let rest_length = rest.get(20 + body_length..20 + body_length + 2).ok_or(malformed)?;
     let properties_length = i16::from_be_bytes([rest_length[0], rest_length[1]]);
     let properties_length = usize::try_from(properties_length).map_err(|_| BatchError::PropertiesTooLong { at })?;
     let size = ITEM_OVERHEAD + body_length + properties_length;
-    if total != size || size > rest.len() {
+    if size > rest.len() {
         return Err(malformed);
     }
     let properties = std::str::from_utf8(&rest[size - properties_length..size]);
