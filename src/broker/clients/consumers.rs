@@ -37,6 +37,21 @@ impl Subscribed {
         };
         Subscribed { data, filter }
     }
+
+    /// Whether a heartbeat repeats this subscription.
+    fn is_same_as(&self, sent: &SubscriptionData) -> bool {
+        let own = &self.data;
+        if own.sub_version != sent.sub_version || own.expression_type != sent.expression_type {
+            return false;
+        }
+        if !sent.sub_string.is_empty() {
+            return own.sub_string == sent.sub_string;
+        }
+        // Some clients send the tags without an expression.
+        let mut sent = sent.clone();
+        let _ = sent.normalize();
+        own.sub_string == sent.sub_string
+    }
 }
 
 /// One member of a consumer group.
@@ -314,23 +329,24 @@ impl ConsumerGroups {
 }
 
 impl Member {
-    /// Takes the subscriptions of a full heartbeat: of a topic already known only a newer version, and topics it does
-    /// not name any more are gone. True if anything changed.
+    /// Replaces the subscriptions with those of a full heartbeat. The latest heartbeat on a connection counts whatever its
+    /// versions are, because they come from the client's clock. True if anything changed.
     fn subscribe(&mut self, data: &ConsumerData) -> bool {
-        let mut changed = false;
-        let wanted = || data.subscription_data_set.iter().take(SUBSCRIPTIONS_MAX);
-        for subscription in wanted() {
-            let known = self.subscriptions.get(&subscription.topic);
-            if known.is_none_or(|known| subscription.sub_version > known.data.sub_version) {
-                let own = Subscribed::new(subscription.clone());
-                self.subscriptions.insert(subscription.topic.clone(), Arc::new(own));
-                changed = true;
+        let mut wanted: BTreeMap<&str, &SubscriptionData> = BTreeMap::new();
+        for subscription in data.subscription_data_set.iter().take(SUBSCRIPTIONS_MAX) {
+            let named = wanted.entry(&subscription.topic).or_insert(subscription);
+            if subscription.sub_version > named.sub_version {
+                *named = subscription;
             }
         }
-        if self.subscriptions.len() > wanted().count() {
-            let named: BTreeSet<&str> = wanted().map(|subscription| subscription.topic.as_str()).collect();
-            self.subscriptions.retain(|topic, _| named.contains(topic.as_str()));
-            changed = true;
+        let before = self.subscriptions.len();
+        self.subscriptions.retain(|topic, _| wanted.contains_key(topic.as_str()));
+        let mut changed = self.subscriptions.len() != before;
+        for (topic, subscription) in wanted {
+            if self.subscriptions.get(topic).is_none_or(|known| !known.is_same_as(subscription)) {
+                self.subscriptions.insert(topic.to_owned(), Arc::new(Subscribed::new(subscription.clone())));
+                changed = true;
+            }
         }
         if changed {
             self.signature = signature(self.subscriptions.values().map(|subscribed| &subscribed.data));

@@ -169,11 +169,11 @@ fn sub_1_a_conflict_is_reported_at_the_first_heartbeat_and_once() {
 }
 
 #[test]
-fn a_subscription_is_replaced_by_a_newer_one_only_and_dropped_when_no_longer_named() {
+fn a_subscription_is_replaced_by_the_latest_heartbeat_and_dropped_when_no_longer_named() {
     let mut broker = broker();
     broker.beat(1, &consumer("a", &[("t", "A", 5), ("u", "*", 5)]), 0);
     broker.beat(1, &consumer("a", &[("t", "B", 4), ("u", "*", 5)]), 0);
-    assert_eq!(broker.expression(1, "t").as_deref(), Some("A"));
+    assert_eq!(broker.expression(1, "t").as_deref(), Some("B"));
     broker.beat(1, &consumer("a", &[("t", "C", 6)]), 0);
     assert_eq!(broker.expression(1, "t").as_deref(), Some("C"));
     assert_eq!(broker.expression(1, "u"), None);
