@@ -241,7 +241,7 @@ async fn who_consumes_what() {
     broker.join("online", &[("T", "*")]);
     broker.clients.pull_subscriptions.note("puller", "T", (ExpressionType::Tag, "TagB", 1), Millis(0));
     let body = text(topics::groups_of_topic("T", &broker.clients, &broker.offsets));
-    assert_eq!(body, r#"{"groupList":["g","online","puller"]}"#);
+    assert_eq!(body, r#"{"groupList":["g","online"]}"#);
     let body = text(topics::topics_of_group("g", "a:1", &broker.offsets));
     assert_eq!(body, r#"{"brokerAddr":"a:1","topicList":["T"]}"#);
     for (group, expression) in [("online", Some("*")), ("puller", Some("TagB")), ("g", None)] {

@@ -37,10 +37,9 @@ pub fn topic_stats(
     Ok(json(&stats))
 }
 
-/// 300: groups with a member that subscribes to the topic, groups with offsets in it, groups that pull from it.
+/// 300: groups with a member that subscribes to the topic, and groups that have committed an offset in it.
 pub fn groups_of_topic(topic: &str, clients: &Clients, offsets: &OffsetTable) -> Answer {
     let known = clients.consumers.groups_of(topic).chain(offsets.groups_of(topic));
-    let known = known.chain(clients.pull_subscriptions.groups_of(topic));
     Ok(json(&GroupList { group_list: known.map(|group| group.to_string()).collect() }))
 }
 

@@ -218,16 +218,17 @@ impl OffsetTable {
         queues.into_iter().flatten().filter_map(|(queue_id, position)| Some((*queue_id, position.committed()?)))
     }
 
-    /// The topics a group has offsets of.
+    /// The topics in which a group has committed an offset.
     pub fn topics_of<'a>(&'a self, group: &str) -> impl Iterator<Item = &'a Arc<str>> + use<'a> {
-        self.groups.get(group).into_iter().flat_map(BTreeMap::keys)
+        let topics = self.groups.get(group).into_iter().flatten();
+        topics.filter(|(_, queues)| has_commit(queues)).map(|(topic, _)| topic)
     }
 
-    /// The groups that have offsets of a topic, those of broadcasting positions left out.
+    /// The groups that have committed an offset in a topic, those of broadcasting positions left out.
     pub fn groups_of<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a Arc<str>> {
         self.groups
             .iter()
-            .filter(move |(group, topics)| !group.contains('@') && topics.contains_key(topic))
+            .filter(move |(group, topics)| !group.contains('@') && topics.get(topic).is_some_and(has_commit))
             .map(|g| g.0)
     }
 
@@ -341,6 +342,11 @@ impl OffsetTable {
         self.count = self.groups.values().flat_map(BTreeMap::values).map(BTreeMap::len).sum();
         self.updated();
     }
+}
+
+/// A pull that commits nothing leaves a position too, which monitoring must not show.
+fn has_commit(queues: &BTreeMap<i32, Position>) -> bool {
+    queues.values().any(|position| position.committed().is_some())
 }
 
 /// Whether a group may commit an offset: group and topic have to be known (a commit creates neither), and the queue has

@@ -95,8 +95,6 @@ async fn groups_that_only_pull_are_shown_with_their_subscriptions() {
     client.pull("reader", "Orders", 0, Duration::ZERO).await;
     let shown = ask(request::QUERY_SUBSCRIPTION_BY_CONSUMER, &subscription).await;
     assert_eq!(shown["subscriptionData"]["subString"], "*");
-    let groups = ask(request::QUERY_TOPIC_CONSUME_BY_WHO, &[("topic", "Orders")]).await;
-    assert_eq!(groups["groupList"], serde_json::json!(["reader"]));
 }
 
 #[tokio::test]
