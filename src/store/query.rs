@@ -1,5 +1,7 @@
 //! Finding messages by key.
 
+use std::ops::RangeInclusive;
+
 use super::dispatcher::with_index_record;
 use super::error::StoreError;
 use super::handle::Store;
@@ -27,8 +29,26 @@ pub struct QueryAnswer {
 impl Store {
     /// Appends to `out` the newest records of a topic that have a key, or this unique key, oldest first. Each record
     /// has been compared with topic and key: a hash alone finds nothing (IDX-1). None is above the confirmed position,
-    /// and all fit one frame.
+    /// and all fit one frame. Records stored up to two seconds outside the times of the query may be among them.
     pub fn query_by_key(&self, query: &KeyQuery<'_>, out: &mut Vec<u8>) -> Result<QueryAnswer, StoreError> {
+        self.query_stored_in(query, &(Millis(i64::MIN)..=Millis(i64::MAX)), out)
+    }
+
+    /// The same, but only records whose store time lies within the times of the query.
+    pub(crate) fn query_by_key_and_time(
+        &self,
+        query: &KeyQuery<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<QueryAnswer, StoreError> {
+        self.query_stored_in(query, &(query.begin..=query.end), out)
+    }
+
+    fn query_stored_in(
+        &self,
+        query: &KeyQuery<'_>,
+        stored: &RangeInclusive<Millis>,
+        out: &mut Vec<u8>,
+    ) -> Result<QueryAnswer, StoreError> {
         let Some(index) = &self.index else { return Ok(QueryAnswer::default()) };
         let mut record = Vec::new();
         let (mut failed, mut bytes) = (None, 0);
@@ -38,7 +58,7 @@ impl Store {
             }
             record.clear();
             match self.record_at(at, &mut record) {
-                Ok(()) if answers(&record, at, query) => {
+                Ok(()) if answers(&record, at, query, stored) => {
                     bytes += record.len();
                     bytes <= ANSWER_BYTES_MAX.max(record.len())
                 }
@@ -68,9 +88,11 @@ impl Store {
     }
 }
 
-fn answers(bytes: &[u8], at: PhysicalOffset, query: &KeyQuery<'_>) -> bool {
+fn answers(bytes: &[u8], at: PhysicalOffset, query: &KeyQuery<'_>, stored: &RangeInclusive<Millis>) -> bool {
     match parse(bytes, BodyCrc::Trust) {
-        Ok(Parsed::Record(record)) => with_index_record(&record, at, |record| record.answers(query.topic, query.key)),
+        Ok(Parsed::Record(record)) if stored.contains(&record.store_timestamp()) => {
+            with_index_record(&record, at, |record| record.answers(query.topic, query.key))
+        }
         _ => false,
     }
 }

@@ -28,7 +28,12 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
         end: Millis(header.end_timestamp),
     };
     let mut records = Vec::new();
-    let found = call.shared.store.query_by_key(&query, &mut records).map_err(|error| store_failure(&error))?;
+    let found = match header.unique_key_query {
+        // Clients take these times from the id, which the producer's clock made (IDX-3).
+        true => call.shared.store.query_by_key(&query, &mut records),
+        false => call.shared.store.query_by_key_and_time(&query, &mut records),
+    };
+    let found = found.map_err(|error| store_failure(&error))?;
     if found.records == 0 {
         // Clients read both fields from this answer too.
         let nothing = QueryMessageResponse { index_last_update_timestamp: 0, index_last_update_phyoffset: 0 };
