@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::store::deduplication::WINDOW_MS_MAX;
+
 /// Why a change is refused. The texts are RocketMQ's where it has one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -50,6 +52,16 @@ pub enum AttributeError {
         /// The key.
         key: String,
     },
+    /// The broker would store the value without acting on it.
+    #[error("{key}={value} is not supported: {why}")]
+    Unserved {
+        /// The key.
+        key: String,
+        /// The value.
+        value: String,
+        /// What the broker does instead.
+        why: &'static str,
+    },
 }
 
 /// What an attribute may hold.
@@ -59,7 +71,7 @@ pub struct Attribute {
     pub key: &'static str,
     /// May be changed after creation.
     pub changeable: bool,
-    /// Its values; none named: a whole number from 0.
+    /// Its values; none named: a whole number from 0, for `reserve.time` from -1.
     pub values: &'static [&'static str],
 }
 
@@ -72,9 +84,12 @@ pub const TOPIC_ATTRIBUTES: [Attribute; 5] = [
         changeable: true,
         values: &["UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"],
     },
-    Attribute { key: "reserve.time", changeable: true, values: &[] },
+    Attribute { key: RESERVE_TIME, changeable: true, values: &[] },
     Attribute { key: DEDUPLICATION_WINDOW, changeable: true, values: &[] },
 ];
+
+/// For how many hours a topic's messages are kept, if that is longer than `fileReservedTime`; -1 is the default.
+pub(crate) const RESERVE_TIME: &str = "reserve.time";
 
 /// For how many ms a topic's sends are known by their UNIQ_KEY; 0: not at all, whatever the broker's setting says. Ours:
 /// RocketMQ's brokers refuse it.
@@ -83,7 +98,47 @@ pub const DEDUPLICATION_WINDOW: &str = "deduplication.window";
 /// The attributes of groups.
 pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: "priority.factor", changeable: true, values: &[] }];
 
-/// `current` with `changes` made; `current` is `None` for what is being created.
+/// Why the broker does not act on this attribute value; `None` if it does, or if the value means nothing.
+fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
+    match (key, value) {
+        ("cleanup.policy", "COMPACTION") => Some("there is no compaction, retention deletes messages by age"),
+        ("queue.type", "BatchCQ") => Some("every queue is a SimpleCQ, which also takes batches"),
+        ("message.type", "PRIORITY") => Some("messages are not delivered by priority"),
+        ("message.type", "LITE") => Some("there are no lite topics"),
+        (DEDUPLICATION_WINDOW, _) if value.parse().is_ok_and(|ms: i64| ms > WINDOW_MS_MAX) => {
+            Some("the longest window is 604800000 ms (one week)")
+        }
+        _ => None,
+    }
+}
+
+const _: () = assert!(WINDOW_MS_MAX == 604_800_000, "the text above names the limit");
+
+impl Attribute {
+    fn check(&self, value: &str) -> Result<(), AttributeError> {
+        let min = if self.key == RESERVE_TIME { -1 } else { 0 };
+        let fits = match self.values {
+            [] => value.parse::<i64>().is_ok_and(|number| number >= min),
+            values => values.contains(&value),
+        };
+        match why_unserved(self.key, value) {
+            Some(why) => Err(AttributeError::Unserved { key: self.key.to_owned(), value: value.to_owned(), why }),
+            None if fits => Ok(()),
+            None => Err(AttributeError::Value { key: self.key.to_owned(), value: value.to_owned() }),
+        }
+    }
+}
+
+/// Why each of a topic's stored attributes would be refused in a request. Another broker or an older release stored them.
+pub(crate) fn unserved(stored: &BTreeMap<String, String>) -> impl Iterator<Item = AttributeError> + use<'_> {
+    stored.iter().filter_map(|(key, value)| match TOPIC_ATTRIBUTES.iter().find(|attribute| attribute.key == key) {
+        Some(attribute) => attribute.check(value).err(),
+        None => Some(AttributeError::Unsupported { key: key.clone() }),
+    })
+}
+
+/// `current` with `changes` made; `current` is `None` for what is being created. A stored value that is not served may be
+/// repeated, because tools send all attributes with every update.
 pub fn alter(
     known: &[Attribute],
     current: Option<&BTreeMap<String, String>>,
@@ -98,24 +153,24 @@ pub fn alter(
             _ => return Err(AttributeError::Format { key: signed.clone() }),
         };
         let key = name.to_owned();
-        let Some(attribute) = known.iter().find(|attribute| attribute.key == name) else {
-            return Err(AttributeError::Unsupported { key });
-        };
         if seen.contains(&name) {
             return Err(AttributeError::Twice { key });
         }
         seen.push(name);
+        if add && altered.get(name) == Some(value) {
+            continue;
+        }
+        let Some(attribute) = known.iter().find(|attribute| attribute.key == name) else {
+            if !add && altered.remove(name).is_some() {
+                continue;
+            }
+            return Err(AttributeError::Unsupported { key });
+        };
         if current.is_some() && !attribute.changeable && altered.get(name) != Some(value) {
             return Err(AttributeError::Immutable { key });
         }
         if add {
-            let fits = match attribute.values {
-                [] => value.parse::<i64>().is_ok_and(|number| number >= 0),
-                values => values.contains(&value.as_str()),
-            };
-            if !fits {
-                return Err(AttributeError::Value { key, value: value.clone() });
-            }
+            attribute.check(value)?;
             altered.insert(key, value.clone());
         } else if current.is_none() {
             return Err(AttributeError::RemoveOnCreate { key });
@@ -162,7 +217,7 @@ mod tests {
             (None, "message.type=FIFO", "add/alter attribute format is wrong: message.type"),
             (None, "-message.type", "only add attribute is supported while creating topic. key: message.type"),
             (None, "+message.type=X", "value is not in set or range. key: message.type value: X"),
-            (None, "+reserve.time=-1", "value is not in set or range. key: reserve.time value: -1"),
+            (None, "+reserve.time=-2", "value is not in set or range. key: reserve.time value: -2"),
             (Some(""), "-message.type", "attempt to delete a nonexistent key: message.type"),
             (
                 Some("queue.type=SimpleCQ"),

@@ -182,8 +182,10 @@ impl GroupTable {
     ) -> Result<(), BrokerError> {
         let mut new = Vec::new();
         for config in asked {
-            names::validate_group(&config.group_name)?;
             let current = self.groups.get(config.group_name.as_str());
+            if current.is_none() {
+                names::validate_group(&config.group_name)?;
+            }
             let attributes =
                 alter(&GROUP_ATTRIBUTES, current.map(|found| &found.config.attributes), &config.attributes)
                     .map_err(|error| BrokerError::GroupConfig { what: error.to_string() })?;

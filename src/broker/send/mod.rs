@@ -118,6 +118,10 @@ impl SendRules {
         let queue_id = self.check_topic(request, topic, random)?;
         let found = Found::scan(request.properties);
         let dead_letter = self.is_dead_letter(request, retry)?;
+        // A consumer that retries a stored message sends it with the properties it has.
+        if found.unserved.is_some() && !names::is_retry_topic(request.topic) {
+            found.check_served()?;
+        }
         if topic.is_compaction() && found.keys.is_none() {
             return Err(BrokerError::Unstorable { what: "a compacted topic needs KEYS" });
         }
@@ -172,6 +176,7 @@ impl SendRules {
             return Err(BrokerError::BatchToRetryTopic { topic: request.topic.to_owned() });
         }
         let found = Found::scan(request.properties);
+        found.check_served()?;
         let transaction = sys_flag::transaction_type(request.sys_flag) != sys_flag::TRANSACTION_NONE;
         if found.level > 0 || transaction || found.transaction || found.has_timer {
             return Err(BrokerError::Unstorable { what: "a batch cannot be delayed, timed or part of a transaction" });

@@ -4,6 +4,7 @@ use smallvec::{smallvec, SmallVec};
 
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::DueSecond;
+use crate::broker::BrokerError;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::record::PROPERTIES_MAX;
 use crate::proto::message::system;
@@ -184,7 +185,28 @@ impl BatchPlan<'_> {
         item_properties: &'e str,
         unique_key: impl FnOnce() -> &'e str,
     ) -> BatchItem<'e> {
+        self.item_of(rules, &Found::scan_for(&self.shared, item_properties), unique_key)
+    }
+
+    /// The same, unless the item has a property that is not served.
+    pub(crate) fn checked_item<'e>(
+        &'e self,
+        rules: &'e SendRules,
+        item_properties: &'e str,
+        unique_key: impl FnOnce() -> &'e str,
+    ) -> Result<BatchItem<'e>, BrokerError> {
         let found = Found::scan_for(&self.shared, item_properties);
+        found.check_served()?;
+        Ok(self.item_of(rules, &found, unique_key))
+    }
+
+    #[inline(always)]
+    fn item_of<'e>(
+        &'e self,
+        rules: &'e SendRules,
+        found: &Found<'e>,
+        unique_key: impl FnOnce() -> &'e str,
+    ) -> BatchItem<'e> {
         let mut edits = if found.stamped || found.shared != 0 {
             let mut edits = Edits::stamps(rules, found.stamped);
             for (at, (name, value)) in self.shared.iter().enumerate() {

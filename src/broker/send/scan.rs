@@ -1,6 +1,7 @@
 //! One pass over a property text.
 
 use crate::broker::timer::TimerAsk;
+use crate::broker::BrokerError;
 use crate::proto::message::{hash, properties};
 
 /// The properties that ask for a delay of their own.
@@ -17,6 +18,10 @@ pub(super) const RESERVED: [&str; 5] = [
     properties::TRANSACTION_PREPARED_QUEUE_OFFSET,
 ];
 
+/// Properties by which RocketMQ 5.4 and 5.5 choose a message's queue.
+const PRIORITY: &str = "_SYS_MSG_PRIORITY_";
+const LITE_TOPIC: &str = "__LITE_TOPIC";
+
 /// What one pass over a property text finds.
 #[derive(Debug)]
 pub(super) struct Found<'a> {
@@ -31,6 +36,8 @@ pub(super) struct Found<'a> {
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
     pub(super) has_reserved: bool,
+    /// Why it is refused, if it asks for a feature that this broker lacks.
+    pub(super) unserved: Option<&'static str>,
     /// It holds a property that the broker stamps.
     pub(super) stamped: bool,
     /// Which of the names that were asked for it holds: a bit each.
@@ -57,6 +64,7 @@ impl<'a> Found<'a> {
             has_timer: false,
             timer: TimerAsk::default(),
             has_reserved: false,
+            unserved: None,
             stamped: false,
             shared: 0,
         };
@@ -72,6 +80,8 @@ impl<'a> Found<'a> {
                 properties::TRANSACTION_PREPARED => found.transaction = value.eq_ignore_ascii_case("true"),
                 properties::PRODUCER_GROUP => found.has_group = true,
                 properties::KEYS => found.keys = Some(value),
+                PRIORITY => found.unserved = Some("the property _SYS_MSG_PRIORITY_ is not supported"),
+                LITE_TOPIC => found.unserved = Some("the property __LITE_TOPIC is not supported"),
                 _ if RESERVED.contains(&name) => found.has_reserved = true,
                 properties::MSG_REGION | properties::TRACE_ON | properties::CLUSTER => found.stamped = true,
                 _ if name.starts_with("TIMER_") => found.take_timer(name, value),
@@ -79,6 +89,10 @@ impl<'a> Found<'a> {
             }
         }
         found
+    }
+
+    pub(super) fn check_served(&self) -> Result<(), BrokerError> {
+        self.unserved.map_or(Ok(()), |what| Err(BrokerError::Unstorable { what }))
     }
 
     fn take_timer(&mut self, name: &str, value: &'a str) {

@@ -6,7 +6,7 @@ use crate::broker::metadata_sync::{take_over, Table};
 use crate::broker::Effect;
 use crate::proto::body::{TopicConfig, TopicConfigSerializeWrapper};
 
-use super::{TopicTable, TopicView, STORED_NAME_MAX};
+use super::{warn_of_unserved, TopicTable, TopicView, STORED_NAME_MAX};
 
 impl TopicTable {
     /// Takes over the topics of a slave's master; `anew` if another process tells than the last time, see
@@ -33,7 +33,10 @@ impl TopicTable {
                 "the master's topics are older than this slave's: it has lost some, and takes none away here"
             );
         }
-        taken.put.into_iter().for_each(|topic| self.publish(topic));
+        for topic in taken.put {
+            warn_of_unserved(&topic);
+            self.publish(topic);
+        }
         for name in taken.remove {
             self.topics.remove(&name);
             self.directory.withdraw(&name);

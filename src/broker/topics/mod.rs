@@ -16,8 +16,9 @@ use crate::proto::body::{permission, DataVersion, TopicConfig, TopicConfigSerial
 use crate::proto::message::names;
 use crate::proto::message::system::{self, BootOptions};
 use crate::proto::pages::page_of;
+use crate::store::paths::is_directory_name;
 
-use super::attributes::{alter, TOPIC_ATTRIBUTES};
+use super::attributes::{alter, unserved, TOPIC_ATTRIBUTES};
 use super::directory::Directory;
 use super::metadata_sync::Table;
 use super::role::Role;
@@ -101,6 +102,13 @@ impl Changes {
     }
 }
 
+/// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
+fn warn_of_unserved(topic: &TopicView) {
+    for error in unserved(&topic.config().attributes) {
+        tracing::warn!(topic = &**topic.name(), why = error.to_string(), "a topic has an attribute that is not served");
+    }
+}
+
 impl TopicTable {
     /// The topics of the file, and those every broker has.
     pub fn new(
@@ -124,7 +132,7 @@ impl TopicTable {
         };
         for (name, config) in loaded.topic_config_table {
             if name.len() <= STORED_NAME_MAX && !name.is_empty() {
-                table.put(TopicConfig { topic_name: name, ..config });
+                warn_of_unserved(&table.put(TopicConfig { topic_name: name, ..config }));
             }
         }
         table.saved = table.changes.count;
@@ -333,9 +341,11 @@ impl TopicTable {
 
     /// DELETE_TOPIC_IN_BROKER: the topic, its queues, all offsets in it, and its POP retry topics, as far as their names
     /// tell that they are (`%RETRY%<group>+<topic>`; `%RETRY%a_b` may as well hold the retries of a group `a_b`). A
-    /// topic that is not there is deleted already.
+    /// topic that is not there is deleted already. Any name that a stored topic can have is taken: older brokers had fewer rules.
     pub fn delete(&mut self, topic: &str, wall: Millis, out: &mut Vec<Effect>) -> Result<(), BrokerError> {
-        names::validate_topic(topic)?;
+        if !self.topics.contains_key(topic) && (topic.trim().is_empty() || !is_directory_name(topic)) {
+            names::validate_topic(topic)?;
+        }
         self.refuse_system(topic)?;
         let retries_of_topic = |name: &&Arc<str>| {
             let rest = names::group_of_retry_topic(name).and_then(|rest| rest.strip_suffix(topic));
@@ -387,7 +397,9 @@ impl TopicTable {
 
     fn checked(&self, asked: TopicConfig) -> Result<TopicConfig, BrokerError> {
         let topic = asked.topic_name.as_str();
-        names::validate_topic(topic)?;
+        if !self.topics.contains_key(topic) {
+            names::validate_topic(topic)?;
+        }
         self.refuse_system(topic)?;
         self.refuse_deleting(topic)?;
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });

@@ -21,7 +21,7 @@ use crate::client::remote::ANSWER_LIMIT;
 use crate::client::{Client, MessageQueue};
 use crate::proto::body::{to_vec, CheckClientRequestBody};
 use crate::proto::filter::{ExpressionType, SubscriptionData};
-use crate::proto::message::names::{retry_topic, validate_group, validate_topic};
+use crate::proto::message::names::{retry_topic, validate_group, validate_topic, NameFault};
 use crate::proto::remoting::{request, Command};
 
 /// The group in whose name those read who are in none.
@@ -117,7 +117,7 @@ impl Setup {
     fn compiled(&self) -> Result<BTreeMap<String, SubscriptionData>, Error> {
         let mut compiled = BTreeMap::new();
         for (topic, kind, expression) in &self.subscriptions {
-            validate_topic(topic).map_err(|error| Error::Invalid(error.to_string()))?;
+            check_subscribed(topic)?;
             compiled.insert(topic.clone(), self.subscription(topic, kind.clone(), expression)?);
         }
         for queue in self.assigned.iter().flatten() {
@@ -179,7 +179,7 @@ impl Core {
 
     /// Changes a subscription while the consumer runs, or with `None` ends it. When this returns, brokers have been told.
     pub async fn resubscribe(&self, topic: &str, tags: Option<&str>) -> Result<(), Error> {
-        validate_topic(topic).map_err(|error| Error::Invalid(error.to_string()))?;
+        check_subscribed(topic)?;
         {
             let mut subscriptions = self.subscriptions();
             match tags {
@@ -218,5 +218,13 @@ impl Core {
     /// Whether offsets are committed without being asked.
     pub fn commits(&self) -> bool {
         self.settings.auto_commit
+    }
+}
+
+/// Rules for names apply to creating a topic. One that an older broker created under another name can still be read.
+fn check_subscribed(topic: &str) -> Result<(), Error> {
+    match validate_topic(topic) {
+        Err(error) if error.fault == NameFault::Blank => Err(Error::Invalid(error.to_string())),
+        _ => Ok(()),
     }
 }

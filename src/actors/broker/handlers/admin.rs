@@ -120,7 +120,9 @@ pub async fn group_config(call: &Call) -> Result<Response, Refused> {
 pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateAndGetGroupForbidden::decode(&ext)?;
-    names::validate_topic(&header.topic).map_err(BrokerError::from)?;
+    if call.shared.topic_directory.get(&header.topic).is_none() {
+        names::validate_topic(&header.topic).map_err(BrokerError::from)?;
+    }
     if header.readable.is_some() {
         only_on_master(call, "its groups are")?;
     }

@@ -209,10 +209,10 @@ impl SendBatch {
             settings.send.check_properties(item.properties)?;
             let mut made = String::new();
             let made = &mut made;
-            let planned = plan.item(&settings.send, item.properties, move || {
+            let planned = plan.checked_item(&settings.send, item.properties, move || {
                 *made = shared.unique_keys.next(shared.wall());
                 made
-            });
+            })?;
             let record = NewRecord {
                 topic: plan.topic,
                 queue_id: plan.queue_id,
