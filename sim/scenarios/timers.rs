@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::{request, Command};
 
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, GROUP};
+use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
 use crate::faults;
+use crate::inspect::only_in_read_queues;
 use crate::judge::judge;
 use crate::plan::{Expect, Plan};
 use crate::scenarios::{Scenario, Verdict};
@@ -86,6 +88,40 @@ pub const RETENTION: Scenario = Scenario {
     play: |world, plan| retention(world, plan).boxed_local(),
 };
 
+/// OPN-11: the same for messages in delay levels, which move to the timer.
+pub const LEVELS_RETENTION: Scenario = Scenario {
+    name: "delays_retention",
+    story:
+        "files expire at once while messages wait in delay levels; the files go, and each message comes all the same",
+    draft: |d| {
+        d.set("messageDelayLevel", LONG_LEVELS).set("cleanResourceInterval", 1_000);
+        d.consumer(GROUP, 0).producers(1..=2, 150..=300, &[20, 50]).delayed(1_000);
+        d.sizes(200..=2_000).faults(0..=3, &["kill", "power_cut"]);
+        let mut random = d.random("while files go");
+        d.each_fault(|fault| fault.at_us = random.below(50_000_000));
+    },
+    play: |world, plan| retention(world, plan).boxed_local(),
+};
+
+/// OPN-12: what waits goes to the queues that the topic has when it is due.
+pub const QUEUES_REMOVED: Scenario = Scenario {
+    name: "queues_removed",
+    story: "a topic loses queues while delayed and timed messages wait for them, through crashes; each comes in a queue that is read",
+    draft: |d| {
+        d.set("messageDelayLevel", LONG_LEVELS).consumer(GROUP, 0).producers(1..=2, 50..=150, &[20, 50]);
+        let mut random = d.random("waits");
+        d.each_send(|send| match random.chance(500) {
+            true => send.delay_level = random.between(1, 4) as u32,
+            false => send.timer_ms = random.between(60_000, 90_000) as _,
+        });
+        d.faults(0..=3, &["kill", "power_cut"]).each_fault(|fault| fault.at_us = random.below(90_000_000));
+    },
+    play: |world, plan| queues_removed(world, plan).boxed_local(),
+};
+
+/// Nothing is due before a minute has passed.
+const LONG_LEVELS: &str = "60s 70s 80s 90s";
+
 fn crashes(d: &mut Draft) -> &mut Draft {
     d.set("recallMessageEnable", true);
     d.brokers(1..=2)
@@ -123,5 +159,34 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     faults::heal(&world);
     world.sleep(Duration::from_secs(100) + Bounds::of(&plan).delivered).await;
     cluster.find_all().await;
+    judge(&plan, &world, workload.acknowledged())
+}
+
+async fn queues_removed(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let workload = Workload::start(&cluster, &plan);
+    workload.finished().await;
+    begin_faults(&world, &plan);
+    let queues = world.random("queues").between(1, u64::from(QUEUES) - 1) as u32;
+    let header = UpdateAndCreateTopic {
+        topic: TOPIC.into(),
+        default_topic: None,
+        read_queue_nums: queues as i32,
+        write_queue_nums: queues as i32,
+        perm: 6,
+        topic_filter_type: Some("SINGLE_TAG".into()),
+        topic_sys_flag: 0,
+        order: false,
+        attributes: None,
+        force: false,
+    };
+    cluster.ask(0, Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header)).await?;
+    world.sleep(Duration::from_secs(100)).await;
+    faults::heal(&world);
+    world.sleep(Bounds::of(&plan).delivered).await;
+    // The queues come back, so that the last reading sees what was stored in them.
+    cluster.make_topic(0).await;
+    cluster.find_all().await;
+    only_in_read_queues(&world.history().events(), queues)?;
     judge(&plan, &world, workload.acknowledged())
 }

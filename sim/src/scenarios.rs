@@ -242,6 +242,8 @@ pub const ALL: &[Scenario] = &[
     timers::FULL,
     timers::UNREADABLE,
     timers::RETENTION,
+    timers::LEVELS_RETENTION,
+    timers::QUEUES_REMOVED,
     client_groups::STORM,
     client_groups::ORDERED,
     client_groups::RETRIES,

@@ -217,6 +217,10 @@ pub enum Canary {
     QueueFileExpiresEarly,
     /// A nearly full disk refuses the delivery of the timed messages that keep its oldest file.
     DueKeepsDiskFull,
+    /// Retention deletes a file in which messages wait in a delay level.
+    RetentionTakesDelayed,
+    /// A message that waited is stored in the queue it was sent to, although that queue is no longer read.
+    DueIntoRemovedQueue,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

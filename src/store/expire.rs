@@ -33,8 +33,14 @@ impl Store {
             (local_hour(now, self.env.clock.local_offset_seconds()), self.no_space.swap(false, Ordering::AcqRel));
         let seen = Observation { now, local_hour, log, queues, no_space, segments: &segments };
         let (mut effects, mut deleted) = (Vec::new(), Ok(()));
+        self.note_delay_progress();
         guard.on_pass(&seen, &mut effects);
-        if let Some(&RetentionEffect::DeleteSegments { count, min, reason }) = effects.last() {
+        let (count, reason) = match effects.last() {
+            Some(&RetentionEffect::DeleteSegments { reason, .. }) => (self.unheld(guard, &seen, reason), Some(reason)),
+            _ => (0, None),
+        };
+        if let Some(reason) = reason.filter(|_| count > 0) {
+            let min = segments[count].base;
             tracing::info!(count, min = min.0, ?reason, kept_from = self.pinned().map(|at| at.0), "deleting segments");
             deleted = self.delete_oldest_segments(count).await.map(drop);
             let (log, queues) = spaces();

@@ -10,6 +10,7 @@ use super::consume_queue::{ConsumeQueue, QueueFiles};
 use super::damage::Damage;
 use super::deleted_topics::DeletedTopics;
 use super::error::{Refusal, StoreError};
+use super::holds::Holds;
 use super::index::IndexService;
 use super::options::{FlushMode, StoreOptions};
 use super::preload::Preload;
@@ -44,6 +45,8 @@ pub struct Store {
     pub(crate) pinned: AtomicU64,
     /// Retention wants records below this to go.
     pub(crate) unwanted: AtomicU64,
+    /// What else keeps expired segments.
+    pub(crate) holds: Holds,
     /// The disk refused the space for a segment; for the next pass of retention.
     pub(crate) no_space: AtomicBool,
     /// This process has made the [`ballast`](super::ballast), and has shed none of it since.

@@ -28,6 +28,7 @@ pub mod epoch;
 pub mod error;
 mod expire;
 mod handle;
+pub(crate) mod holds;
 pub mod index;
 mod options;
 pub mod parked;

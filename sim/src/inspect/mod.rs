@@ -11,6 +11,7 @@ mod lookups;
 mod masters;
 mod owners;
 mod reconnects;
+mod removed_queues;
 mod slave_offsets;
 mod stores;
 mod tables;
@@ -22,6 +23,7 @@ pub use logs::{same_log, Segments};
 pub use lookups::{Lookups, Record, Sight, LOOKED_UP};
 pub use masters::{Masters, Term};
 pub use owners::Ownership;
+pub use removed_queues::only_in_read_queues;
 pub use slave_offsets::SlaveOffsets;
 pub use tables::Tables;
 

@@ -18,7 +18,7 @@ use crate::store::{AppendBatch, StoreError, Trouble};
 /// Bytes of due messages that go to the log writer at a time; the one that passes them is the last.
 const APPEND_BYTES: usize = 4 << 20;
 /// The most properties that a copy has of its own.
-const REPLACED_MAX: usize = 4;
+const REPLACED_MAX: usize = 5;
 
 /// A message that is due.
 pub trait Due: Sync {
@@ -154,7 +154,7 @@ impl Deliveries {
             *edit = Edit::Remove(name);
         }
         let copy = NewRecord {
-            queue_id: message.queue_id,
+            queue_id: restore::queue_for(&self.shared, &message.topic, message.queue_id),
             edits: edits.get(..=D::REPLACED.len()).filter(|_| !self.added.is_empty()).unwrap_or_default(),
             ..NewRecord::copy_of(&record, &message.topic, &properties)
         };

@@ -6,6 +6,7 @@ use super::service::{QueueCache, QueueHandles};
 use super::shared::Shared;
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::DueError;
+use crate::env::Canary;
 use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
 use crate::store::{AppendBatch, GroupId, StoreError, TagsCode};
@@ -30,6 +31,12 @@ pub fn read<'a>(shared: &Shared, position: PhysicalOffset, bytes: &'a mut Vec<u8
         Ok(Parsed::Record(record)) => Ok(record),
         _ => Err(Unmoved::Ever(DueError::Damaged)),
     }
+}
+
+/// The queue that a message for `queue_id` goes to now: the topic may have lost queues while the message waited.
+pub fn queue_for(shared: &Shared, topic: &str, queue_id: i32) -> i32 {
+    let topic = shared.topic_directory.get(topic).filter(|_| !shared.env.canary(Canary::DueIntoRemovedQueue));
+    topic.map_or(queue_id, |topic| topic.readable_queue(queue_id))
 }
 
 /// Adds the record that a message becomes to a batch, as part of the unit `group`. It comes from this broker.

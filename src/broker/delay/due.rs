@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+use crate::broker::timer::record::TIMER_QUEUE;
+use crate::broker::timer::DueSecond;
+use crate::env::Millis;
 use crate::proto::message::{encode, hash, properties, system, DelayLevels, RecordView};
 use crate::proto::QueueOffset;
 
@@ -80,6 +83,24 @@ pub fn due_message<'a>(record: &RecordView<'a>, level: i32, offset: QueueOffset)
         return Err(DueError::OtherRecord);
     }
     real_destination(&record.properties())
+}
+
+/// Properties that a delayed message loses, or gets anew, when it moves to the timer. With `DELAY`, an Apache broker that
+/// took the folder over would delay it a second time.
+pub(crate) const REPLACED_FOR_TIMER: [&str; 5] = [
+    properties::DELAY,
+    properties::TIMER_OUT_MS,
+    properties::TIMER_ROLL_TIMES,
+    properties::TIMER_QUEUE_OFFSET,
+    properties::TIMER_DEL_UNIQKEY,
+];
+
+/// Sends a message to the timer topic, where it waits until `deliver_at`. Its new properties are appended to `added`.
+pub(crate) fn to_timer<'a>(message: &DueMessage<'a>, deliver_at: Millis, added: &mut String) -> DueMessage<'a> {
+    properties::append(added, properties::TIMER_OUT_MS, &DueSecond::at(deliver_at).out_ms().to_string());
+    // Marks the record as the broker's copy, which de-duplication does not count as a send.
+    properties::append(added, properties::TIMER_ROLL_TIMES, "1");
+    DueMessage { topic: Cow::Borrowed(system::TIMER_TOPIC), queue_id: TIMER_QUEUE as i32, tags_code: message.tags_code }
 }
 
 /// Where a record with these properties goes once it has waited.

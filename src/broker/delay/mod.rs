@@ -7,5 +7,6 @@ mod snapshot;
 mod tests;
 
 pub use due::{due_message, real_destination, DueError, DueMessage};
+pub(crate) use due::{to_timer, REPLACED_FOR_TIMER};
 pub use scheduler::{DelayEntry, DelayScheduler, Due, Now, QueueRange, BATCH_MAX};
 pub use snapshot::saved_progress;

@@ -29,6 +29,9 @@ const SLEEP_MS_MAX: i64 = 1000;
 const PAUSE_MS_MIN: i64 = 100;
 const PAUSE_MS_MAX: i64 = 10_000;
 
+/// The timer delivers in whole seconds. Messages behind one that moved there wait this much longer, so as not to overtake it.
+const BEHIND_TIMER_MS: i64 = 2000;
+
 /// Both clocks at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
@@ -96,6 +99,8 @@ pub(super) struct Level {
     failed: bool,
     not_before: Millis,
     guard: Option<Guard>,
+    /// When the last message that moved to the timer is due.
+    moved_until: Option<Millis>,
     pub(super) ever_used: bool,
 }
 
@@ -212,6 +217,34 @@ impl DelayScheduler {
         }
     }
 
+    /// Follows [`DelayScheduler::on_entries`] with the same entries. If none of them was due, appends to `moving` those
+    /// whose records lie below `wanted`: they move to the timer so that retention can delete their segment. Each wants an
+    /// outcome like a due one.
+    pub(crate) fn take_wanted(
+        &mut self,
+        number: i32,
+        now: Now,
+        entries: &[DelayEntry],
+        wanted: PhysicalOffset,
+        moving: &mut Vec<Due>,
+    ) {
+        let level = index(number).and_then(|index| self.levels.get_mut(index));
+        let Some(level) = level.filter(|level| level.in_flight.is_empty()) else { return };
+        for entry in entries.iter().take(BATCH_MAX).take_while(|entry| entry.position < wanted) {
+            if entry.offset >= level.progress && !level.done.contains(&entry.offset) {
+                level.in_flight.insert(entry.offset);
+                level.moved_until = Some(entry.deliver_at);
+                level.not_before = now.monotonic;
+                moving.push(Due { level: number, entry: *entry });
+            }
+        }
+    }
+
+    /// Each level with the offset below which it is done.
+    pub(crate) fn progress(&self) -> impl Iterator<Item = (i32, QueueOffset)> + use<'_> {
+        (1..).zip(self.levels.iter().map(|level| level.progress))
+    }
+
     /// The message of an entry is stored under its real topic, synced and replicated or not: it must not be put again.
     pub fn on_delivered(&mut self, number: i32, offset: QueueOffset) {
         let Some(level) = index(number).and_then(|index| self.levels.get_mut(index)) else { return };
@@ -309,7 +342,8 @@ impl Level {
     fn wait_ms(&mut self, entry: &DelayEntry, now: Now, end: QueueOffset) -> i64 {
         let wait_ms = entry.deliver_at.0.saturating_sub(now.wall.0);
         if wait_ms <= self.delay_ms {
-            return wait_ms;
+            let behind_ms = |moved: Millis| moved.plus(BEHIND_TIMER_MS).0.saturating_sub(entry.deliver_at.0);
+            return wait_ms.saturating_add(self.moved_until.map_or(0, behind_ms).clamp(0, BEHIND_TIMER_MS));
         }
         let guard = match self.guard {
             Some(guard) if entry.offset < guard.up_to => guard,

@@ -106,6 +106,20 @@ pub fn recall_name(text: &str) -> Option<String> {
     Some(format!("{topic}+{}", properties::find(text, properties::UNIQ_KEY)?))
 }
 
+/// The [names](recall_name) of the message that a record with these properties takes back. `TIMER_DEL_UNIQKEY` is
+/// `topic+key` in RocketMQ 5.3.2 and 5.3.3. Other releases write the bare key, which counts within the record's topic.
+pub(crate) fn recalled_names(text: &str) -> Vec<String> {
+    let Some(named) = properties::find(text, properties::TIMER_DEL_UNIQKEY) else { return Vec::new() };
+    let topic = properties::find(text, properties::REAL_TOPIC).unwrap_or_default();
+    let in_topic = format!("{topic}+{named}");
+    match named.split_once('+') {
+        None => vec![in_topic],
+        Some((prefix, _)) if prefix == topic => vec![named.to_owned()],
+        // Another topic's name, or a key with a plus sign in it.
+        Some(_) => vec![named.to_owned(), in_topic],
+    }
+}
+
 /// The body of a record that takes a message back.
 pub const RECALL_BODY: &[u8] = b"0";
 /// The tag of one.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::broker::attributes::DEDUPLICATION_WINDOW;
+use crate::broker::attributes::{DEDUPLICATION_WINDOW, RESERVE_TIME};
 use crate::proto::body::{permission, TopicConfig};
 use crate::proto::message::names;
 use crate::proto::message::system::is_system_topic;
@@ -50,6 +50,23 @@ impl TopicView {
         (0..self.queues()).contains(&queue_id)
     }
 
+    /// The queue for a message that was accepted for `queue_id` earlier and is stored now. That is `queue_id` while
+    /// consumers read it. Otherwise all messages for that queue go to the same remaining one, which keeps their order.
+    pub(crate) fn readable_queue(&self, queue_id: i32) -> i32 {
+        match (self.read_queues(), self.write_queues()) {
+            (read, _) if queue_id < read || read <= 0 => queue_id,
+            // Queues that are read but no longer written are about to be removed.
+            (read, write @ 1..) => queue_id % read.min(write),
+            (read, _) => queue_id % read,
+        }
+    }
+
+    /// How long its messages are to be kept, if it has a `reserve.time`.
+    pub(crate) fn reserve_ms(&self) -> Option<i64> {
+        let hours: i64 = self.config.attributes.get(RESERVE_TIME)?.parse().ok()?;
+        (hours > 0).then(|| hours.saturating_mul(3_600_000))
+    }
+
     /// The read bit.
     pub fn is_readable(&self) -> bool {
         self.config.perm & permission::READ != 0
@@ -75,7 +92,7 @@ impl TopicView {
         self.deduplication.unwrap_or(usual)
     }
 
-    /// Only the newest message of each key is kept.
+    /// It was created with `cleanup.policy=COMPACTION` elsewhere. Sends need a key, but nothing is compacted.
     pub fn is_compaction(&self) -> bool {
         self.config.attributes.get("cleanup.policy").is_some_and(|policy| policy == "COMPACTION")
     }

@@ -120,6 +120,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         deleted_topics: futures::lock::Mutex::new(deleted_topics),
         pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),
+        holds: Default::default(),
         no_space: AtomicBool::new(false),
         has_ballast: AtomicBool::new(false),
         damage: Damage::default(),

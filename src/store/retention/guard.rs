@@ -125,6 +125,11 @@ impl DiskGuard {
         self.policy = policy;
     }
 
+    /// `fileReservedTime`
+    pub(crate) fn reserved_ms(&self) -> i64 {
+        self.policy.reserved_ms
+    }
+
     /// Why writes are refused now, if they are.
     pub fn refusal(&self) -> Option<&DiskRefusal> {
         self.refusal.as_ref()
@@ -194,7 +199,7 @@ impl DiskGuard {
     /// How many segments of the front go. Expired ones up to the batch limit; when forced, younger ones too, but no
     /// more than brings the fullest partition down to where forced cleaning ends: what is deleted young is lost to
     /// groups that have not read it.
-    fn deletable(&self, seen: &Observation<'_>, reason: DeleteReason) -> usize {
+    pub(crate) fn deletable(&self, seen: &Observation<'_>, reason: DeleteReason) -> usize {
         let mut wanted = match reason {
             DeleteReason::Forced => self.bytes_over(seen),
             _ => 0,

@@ -2,6 +2,10 @@
 //!
 //! It sleeps until the next message is due. A level whose queue holds nothing to wait for has a waiter parked there, like
 //! a consumer's pull, so an idle broker does not wake for it.
+//!
+//! A message that still waits when retention wants its segment moves to the timer, which keeps it until it is due.
+
+mod promises;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +20,8 @@ use super::service::QueueCache;
 use super::shared::Shared;
 use crate::broker::admin::runtime::DelayProgress;
 use crate::broker::delay::{
-    due_message, saved_progress, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange, BATCH_MAX,
+    due_message, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange,
+    BATCH_MAX, REPLACED_FOR_TIMER,
 };
 use crate::broker::Effect;
 use crate::config::broker::BrokerConfig;
@@ -129,6 +134,33 @@ impl super::due::Due for Due {
     }
 }
 
+/// A message on its way from its level to the timer.
+struct Moving(Due);
+
+impl super::due::Due for Moving {
+    const REPLACED: &'static [&'static str] = &REPLACED_FOR_TIMER;
+
+    fn position(&self) -> PhysicalOffset {
+        self.0.entry.position
+    }
+
+    fn series(&self) -> Option<i32> {
+        Some(self.0.level)
+    }
+
+    fn resolve<'r>(&self, record: &RecordView<'r>, added: &mut String) -> Result<DueMessage<'r>, DueError> {
+        let Due { level, entry } = self.0;
+        Ok(to_timer(&due_message(record, level, entry.offset)?, entry.deliver_at, added))
+    }
+}
+
+/// What one round has to do, at most a batch per level.
+#[derive(Default)]
+struct Round {
+    due: Vec<Due>,
+    moving: Vec<Due>,
+}
+
 impl Actor for DelayActor {
     type Msg = DelayMessage;
     type State = State;
@@ -140,6 +172,7 @@ impl Actor for DelayActor {
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let DelayArguments { shared, file } = arguments;
+        promises::register(&shared);
         myself.cast(DelayMessage::Wake { at: shared.now() })?;
         // What was corrected at the start is saved although nothing is delivered.
         myself.cast(DelayMessage::Save)?;
@@ -195,17 +228,28 @@ impl State {
         if self.shared.role.is_slave() {
             return;
         }
-        let due = self.due(myself);
-        if !due.is_empty() {
-            self.deliver(due).await;
+        let round = self.due(myself);
+        if !round.due.is_empty() || !round.moving.is_empty() {
+            self.deliver(round).await;
             self.arm_save(myself, self.save_every());
         }
         self.arm(myself);
     }
 
-    /// Puts due messages into their real queues.
-    async fn deliver(&mut self, due: Vec<Due>) {
-        let outcomes = self.deliveries.deliver(due).await;
+    /// Puts due messages into their real queues, and moving ones into the timer topic.
+    async fn deliver(&mut self, Round { due, moving }: Round) {
+        let wanted = self.shared.store.holds.wanted();
+        let makes_room = !moving.is_empty() || due.iter().any(|due| due.entry.position < wanted);
+        let mut outcomes = match makes_room {
+            true => self.deliveries.make_room(due).await,
+            false => self.deliveries.deliver(due).await,
+        };
+        if !moving.is_empty() {
+            let moved = self.deliveries.make_room(moving.into_iter().map(Moving).collect()).await;
+            outcomes.extend(moved.into_iter().map(|(Moving(due), outcome)| (due, outcome)));
+        }
+        let fails = |(due, outcome): &(Due, Outcome)| *outcome == Outcome::Failed && due.entry.position < wanted;
+        self.shared.store.holds.set_moving_fails(outcomes.iter().any(fails));
         let now = self.now();
         let mut effects = Vec::new();
         let mut delays = self.shared.delays();
@@ -231,23 +275,21 @@ impl State {
         Now { wall: self.shared.wall(), monotonic: self.shared.now() }
     }
 
-    /// What is due at present, at most a batch per level.
-    fn due(&mut self, myself: &ActorRef<DelayMessage>) -> Vec<Due> {
-        let mut due = Vec::new();
+    /// What is due at present, and what has to move.
+    fn due(&mut self, myself: &ActorRef<DelayMessage>) -> Round {
+        let mut round = Round::default();
         let levels = self.shared.delays().level_max();
         for level in (1..=levels).filter(|level| !self.parked.contains(level)).collect::<Vec<_>>() {
-            let before = due.len();
-            if let Err(error) = self.read(myself, level, &mut due) {
+            if let Err(error) = self.read(myself, level, &mut round) {
                 tracing::warn!(level, %error, "the delay queue cannot be read; trying again");
-                due.truncate(before);
                 self.shared.delays().on_unreadable(level, self.now());
             }
         }
-        due
+        round
     }
 
     /// Reads the next entries of a level; with none there a waiter is parked.
-    fn read(&mut self, myself: &ActorRef<DelayMessage>, level: i32, due: &mut Vec<Due>) -> Result<(), StoreError> {
+    fn read(&mut self, myself: &ActorRef<DelayMessage>, level: i32, round: &mut Round) -> Result<(), StoreError> {
         let now = self.now();
         let Some(from) = self.shared.delays().wants(level, now) else { return Ok(()) };
         let queue_id = DelayLevels::queue_id(level) as u32;
@@ -272,7 +314,9 @@ impl State {
             return Err(StoreError::Io { action: "read the delay queue", error: Arc::new(what) });
         }
         let mut effects = Vec::new();
-        self.shared.delays().on_entries(level, now, range, &entries, due, &mut effects);
+        self.shared.delays().on_entries(level, now, range, &entries, &mut round.due, &mut effects);
+        let wanted = self.shared.store.holds.wanted();
+        self.shared.delays().take_wanted(level, now, &entries, wanted, &mut round.moving);
         self.shared.carry_out(effects);
         if entries.is_empty() {
             let to = myself.clone();

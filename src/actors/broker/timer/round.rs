@@ -15,7 +15,7 @@ use crate::broker::timer::record::{self, TIMER_QUEUE};
 use crate::broker::timer::{DueSecond, TimerDue};
 use crate::broker::{Effect, Report};
 use crate::env::{Canary, Millis};
-use crate::proto::message::{parse, properties, system, BodyCrc, Parsed, RecordView};
+use crate::proto::message::{parse, system, BodyCrc, Parsed, RecordView};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::timer::PendingKind;
 use crate::store::StoreError;
@@ -98,7 +98,9 @@ impl State {
         if !again.is_empty() {
             self.deliver(again, now, true).await;
         }
-        if is_busy || self.is_pin_in_question() {
+        // A message that comes from a delay level has no other record once retention has taken the old one.
+        let is_unpinned = self.pinned == NOTHING && self.shared.timer.pending() > 0;
+        if is_busy || is_unpinned || self.is_pin_in_question() {
             self.settle(myself).await;
         } else if self.open.as_mut().is_some_and(|open| !open.timer.log().is_synced()) {
             self.settle_at(myself, now.monotonic.plus(SETTLE_EVERY_MS));
@@ -166,9 +168,7 @@ impl State {
         while let Some((second, recalls)) = timer.unread_recalls() {
             let mut names = Vec::new();
             for recall in recalls {
-                let name = read_record(&self.shared, recall.record, |record| {
-                    properties::find(&record.properties(), properties::TIMER_DEL_UNIQKEY).map(str::to_owned)
-                });
+                let name = read_record(&self.shared, recall.record, |view| record::recalled_names(&view.properties()));
                 match name {
                     Ok(_) if self.shared.env.canary(Canary::TimerForgetsRecalls) => {}
                     Ok(name) => names.extend(name),

@@ -205,7 +205,7 @@ impl State {
         }
         let text = record.properties();
         let committed = NewRecord {
-            queue_id,
+            queue_id: restore::queue_for(&self.shared, &topic, queue_id),
             sys_flag: sys_flag::with_transaction_type(record.sys_flag(), sys_flag::TRANSACTION_COMMIT),
             prepared_transaction_offset: position.0 as i64,
             ..NewRecord::copy_of(&record, &topic, &text)

@@ -217,7 +217,7 @@ fn read_ops(shared: &Shared, queue: &ConsumeQueue, from: QueueOffset) -> Result<
 }
 
 /// Finds the committed message whose op a crash took: it is the last record of the log, so it is among the last messages
-/// of the queue that it belongs to.
+/// of the queue that it was sent to. If the topic had lost that queue, it is the topic's newest message.
 fn find_committed(shared: &Shared, ledger: &mut HalfLedger) -> Result<(), StoreError> {
     let mut record = Vec::new();
     let mut queues = BTreeSet::new();
@@ -229,6 +229,11 @@ fn find_committed(shared: &Shared, ledger: &mut HalfLedger) -> Result<(), StoreE
             Err(Unmoved::Ever(_)) => {}
             Err(Unmoved::Now(error)) => return Err(error),
         }
+    }
+    let topics: BTreeSet<String> = queues.iter().map(|(topic, _)| topic.clone()).collect();
+    for topic in topics {
+        let newest = shared.store.queues_of(&topic).into_iter().max_by_key(|queue| queue.extent().last_end);
+        queues.extend(newest.map(|queue| (topic, queue.id() as i32)));
     }
     for (topic, queue_id) in queues {
         let Some(queue) = shared.store.queue(&topic, queue_id as u32) else { continue };

@@ -1,0 +1,167 @@
+//! What keeps a segment longer than `fileReservedTime`: a topic's `reserve.time`, and messages that wait in a delay level.
+//!
+//! A reserve time makes segments count as young, so forced cleaning still takes them. A delayed message holds its segment
+//! until the broker has moved it to the timer, which has a [pin](Store::pin) of its own.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use super::error::StoreError;
+use super::handle::Store;
+use super::retention::{DeleteReason, DiskGuard, Observation, Segment};
+use super::time_search::Boundary;
+use super::{ConsumeQueue, QueueEntry};
+use crate::env::{Canary, Millis};
+use crate::proto::message::system::SCHEDULE_TOPIC;
+use crate::proto::{PhysicalOffset, QueueOffset};
+
+/// For each queue of the delay topic, the first message that is not delivered.
+pub(crate) type DelayProgress = BTreeMap<u32, QueueOffset>;
+
+/// What the broker has promised to keep. Retention asks once per pass.
+pub(crate) trait Promises: Send + Sync {
+    /// `None` if this broker delivers no delayed messages.
+    fn delay_progress(&self) -> Option<DelayProgress>;
+
+    /// The topics that have a reserve time, with that time in milliseconds.
+    fn reserve_times(&self) -> Vec<(Arc<str>, i64)>;
+}
+
+/// See the module's text.
+#[derive(Default)]
+pub(crate) struct Holds {
+    promises: OnceLock<Box<dyn Promises>>,
+    delays: Mutex<Option<Delays>>,
+    /// Delayed messages below this position keep retention from deleting.
+    wanted: AtomicU64,
+    /// The last attempt to move such messages failed.
+    moving_fails: AtomicBool,
+}
+
+/// A delivered message holds its segment until its copy is synced: otherwise a power cut could lose both.
+struct Delays {
+    synced: DelayProgress,
+    /// Progress that counts once the log is synced up to that position.
+    unsynced: Option<(DelayProgress, PhysicalOffset)>,
+}
+
+impl Delays {
+    fn on_flushed(&mut self, flushed: PhysicalOffset) {
+        if let Some((progress, _)) = self.unsynced.take_if(|(_, end)| *end <= flushed) {
+            self.synced = progress;
+        }
+    }
+}
+
+impl Holds {
+    /// Retention asks `promises` from now on. The first call counts.
+    pub(crate) fn set_promises(&self, promises: Box<dyn Promises>) {
+        let _ = self.promises.set(promises);
+    }
+
+    /// Delayed messages below this position are to be moved.
+    pub(crate) fn wanted(&self) -> PhysicalOffset {
+        PhysicalOffset(self.wanted.load(Ordering::Acquire))
+    }
+
+    /// Notes whether the copies of wanted messages could be stored.
+    pub(crate) fn set_moving_fails(&self, fails: bool) {
+        self.moving_fails.store(fails, Ordering::Release);
+    }
+
+    fn delays(&self) -> MutexGuard<'_, Option<Delays>> {
+        self.delays.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Store {
+    /// Begins a pass of retention.
+    pub(super) fn note_delay_progress(&self) {
+        let progress = self.holds.promises.get().and_then(|promises| promises.delay_progress());
+        let mut delays = self.holds.delays();
+        let Some(progress) = progress.filter(|_| !self.env.canary(Canary::RetentionTakesDelayed)) else {
+            *delays = None;
+            return;
+        };
+        let delays = delays.get_or_insert_with(|| Delays {
+            synced: progress.keys().map(|id| (*id, QueueOffset(0))).collect(),
+            unsynced: None,
+        });
+        delays.on_flushed(self.flushed());
+        delays.unsynced.get_or_insert((progress, self.end()));
+        delays.on_flushed(self.flushed());
+    }
+
+    /// How many of the segments that `guard` wants to delete for `reason` can go.
+    pub(super) fn unheld(&self, guard: &DiskGuard, seen: &Observation<'_>, reason: DeleteReason) -> usize {
+        let end = |segment: &Segment| PhysicalOffset(segment.base.0 + segment.len);
+        let mut segments = seen.segments.to_vec();
+        if let Some(from) = self.reserved_from(seen.now, guard.reserved_ms()) {
+            let young = segments.iter_mut().filter(|segment| end(segment) > from);
+            young.for_each(|segment| segment.modified = Millis(i64::MAX));
+        }
+        let count = guard.deletable(&Observation { segments: &segments, ..*seen }, reason);
+
+        let is_forced = reason == DeleteReason::Forced;
+        // A full disk that takes no copies would stay full for ever.
+        if (is_forced || seen.no_space) && self.holds.moving_fails.swap(false, Ordering::AcqRel) {
+            return count;
+        }
+        let waiting = match self.oldest_delayed() {
+            Ok(waiting) => waiting,
+            Err(error) => {
+                tracing::warn!(%error, "retention cannot tell which delayed messages wait");
+                return if is_forced { count } else { 0 };
+            }
+        };
+        // Forced cleaning takes young segments with all their messages, unless one was accepted to outlive its segment.
+        let holds = |segment: &Segment, entry: &QueueEntry| {
+            let outlives = Millis(entry.tags_code).max(seen.now) >= segment.modified.plus(guard.reserved_ms());
+            entry.physical < end(segment) && (outlives || !is_forced)
+        };
+        let wanted = &seen.segments[..count];
+        let held = wanted.iter().position(|segment| waiting.iter().any(|entry| holds(segment, entry)));
+        let Some((held, last)) = held.zip(wanted.last()) else { return count };
+        self.holds.wanted.fetch_max(end(last).0, Ordering::AcqRel);
+        held
+    }
+
+    /// The oldest message that waits in each delay level.
+    fn oldest_delayed(&self) -> Result<Vec<QueueEntry>, StoreError> {
+        let progress = self.holds.delays().as_ref().map(|delays| delays.synced.clone()).unwrap_or_default();
+        let mut oldest = Vec::new();
+        for (queue_id, offset) in progress {
+            let Some(queue) = self.queue(SCHEDULE_TOPIC, queue_id) else { continue };
+            oldest.extend(self.entry_from(&queue, offset)?);
+        }
+        Ok(oldest)
+    }
+
+    /// The position of the oldest message within its topic's reserve time, of the topics that ask for more than `usual_ms`.
+    fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<PhysicalOffset> {
+        let topics = self.holds.promises.get()?.reserve_times();
+        let mut from = None;
+        for (topic, reserve_ms) in topics.into_iter().filter(|(_, reserve_ms)| *reserve_ms > usual_ms) {
+            for queue in self.queues_of(&topic) {
+                let first = self.offset_by_time(&queue, now.plus(-reserve_ms), Boundary::Lower);
+                let position = match first.and_then(|first| self.entry_from(&queue, first)) {
+                    Ok(entry) => entry.map(|entry| entry.physical),
+                    Err(error) => {
+                        tracing::warn!(topic = &*topic, %error, "retention cannot tell which messages are reserved");
+                        return Some(self.min());
+                    }
+                };
+                from = from.into_iter().chain(position).min();
+            }
+        }
+        from
+    }
+
+    /// The entry at `offset`, or the queue's first if that has expired; `None` at the queue's end.
+    fn entry_from(&self, queue: &ConsumeQueue, offset: QueueOffset) -> Result<Option<QueueEntry>, StoreError> {
+        let mut entries = Vec::new();
+        self.entries_unconfirmed_too(queue, offset.max(queue.min()), 1, &mut entries)?;
+        Ok(entries.pop().map(|(_, entry)| entry))
+    }
+}

@@ -1,0 +1,214 @@
+//! Messages that are stored later than they were accepted, or kept longer than `fileReservedTime`.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use metaq::env::{real, Clock, Env, Millis};
+use metaq::proto::message::ids::parse_offset_message_id;
+use metaq::proto::remoting::{request, Command};
+use metaq::proto::QueueOffset;
+
+use super::put_topic;
+use crate::cluster::support::{bodies, messages, pull_command, send_command, until, Broker, Client, Message};
+
+const SEGMENT: u64 = 65_536;
+/// Segments expire at once and are deleted in every hour, however full the disk is.
+const KEEP_NOTHING: &str = "mappedFileSizeCommitLog=65536\nfileReservedTime=0\ncleanResourceInterval=100\n\
+    cleanFileForciblyEnable=false\ndeleteWhen=0;1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;16;17;18;19;20;21;22;23\n";
+const HOUR_MS: i64 = 3_600_000;
+const HALF: [(&str, &str); 3] = [("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "K1")];
+
+/// The real clock, with the wall time set ahead.
+struct Ahead(Arc<dyn Clock>, Arc<AtomicI64>);
+
+impl Clock for Ahead {
+    fn now(&self) -> Millis {
+        self.0.now().plus(self.1.load(Ordering::Relaxed))
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.0.monotonic()
+    }
+
+    fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
+        self.0.sleep(duration)
+    }
+}
+
+fn world() -> (Env, Arc<AtomicI64>) {
+    let (mut env, ahead_ms) = (real::env(), Arc::new(AtomicI64::new(0)));
+    env.clock = Arc::new(Ahead(env.clock, Arc::clone(&ahead_ms)));
+    (env, ahead_ms)
+}
+
+/// Restarts the broker with its clock set ahead. A restart also syncs the queues, which a deletion waits for.
+async fn restarted_at(broker: Broker, ahead_ms: &AtomicI64, by_ms: i64) -> Broker {
+    broker.restarted_after(async |_, _| ahead_ms.store(by_ms, Ordering::Relaxed)).await
+}
+
+async fn fill_segments(client: &Client) {
+    for _ in 0..3 {
+        client.send("Filler", &"x".repeat(40_000), &[]).await;
+    }
+}
+
+async fn wait_deleted(broker: &Broker, below: u64) {
+    until(&broker.env, async || (broker.handle().shared().store.min().0 >= below).then_some(())).await;
+}
+
+fn to_queue(queue_id: i32, body: &str, properties: &[(&str, &str)]) -> Command {
+    let mut send = send_command("Orders", body, properties);
+    send.ext.set("e", &queue_id.to_string());
+    send
+}
+
+/// Waits until a queue holds `count` messages.
+async fn read(client: &Client, topic: &str, queue_id: i32, count: usize) -> Vec<Message> {
+    let mut pull = pull_command("cg", topic, 0, Duration::ZERO);
+    pull.ext.set("queueId", &queue_id.to_string());
+    until(&client.env, async || Some(messages(&client.ask(pull.clone()).await.body)).filter(|all| all.len() >= count))
+        .await
+}
+
+/// The request that commits the half message which was answered so.
+fn commit(half: &Command) -> Command {
+    let position = parse_offset_message_id(half.ext("msgId").unwrap()).unwrap().1;
+    Command::request(request::END_TRANSACTION)
+        .with("producerGroup", "pg")
+        .with("tranStateTableOffset", half.ext("queueOffset").unwrap())
+        .with("commitLogOffset", &position.0.to_string())
+        .with("commitOrRollback", "8")
+}
+
+#[tokio::test]
+async fn opn_11_a_message_in_a_long_level_outlives_its_segment() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, &format!("{KEEP_NOTHING}messageDelayLevel=1s 7d\n")).await;
+    let (client, sent) = (broker.client().await, broker.env.clock.now());
+    for body in ["one", "two"] {
+        client.send("Orders", body, &[("DELAY", "2"), ("TAGS", "T")]).await;
+    }
+    fill_segments(&client).await;
+    let broker = broker.restarted().await;
+    wait_deleted(&broker, SEGMENT).await;
+    assert_eq!(broker.handle().shared().store.stored_end("Orders", 0), 0, "delivered early");
+
+    let broker = restarted_at(broker, &ahead_ms, 7 * 24 * HOUR_MS).await;
+    let came = read(&broker.client().await, "Orders", 0, 2).await;
+    assert_eq!(bodies(&came), ["one", "two"]);
+    assert!(came[0].stored >= sent.plus(7 * 24 * HOUR_MS));
+    assert_eq!(came[0].property("TAGS"), Some("T"));
+}
+
+#[tokio::test]
+async fn opn_11_a_message_that_became_due_while_the_broker_was_down_is_delivered() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, &format!("{KEEP_NOTHING}messageDelayLevel=1h\n")).await;
+    let client = broker.client().await;
+    for _ in 0..2 {
+        client.send("Orders", "late", &[("DELAY", "1")]).await;
+    }
+    fill_segments(&client).await;
+    let broker = restarted_at(broker, &ahead_ms, 100 * HOUR_MS).await;
+    wait_deleted(&broker, SEGMENT).await;
+    assert_eq!(bodies(&read(&broker.client().await, "Orders", 0, 2).await), ["late", "late"]);
+}
+
+#[tokio::test]
+async fn opn_11_reserve_time_keeps_a_topics_messages_for_its_hours() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, KEEP_NOTHING).await;
+    let client = broker.client().await;
+    client.get(put_topic("Orders", (1, 1), "+reserve.time=2")).await;
+    fill_segments(&client).await;
+    client.send("Orders", "kept", &[]).await;
+    let segment = read(&client, "Orders", 0, 1).await[0].position as u64 / SEGMENT * SEGMENT;
+    fill_segments(&client).await;
+
+    let broker = restarted_at(broker, &ahead_ms, HOUR_MS).await;
+    wait_deleted(&broker, segment).await;
+    broker.env.clock.sleep(Duration::from_millis(300)).await;
+    assert_eq!(bodies(&read(&broker.client().await, "Orders", 0, 1).await), ["kept"]);
+    ahead_ms.store(3 * HOUR_MS, Ordering::Relaxed);
+    wait_deleted(&broker, segment + SEGMENT).await;
+}
+
+#[tokio::test]
+async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, "messageDelayLevel=1h\n").await;
+    let client = broker.client().await;
+    for topic in ["Orders", "%RETRY%cg"] {
+        client.get(put_topic(topic, (8, 8), "")).await;
+    }
+    client.get(to_queue(7, "level", &[("DELAY", "1")])).await;
+    client.get(to_queue(6, "timer", &[("TIMER_DELAY_SEC", "3600")])).await;
+    client.get(to_queue(0, "stays", &[("DELAY", "1")])).await;
+    let half = client.get(to_queue(5, "commit", &HALF)).await;
+    let mut retry = to_queue(7, "retry", &[("DELAY", "1")]);
+    retry.ext.set("b", "%RETRY%cg");
+    client.get(retry).await;
+    for topic in ["Orders", "%RETRY%cg"] {
+        client.get(put_topic(topic, (4, 4), "")).await;
+    }
+    client.get(commit(&half)).await;
+
+    let broker = restarted_at(broker, &ahead_ms, 2 * HOUR_MS).await;
+    let client = broker.client().await;
+    for (queue_id, body) in (0..).zip(["stays", "commit", "timer", "level"]) {
+        assert_eq!(bodies(&read(&client, "Orders", queue_id, 1).await), [body]);
+    }
+    assert_eq!(bodies(&read(&client, "%RETRY%cg", 3, 1).await), ["retry"]);
+}
+
+#[tokio::test]
+async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    client.get(put_topic("Orders", (8, 8), "")).await;
+    let half = client.get(to_queue(7, "once", &HALF)).await;
+    client.get(put_topic("Orders", (4, 4), "")).await;
+    client.get(commit(&half)).await;
+    client.get(put_topic("Orders", (5, 5), "")).await;
+    let (store, mut ops) = (Arc::clone(&broker.handle().shared().store), Vec::new());
+    store.entries(&store.queue("RMQ_SYS_TRANS_OP_HALF_TOPIC", 0).unwrap(), QueueOffset(0), 1, &mut ops).unwrap();
+    drop(store);
+
+    let crash = async |_: &Env, root: &std::path::Path| {
+        let segment = root.join("commitlog").join("0".repeat(20));
+        let mut bytes = std::fs::read(&segment).unwrap();
+        bytes[ops[0].1.physical.0 as usize..].fill(0);
+        std::fs::write(segment, bytes).unwrap();
+        std::fs::write(root.join("abort"), "").unwrap();
+        for later in ["checkpoint", "queueTable", "config/consumerOffset.json", "config/consumerOffset.json.bak"] {
+            let _ = std::fs::remove_file(root.join(later));
+        }
+    };
+    let broker = broker.restarted_after(crash).await;
+    broker.client().await.ask(commit(&half)).await;
+    let store = &broker.handle().shared().store;
+    assert_eq!(
+        (0..8).map(|queue_id| store.stored_end("Orders", queue_id)).collect::<Vec<_>>(),
+        [0, 0, 0, 1, 0, 0, 0, 0]
+    );
+}
+
+#[tokio::test]
+async fn mm_6_both_forms_of_the_key_recall_a_message_the_bare_one_within_its_topic() {
+    let (env, ahead_ms) = world();
+    let broker = Broker::start_in(env, "").await;
+    let client = broker.client().await;
+    let at = broker.env.clock.now().plus(HOUR_MS).0.to_string();
+    for (topic, key) in [("Orders", "bare"), ("Orders", "full"), ("Others", "bare"), ("Orders", "kept")] {
+        client.send(topic, key, &[("TIMER_DELIVER_MS", &at), ("UNIQ_KEY", key)]).await;
+    }
+    for named in ["bare", "Orders+full"] {
+        client.send("Orders", "0", &[("TIMER_DELIVER_MS", &at), ("TIMER_DEL_UNIQKEY", named)]).await;
+    }
+    let broker = restarted_at(broker, &ahead_ms, 2 * HOUR_MS).await;
+    let client = broker.client().await;
+    assert_eq!(bodies(&read(&client, "Orders", 0, 1).await), ["kept"]);
+    assert_eq!(bodies(&read(&client, "Others", 0, 1).await), ["bare"]);
+}
