@@ -25,6 +25,8 @@ mod index_bytes;
 mod mem_disk;
 mod message;
 mod nameserver;
+#[cfg(feature = "tokio")]
+mod released;
 mod rules;
 mod store;
 mod store_check;

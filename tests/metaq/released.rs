@@ -1,0 +1,213 @@
+//! What a release stored opens whole. `tests/released/write_store.py` says what the fixtures hold.
+
+use std::path::Path;
+use std::time::Duration;
+
+use metaq::env::real;
+use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
+use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse, UpdateConsumerOffset};
+use metaq::proto::remoting::{request, Command};
+use serde_json::{json, Value};
+use tempfile::TempDir;
+
+use crate::cli::process::{metaq, run, Process};
+use crate::cluster::support::{bodies, messages, until, Client, Message};
+
+const LEVELS: &str = "1s 60s";
+/// The settings that the fixtures were written with.
+const SETTINGS: [&str; 7] = [
+    "mappedFileSizeCommitLog=16384",
+    "mappedFileSizeConsumeQueue=400",
+    "maxHashSlotNum=64",
+    "maxIndexNum=64",
+    "fileReservedTime=876000",
+    "messageDelayLevel=1s 60s",
+    "recallMessageEnable=true",
+];
+
+#[tokio::test]
+async fn a_store_of_version_1_that_was_stopped_opens_whole() {
+    opens_whole("1/stopped.tar.gz").await;
+}
+
+#[tokio::test]
+async fn a_store_of_version_1_that_was_killed_opens_whole() {
+    opens_whole("1/killed.tar.gz").await;
+}
+
+async fn opens_whole(fixture: &str) {
+    let folder = unpack(fixture);
+    let data = folder.path().to_str().unwrap();
+    let stores = [data.to_owned(), format!("{data}/slave-1")];
+    check_stores(&stores);
+
+    let cluster = Cluster::start(data).await;
+    cluster.has_roles_and_settings().await;
+    cluster.has_topics_and_messages().await;
+    cluster.has_groups_and_locks().await;
+    cluster.has_transactions().await;
+    cluster.delivers_what_waited().await;
+    cluster.process.signal(libc::SIGTERM);
+    assert_eq!(cluster.process.ended().code, Some(0));
+
+    check_stores(&stores);
+    assert!(run(&["store", "parked", data]).says("only on the old master"));
+    let audit = run(&["audit", &format!("{data}/history")]);
+    assert!(audit.code == Some(0) && audit.says("promises held"), "{audit:?}");
+}
+
+fn unpack(fixture: &str) -> TempDir {
+    let folder = TempDir::new().unwrap();
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(fixture);
+    assert!(std::process::Command::new("tar").arg("xf").arg(archive).current_dir(&folder).status().unwrap().success());
+    folder
+}
+
+fn check_stores(stores: &[String]) {
+    for store in stores {
+        let check = run(&["store", "check", store, "--delay-levels", LEVELS]);
+        assert_eq!(check.code, Some(0), "{check:?}");
+    }
+}
+
+/// `metaq up --slaves 1` on a fixture.
+struct Cluster {
+    process: Process,
+    nameserver: Client,
+    broker: Client,
+}
+
+impl Cluster {
+    async fn start(data: &str) -> Cluster {
+        let mut args = vec!["up", "--data", data, "--slaves", "1"];
+        args.extend(["--nameserver", "127.0.0.1:0", "--broker", "127.0.0.1:0"]);
+        args.extend(SETTINGS.iter().flat_map(|pair| ["--set", pair]));
+        let mut process = Process::start(&args);
+        let mut address = |of| process.line(of).split([' ', ',']).next().unwrap().parse().unwrap();
+        let (nameserver, broker) = (address("nameserver "), address("broker "));
+        process.line("ready");
+        let env = real::env();
+        Cluster {
+            process,
+            nameserver: Client::connect(&env, nameserver).await,
+            broker: Client::connect(&env, broker).await,
+        }
+    }
+
+    fn tool(&self, args: &[&str]) -> String {
+        let output = metaq(args).env("NAMESRV_ADDR", self.nameserver.address.to_string()).output().unwrap();
+        assert!(output.status.success(), "{args:?}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    fn json(&self, args: &[&str]) -> Value {
+        serde_json::from_str(&self.tool(&[args, &["--json"]].concat())).unwrap()
+    }
+
+    /// The values of `keys` in each row that a command lists.
+    fn rows(&self, args: &[&str], keys: &[&str]) -> Value {
+        let row = |row: &Value| keys.iter().map(|key| row[key].clone()).collect::<Value>();
+        self.json(args).as_array().unwrap().iter().map(row).collect()
+    }
+
+    /// All of a topic's queue 0.
+    async fn queue(&self, topic: &str) -> Vec<Message> {
+        let mut all = Vec::new();
+        loop {
+            let more = messages(&self.broker.pull("reader", topic, all.len() as i64, Duration::ZERO).await.body);
+            if more.is_empty() {
+                return all;
+            }
+            all.extend(more);
+        }
+    }
+
+    async fn queue_of_at_least(&self, topic: &str, length: usize) -> Vec<Message> {
+        until(&self.broker.env, async || Some(self.queue(topic).await).filter(|all| all.len() >= length)).await
+    }
+
+    async fn has_roles_and_settings(&self) {
+        assert_eq!(self.rows(&["cluster", "list"], &["id", "role"]), json!([[0, "master"], [99, "slave"]]));
+        let settings = self.broker.get(Command::request(request::GET_BROKER_CONFIG)).await;
+        assert!(String::from_utf8_lossy(&settings.body).contains("maxMessageSize=12345\n"));
+        let settings = self.nameserver.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
+        assert!(String::from_utf8_lossy(&settings.body).contains("scanNotActiveBrokerInterval=4321\n"));
+        let header = GetKvConfig { namespace: "fixture".into(), key: "key".into() };
+        let answer = self.nameserver.get(Command::request(request::GET_KV_CONFIG).with_ext(&header)).await;
+        assert_eq!(GetKvConfigResponse::decode(&answer.ext_fields().unwrap()).unwrap().value.as_deref(), Some("value"));
+        assert_eq!(self.rows(&["topic", "order", "Orders"], &["broker", "queues"]), json!([["broker-a", 2]]));
+    }
+
+    async fn has_topics_and_messages(&self) {
+        let topics = self.broker.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await;
+        let topics = &serde_json::from_slice::<Value>(&topics.body).unwrap()["topicConfigTable"];
+        assert!((0..1034).all(|n| topics[format!("Many{n}")]["readQueueNums"] == 1));
+        assert_eq!((&topics["Last"]["perm"], &topics["Deleted"]), (&json!(6), &Value::Null));
+        assert_eq!(topics["Orders"]["attributes"]["deduplication.window"], "600000");
+
+        let orders = self.queue("Orders").await;
+        assert_eq!(bodies(&orders), (0..100).map(|n| format!("{:.<300}", format!("order {n} "))).collect::<Vec<_>>());
+        assert_eq!((orders[7].property("TAGS"), orders[7].property("n")), (Some("paid"), Some("7")));
+        for (topic, body) in [("Compacted", "Compacted"), ("Batched", "Batched"), ("Last", "last")] {
+            assert_eq!(bodies(&self.queue(topic).await), [body]);
+        }
+        assert_eq!(
+            self.tool(&["tail", "Compressed", "--from", "begin", "--format", "{body}"]).trim(),
+            "x".repeat(5000)
+        );
+        for (topic, key, offset) in [("Orders", "key-0", 0), ("Orders", "key-99", 99), ("Last", "last", 0)] {
+            let find = ["message", "find", topic, "--key", key, "--from", "2026-01-01"];
+            assert_eq!(self.rows(&find, &["offset"]), json!([[offset]]));
+        }
+        assert_eq!(self.broker.send("Deleted", "new", &[]).await.queue_offset, 0, "its old message stays deleted");
+        assert_eq!(self.broker.send("Orders", "new", &[]).await.queue_offset, 100);
+    }
+
+    async fn has_groups_and_locks(&self) {
+        let committed = |group| {
+            let rows = self.rows(&["group", "lag", group], &["topic", "queue", "committed"]);
+            rows.as_array().unwrap().iter().find(|row| row[0] == "Orders" && row[1] == 0).unwrap()[2].clone()
+        };
+        assert_eq!(self.json(&["group", "show", "billing"])["retriesMax"], 3);
+        assert_eq!(committed("billing"), 60);
+        self.broker.join("member", "rewound", "Orders", metaq::proto::remoting::Language::Java).await;
+        let late = UpdateConsumerOffset {
+            consumer_group: "rewound".into(),
+            topic: "Orders".into(),
+            queue_id: Some(0),
+            commit_offset: Some(90),
+        };
+        self.broker.ask(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&late)).await;
+        assert_eq!(committed("rewound"), 10, "the reset still wins over a member's late commit");
+        assert!(self.queue("%DLQ%billing").await[0].body.starts_with("order 0 "));
+
+        for (client, locks) in [("other", 0), ("holder", 1)] {
+            let queue = MessageQueue { topic: "Orders".to_owned(), broker_name: "broker-a".to_owned(), queue_id: 1 };
+            let body = LockBatchRequestBody {
+                client_id: client.to_owned(),
+                consumer_group: "billing".to_owned(),
+                mq_set: [queue].into_iter().collect(),
+                only_this_broker: false,
+            };
+            let answer = self.broker.get(Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))).await;
+            let granted = from_slice::<LockBatchResponseBody>(&answer.body).unwrap().lock_ok_mq_set;
+            assert_eq!(granted.len(), locks, "{client}");
+        }
+    }
+
+    async fn has_transactions(&self) {
+        assert_eq!(self.rows(&["txn", "list"], &["id", "state"]), json!([["open", "open"], ["given up", "given up"]]));
+        self.tool(&["txn", "commit", "open", "--yes"]);
+        assert_eq!(bodies(&self.queue_of_at_least("Payments", 2).await), ["committed", "open"]);
+    }
+
+    async fn delivers_what_waited(&self) {
+        assert!(self.queue_of_at_least("%RETRY%billing", 1).await[0].body.starts_with("order 1 "));
+        // It is delivered after everything that was overdue in the timer log.
+        self.broker.send("Later", "timer, new", &[("TIMER_DELAY_MS", "1000")]).await;
+        let later = self.queue_of_at_least("Later", 5).await;
+        let mut later = bodies(&later);
+        later.sort_unstable();
+        assert_eq!(later, ["level, delivered", "level, waiting", "timer, delivered", "timer, new", "timer, waiting"]);
+    }
+}
