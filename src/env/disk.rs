@@ -87,14 +87,22 @@ pub trait Disk: Send + Sync + 'static {
     /// Space of the partition that holds `path`.
     fn space(&self, path: &Path) -> io::Result<Space>;
 
-    /// Memory of this machine in bytes: about what of its files it can hold.
+    /// Memory of this machine or container in bytes: about what of its files it can hold.
     fn memory(&self) -> u64 {
         10 << 30
     }
 
     /// Takes the exclusive lock of RocketMQ's store (an fcntl record lock on byte 0), making the file if needed.
-    /// `WouldBlock` if another process holds it. Dropping the lock releases it.
+    /// `WouldBlock` if it is held, also by this process. Dropping the lock releases it.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>>;
+
+    /// Takes an exclusive lock on a directory that exists, and puts no file into it. `WouldBlock` if it is held, under
+    /// whatever path; `Unsupported` if the file system has no such lock. The default is for a disk with one user.
+    fn lock_dir(&self, _path: &Path) -> io::Result<Box<dyn FileLock>> {
+        struct OnlyUser;
+        impl FileLock for OnlyUser {}
+        Ok(Box::new(OnlyUser))
+    }
 
     /// The file that a path leads to, its symbolic links followed, also one that is not there yet.
     fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
@@ -136,6 +144,12 @@ pub trait File: Send + Sync + 'static {
     /// written once more.
     fn make_pages(&self, _at: u64, _len: u64) -> io::Result<()> {
         Ok(())
+    }
+
+    /// Whether the file system needs new blocks for each write, as btrfs and ZFS do. There [`File::allocate`] does not rule out
+    /// a full disk, and a write through a mapping that finds no space kills the process.
+    fn is_copy_on_write(&self) -> bool {
+        false
     }
 
     /// Sets the length: cuts, or adds zeros without taking space for them.

@@ -1,15 +1,19 @@
 //! Files of the operating system.
 
+mod lock;
+
 use std::ffi::CString;
 use std::fs::{self, OpenOptions};
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{chown, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::UNIX_EPOCH;
 
+use self::lock::{DirectoryLock, RecordLock};
 use super::mapping::SharedMapping;
 use crate::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, Millis, OpenMode, Space};
 
@@ -27,7 +31,7 @@ impl Disk for FileDisk {
             OpenMode::CreateNew => options.write(true).create_new(true),
             OpenMode::Truncate => options.write(true).create(true).truncate(true),
         };
-        Ok(Arc::new(OpenFile { file: Arc::new(options.open(path)?) }))
+        Ok(Arc::new(OpenFile { file: Arc::new(options.open(path)?), copy_on_write: OnceLock::new() }))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
@@ -81,7 +85,8 @@ impl Disk for FileDisk {
             stat
         };
         // Blocks that only root may use are neither used nor available, and count for nobody.
-        let (used, available) = (stat.f_blocks - stat.f_bfree, stat.f_bavail);
+        #[allow(clippy::useless_conversion)] // on macOS the counts have 32 bits
+        let (used, available) = (u64::from(stat.f_blocks - stat.f_bfree), u64::from(stat.f_bavail));
         Ok(Space { total: (used + available) * stat.f_frsize, available: available * stat.f_frsize })
     }
 
@@ -109,33 +114,17 @@ impl Disk for FileDisk {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        let request = libc::flock {
-            l_type: libc::F_WRLCK as libc::c_short,
-            l_whence: libc::SEEK_SET as libc::c_short,
-            l_start: 0,
-            l_len: 1,
-            l_pid: 0,
-        };
-        // SAFETY: the descriptor is open for the whole call, and the kernel only reads `request`.
-        if unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETLK, &request) } != 0 {
-            let error = io::Error::last_os_error();
-            let held = matches!(error.raw_os_error(), Some(libc::EAGAIN | libc::EACCES));
-            return Err(if held { io::ErrorKind::WouldBlock.into() } else { error });
-        }
-        Ok(Box::new(HeldLock { _file: file }))
+        Ok(Box::new(RecordLock::take(path)?))
+    }
+
+    fn lock_dir(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
+        Ok(Box::new(DirectoryLock::take(path)?))
     }
 }
 
-/// Closing the file releases the record lock.
-struct HeldLock {
-    _file: fs::File,
-}
-
-impl FileLock for HeldLock {}
-
 struct OpenFile {
     file: Arc<fs::File>,
+    copy_on_write: OnceLock<bool>,
 }
 
 impl File for OpenFile {
@@ -173,6 +162,10 @@ impl File for OpenFile {
         Ok(())
     }
 
+    fn is_copy_on_write(&self) -> bool {
+        *self.copy_on_write.get_or_init(|| is_copy_on_write(&self.file))
+    }
+
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)
     }
@@ -196,6 +189,34 @@ impl File for OpenFile {
     }
 }
 
+#[cfg(target_os = "linux")]
+fn is_copy_on_write(file: &fs::File) -> bool {
+    const BTRFS: u32 = 0x9123_683E;
+    const ZFS: u32 = 0x2FC1_2FC1;
+    const BCACHEFS: u32 = 0xCA45_1A4E;
+    const NILFS: u32 = 0x3434;
+    // SAFETY: the descriptor is open for the whole call, and the kernel fills the `statfs` we own; an all-zero one is a
+    // valid value.
+    let kind = unsafe {
+        let mut stat: libc::statfs = std::mem::zeroed();
+        (libc::fstatfs(file.as_raw_fd(), &mut stat) == 0).then_some(stat.f_type as u32)
+    };
+    matches!(kind, None | Some(BTRFS | ZFS | BCACHEFS | NILFS))
+}
+
+/// True of APFS, and the safe answer for any other file system.
+#[cfg(not(target_os = "linux"))]
+fn is_copy_on_write(_: &fs::File) -> bool {
+    true
+}
+
+/// Takes no space, so a later write may fail on a full disk.
+#[cfg(not(target_os = "linux"))]
+fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
+    file.set_len(len)
+}
+
+#[cfg(target_os = "linux")]
 fn allocate(file: &fs::File, len: u64) -> io::Result<()> {
     let length = libc::off_t::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
     // SAFETY: the descriptor is open for the whole call; no memory is passed.

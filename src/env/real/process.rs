@@ -1,14 +1,22 @@
 //! Processes of this machine: what the bench wants to know of servers, and how it starts its own.
+//!
+//! Most of it needs Linux. Elsewhere those functions return an error or nothing.
+
+#[cfg(target_os = "linux")]
+mod cgroup;
+#[cfg_attr(target_os = "linux", path = "process/linux.rs")]
+#[cfg_attr(not(target_os = "linux"), path = "process/other.rs")]
+mod system;
 
 use std::fs;
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Child;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+
+pub use system::{cpus, evict, memory, pin, spawn};
 
 /// CPU time that a process has used, user and kernel, with all its threads.
 pub fn cpu_time(process: u32) -> io::Result<Duration> {
@@ -37,26 +45,6 @@ pub fn open_files(process: u32) -> io::Result<usize> {
 pub fn free_memory() -> io::Result<u64> {
     let text = fs::read_to_string("/proc/meminfo")?;
     bytes_of(&text, "MemFree:")
-}
-
-/// Takes the pages of all files below `folder` out of memory, but for those that are mapped or still to be written.
-pub fn evict(folder: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            evict(&entry.path())?;
-        } else if let Ok(file) = fs::File::open(entry.path()) {
-            // SAFETY: the descriptor is open for the whole call; no memory is passed.
-            unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
-        }
-    }
-    Ok(())
-}
-
-/// Memory of this machine in bytes.
-pub fn memory() -> io::Result<u64> {
-    let text = fs::read_to_string("/proc/meminfo")?;
-    bytes_of(&text, "MemTotal:")
 }
 
 /// The line `name` of one of the kernel's lists, which counts in KiB.
@@ -97,8 +85,10 @@ pub fn raise_open_files() -> io::Result<u64> {
     if unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    if limit.rlim_cur < limit.rlim_max {
-        limit.rlim_cur = limit.rlim_max;
+    // macOS calls its hard limit infinite and refuses more than OPEN_MAX.
+    let most = if cfg!(target_os = "macos") { limit.rlim_max.min(10_240) } else { limit.rlim_max };
+    if limit.rlim_cur < most {
+        limit.rlim_cur = most;
         // SAFETY: the kernel only reads the structure, which outlives the call.
         if unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &limit) } != 0 {
             return Err(io::Error::last_os_error());
@@ -154,7 +144,7 @@ pub fn sync_times(path: &Path, count: usize) -> io::Result<Vec<Duration>> {
 /// The disk's; some file systems have no way past the page cache.
 pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() -> T) -> io::Result<T> {
     const PIECE: usize = 512 << 10;
-    let file = fs::OpenOptions::new().create_new(true).write(true).custom_flags(libc::O_DIRECT).open(path)?;
+    let file = fs::OpenOptions::new().create_new(true).write(true).custom_flags(system::direct_flag()?).open(path)?;
     // A mapping begins with a page, as direct writes need it.
     let mut piece = memmap2::MmapMut::map_anon(PIECE)?;
     piece.fill(1);
@@ -170,49 +160,6 @@ pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() 
         is_done.store(true, Ordering::Relaxed);
         writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(|()| result)
     })
-}
-
-/// CPUs this process may use.
-pub fn cpus() -> Vec<usize> {
-    // SAFETY: the kernel fills the set we own, whose size is passed; an all-zero set is valid.
-    let set = unsafe {
-        let mut set: libc::cpu_set_t = std::mem::zeroed();
-        libc::sched_getaffinity(0, size_of::<libc::cpu_set_t>(), &mut set);
-        set
-    };
-    // SAFETY: every index is below the size of the set.
-    (0..libc::CPU_SETSIZE as usize).filter(|cpu| unsafe { libc::CPU_ISSET(*cpu, &set) }).collect()
-}
-
-/// Runs a process (0: this one) on one CPU only. Threads it starts later inherit that.
-pub fn pin(process: u32, cpu: usize) -> io::Result<()> {
-    if cpu >= libc::CPU_SETSIZE as usize {
-        return Err(io::ErrorKind::InvalidInput.into());
-    }
-    // SAFETY: the index is below the size of the set (checked above), which the kernel only reads; an all-zero set is
-    // valid.
-    let done = unsafe {
-        let mut set: libc::cpu_set_t = std::mem::zeroed();
-        libc::CPU_SET(cpu, &mut set);
-        libc::sched_setaffinity(process as libc::pid_t, size_of::<libc::cpu_set_t>(), &set)
-    };
-    if done == 0 {
-        Ok(())
-    } else {
-        Err(io::Error::last_os_error())
-    }
-}
-
-/// Starts a process that is told to end when this one ends, whatever ends it.
-pub fn spawn(command: &mut Command) -> io::Result<Child> {
-    // SAFETY: between fork and exec only this one system call is made, which takes no memory.
-    unsafe {
-        command.pre_exec(|| match libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM) {
-            0 => Ok(()),
-            _ => Err(io::Error::last_os_error()),
-        });
-    }
-    command.spawn()
 }
 
 /// Asks a process that we started to end.

@@ -1,0 +1,39 @@
+//! Stand-ins for the calls that only Linux has.
+
+use std::io;
+use std::path::Path;
+use std::process::{Child, Command};
+
+/// Takes the pages of all files below a folder out of memory. Not on this system.
+pub fn evict(_folder: &Path) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Memory of this machine in bytes.
+pub fn memory() -> io::Result<u64> {
+    // SAFETY: reads constants of the system.
+    let (pages, page) = unsafe { (libc::sysconf(libc::_SC_PHYS_PAGES), libc::sysconf(libc::_SC_PAGESIZE)) };
+    match (u64::try_from(pages), u64::try_from(page)) {
+        (Ok(pages), Ok(page)) => Ok(pages * page),
+        _ => Err(io::ErrorKind::Unsupported.into()),
+    }
+}
+
+pub(super) fn direct_flag() -> io::Result<libc::c_int> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// CPUs that this process can be pinned to: none on this system.
+pub fn cpus() -> Vec<usize> {
+    Vec::new()
+}
+
+/// Runs a process on one CPU only. Not on this system.
+pub fn pin(_process: u32, _cpu: usize) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Starts a process. On this system it goes on if this one is killed.
+pub fn spawn(command: &mut Command) -> io::Result<Child> {
+    command.spawn()
+}
