@@ -112,15 +112,20 @@ impl<T> Loaded<T> {
 /// # Errors
 /// The disk's. That a directory cannot be listed or written is none: nothing was made there.
 pub async fn sync_names(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
-    use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
     for above in directory.ancestors() {
         match disk.sync_dir(if above == Path::new("") { Path::new(".") } else { above }).await {
-            // File systems that cannot be written may have no sync at all, which Linux calls an invalid argument.
-            Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | InvalidInput) => {}
+            Err(error) if needs_no_sync(&error) => {}
             synced => synced?,
         }
     }
     Ok(())
+}
+
+/// Whether the failed sync of a directory says that this process cannot have made a name there.
+pub(crate) fn needs_no_sync(error: &io::Error) -> bool {
+    use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
+    // File systems that cannot be written may have no sync at all, which Linux calls an invalid argument.
+    matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | InvalidInput)
 }
 
 /// One config file and its backup. Saves need `&mut`, so they never overlap.

@@ -37,9 +37,9 @@ impl Saved {
             content = Some(ContentId::of(bytes));
             T::parse(bytes)
         })?;
-        if let Loaded::Backup { .. } = &loaded {
+        if let Loaded::Backup { main, .. } = &loaded {
             crate::sometimes!("a config file was read from its backup");
-            tracing::warn!(path = %path.display(), "the file cannot be read, its backup is used");
+            tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
         let content = content.filter(|_| matches!(loaded, Loaded::Main(_)));
         Ok((Saved { file, content, trouble: Trouble::default() }, loaded.into_value().unwrap_or_default()))

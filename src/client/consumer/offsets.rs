@@ -10,8 +10,9 @@ use crate::client::instance::Shared;
 use crate::client::rules::start::ConsumeFrom;
 use crate::client::MessageQueue;
 use crate::env::Env;
-use crate::proto::body::{from_slice, to_vec_pretty, ResetOffsetBody};
-use crate::store::config_file::ConfigFile;
+use crate::proto::body::config_files::from_file;
+use crate::proto::body::{to_vec_pretty, ResetOffsetBody};
+use crate::store::config_file::{ConfigFile, Loaded};
 
 /// The longest offsets file that is read.
 const FILE_LEN_MAX: u64 = 64 * 1024 * 1024;
@@ -35,9 +36,11 @@ impl LocalOffsets {
     /// Reads `directory/group/offsets.json`, the form of the Java client.
     pub fn open(env: &Env, directory: &Path, group: &str) -> Result<LocalOffsets, Error> {
         let path = directory.join(group).join("offsets.json");
-        let parse = |content: &[u8]| from_slice::<ResetOffsetBody>(content);
-        let (file, loaded) = ConfigFile::open(env.disk.clone(), path, FILE_LEN_MAX, parse)
+        let (file, loaded) = ConfigFile::open(env.disk.clone(), path, FILE_LEN_MAX, from_file::<ResetOffsetBody>)
             .map_err(|error| Error::File(format!("the offsets file cannot be read: {error}")))?;
+        if let Loaded::Backup { main, .. } = &loaded {
+            tracing::warn!(path = %file.path().display(), reason = main, "the file cannot be read, its backup is used");
+        }
         let table = loaded.into_value().map(|body| body.offset_table).unwrap_or_default();
         Ok(LocalOffsets { table: Mutex::new(table), file: tokio::sync::Mutex::new(file) })
     }

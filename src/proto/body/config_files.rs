@@ -18,12 +18,26 @@ pub trait ConfigFile: DeserializeOwned + Serialize {
 
     /// Reads the file's bytes. An empty file is an error: RocketMQ goes on to the `.bak` file then.
     fn parse(bytes: &[u8]) -> Result<Self, JsonError> {
-        from_slice(bytes)
+        from_file(bytes)
     }
 
     /// The file's bytes.
     fn print(&self) -> Vec<u8> {
         to_vec_pretty(self)
+    }
+}
+
+/// Reads JSON as an editor may have saved it: in UTF-8 with or without a byte order mark, or in UTF-16 with one.
+pub(crate) fn from_file<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, JsonError> {
+    let utf16 = |bytes: &[u8], high: usize| {
+        let units = bytes.chunks_exact(2).map(|unit| u16::from_be_bytes([unit[high], unit[1 - high]]));
+        from_slice(String::from_utf16_lossy(&units.collect::<Vec<_>>()).as_bytes())
+    };
+    match bytes {
+        [0xEF, 0xBB, 0xBF, text @ ..] => from_slice(text),
+        [0xFE, 0xFF, text @ ..] => utf16(text, 0),
+        [0xFF, 0xFE, text @ ..] => utf16(text, 1),
+        text => from_slice(text),
     }
 }
 

@@ -7,8 +7,11 @@ use std::sync::Arc;
 use super::log::LogReader;
 use super::report::{CheckReport, Severity};
 use crate::env::{Disk, File, Millis, OpenMode};
+use crate::proto::message::properties;
 use crate::proto::PhysicalOffset;
-use crate::store::index::{IndexEntry, IndexGeometry, IndexHeader, IndexRecord, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE};
+use crate::store::index::{
+    key_hash, IndexEntry, IndexGeometry, IndexHeader, IndexRecord, ENTRY_SIZE, HEADER_SIZE, SLOT_SIZE,
+};
 
 /// Bytes read at once.
 const WINDOW: u64 = 64 * 1024;
@@ -16,7 +19,7 @@ const WINDOW: u64 = 64 * 1024;
 /// Keys and time of the record that the last entry pointed to: entries of one record follow each other.
 struct LastRecord {
     at: i64,
-    /// Hashes of its keys, sorted; `None` if there is no record.
+    /// Hashes of its keys and its tag, sorted; `None` if there is no record.
     hashes: Option<Vec<u32>>,
     stored: Millis,
 }
@@ -127,7 +130,9 @@ fn check_entry(
         if let (Ok(view), true) = (log.record(PhysicalOffset(entry.phy_offset as u64))?, entry.phy_offset >= 0) {
             let (topic, properties) = (view.topic(), view.properties());
             let record = IndexRecord::of(&view, &topic, &properties);
-            let mut hashes: Vec<u32> = record.keys().map(|key| crate::store::index::key_hash(&topic, key)).collect();
+            // From 5.4.0 on Apache RocketMQ indexes the tag too, as `topic#T#tag`.
+            let tag = properties::find(&properties, properties::TAGS).map(|tag| key_hash(&topic, &format!("T#{tag}")));
+            let mut hashes: Vec<u32> = record.keys().map(|key| key_hash(&topic, key)).chain(tag).collect();
             hashes.sort_unstable();
             found.hashes = Some(hashes);
             found.stored = view.store_timestamp();
