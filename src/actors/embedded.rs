@@ -8,7 +8,7 @@ use anyhow::{anyhow, Result};
 
 use super::broker::BrokerHandle;
 use super::nameserver::NameServerHandle;
-use crate::config::broker::BrokerConfig;
+use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::Env;
 
@@ -49,15 +49,16 @@ impl Embedded {
     /// For settings that cannot be, or whatever keeps one of the servers from serving.
     pub async fn start(env: &Env, data: &Path, settings: &str) -> Result<Embedded> {
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut config = BrokerConfig { store_path_root_dir: data.display().to_string(), ..BrokerConfig::default() };
-        let unknown = config.apply(&format!("{SMALL}{settings}"))?;
+        let mut all = BrokerSettings::default();
+        all.config.store_path_root_dir = data.display().to_string();
+        let unknown = all.apply(&format!("{SMALL}{settings}"))?;
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }
         let nameserver = NameServerHandle::start(env, NameServerSettings::default(), any_port, data).await?;
         let address = nameserver.address().to_string();
-        config.namesrv_addr = address.clone();
-        let broker = match BrokerHandle::start(env, config, any_port).await {
+        all.config.namesrv_addr = address.clone();
+        let broker = match BrokerHandle::start_with(env, all, any_port).await {
             Ok(broker) => broker,
             Err(error) => {
                 nameserver.stop().await;

@@ -15,6 +15,7 @@ mod offset;
 mod promote;
 mod send;
 mod serve;
+mod settings;
 mod show;
 #[cfg(feature = "tokio")]
 mod signals;

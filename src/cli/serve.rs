@@ -1,6 +1,5 @@
 //! `metaq up`, `nameserver` and `broker`: servers that run until they are asked to stop.
 
-use std::fmt::Display;
 use std::future::Future;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -12,12 +11,11 @@ use anyhow::{Context, Result};
 use futures::future::LocalBoxFuture;
 
 use super::console::{say, tell};
-use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
+use super::{settings, signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::broker::replica_group::KnownGroup;
 use crate::actors::broker::BrokerHandle;
 use crate::actors::nameserver::NameServerHandle;
-use crate::actors::settings_file::SettingsFile;
-use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{real, Env};
 
@@ -46,7 +44,7 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
             configs.push(member_config(&args, broker_address, member, false)?);
         }
         let mut settings = NameServerSettings::default();
-        apply_changed_nameserver(&mut settings, &args.data)?;
+        settings::apply_changed_nameserver(&mut settings, &args.data)?;
         let nameserver = NameServerHandle::start(&env, settings, nameserver_address, &args.data)
             .await
             .context("the NameServer did not start")?;
@@ -107,7 +105,7 @@ fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
 }
 
 /// The settings of a member. A slave stays one whatever `--set brokerRole` asks of its master.
-fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -> Result<BrokerConfig> {
+fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -> Result<BrokerSettings> {
     let data = member_data(args, id);
     let mut config = BrokerConfig {
         broker_name: "broker-a".to_owned(),
@@ -117,9 +115,11 @@ fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -
     if !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    apply_changed(&mut config, &args.set)?;
-    apply_sets(&mut config, &args.set)?;
-    resolve_own_names(&mut config)?;
+    let mut settings = BrokerSettings::from(config);
+    settings::apply_changed(&mut settings, &args.set)?;
+    settings::apply_sets(&mut settings, &args.set)?;
+    let config = &mut settings.config;
+    resolve_own_names(config)?;
     config.listen_port = member_port(address, id)?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
@@ -130,7 +130,7 @@ fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -
         config.store_path_commit_log = String::new();
         config.ha_listen_port = 0;
     }
-    Ok(config)
+    Ok(settings)
 }
 
 /// Port 0 is any that is free.
@@ -144,15 +144,15 @@ fn member_port(address: SocketAddr, id: u16) -> Result<u16> {
 
 async fn start_members(
     env: &Env,
-    configs: Vec<BrokerConfig>,
+    configs: Vec<BrokerSettings>,
     address: SocketAddr,
     nameserver: &NameServerHandle,
     members: &mut Vec<BrokerHandle>,
 ) -> Result<()> {
-    for mut config in configs {
-        config.namesrv_addr = reachable(nameserver.address()).to_string();
-        let address = SocketAddr::new(address.ip(), config.listen_port);
-        let member = BrokerHandle::start(env, config, address).await?;
+    for mut settings in configs {
+        settings.config.namesrv_addr = reachable(nameserver.address()).to_string();
+        let address = SocketAddr::new(address.ip(), settings.config.listen_port);
+        let member = BrokerHandle::start_with(env, settings, address).await?;
         // The next one asks for its master at once, and who is told that all is ready for a route.
         member.registered().await;
         members.push(member);
@@ -183,23 +183,14 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 
 /// `metaq nameserver`
 pub fn nameserver(args: NameserverArgs) -> Result<ExitCode> {
-    let mut settings = NameServerSettings::default();
-    if let Some(path) = &args.config {
-        warn(Some(path), &settings.apply(&read_settings(path)?).with_context(|| path.display().to_string())?);
-        settings.config_store_path = std::path::absolute(path).with_context(|| path.display().to_string())?;
-    } else {
-        apply_changed_nameserver(&mut settings, &args.data)?;
-    }
-    for pair in &args.set {
-        warn(None, &settings.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?);
-    }
+    let settings = settings::nameserver(&args)?;
     if args.print {
         say!("{}", settings.to_properties().trim_end());
         return Ok(ExitCode::SUCCESS);
     }
     let address = match &args.listen {
         Some(address) => resolve(address)?,
-        None => resolve(&format!("{}:{}", settings.bind_address, settings.listen_port))?,
+        None => resolve_bind_address(&settings.bind_address, settings.listen_port)?,
     };
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
@@ -216,51 +207,29 @@ pub fn nameserver(args: NameserverArgs) -> Result<ExitCode> {
 
 /// `metaq broker`
 pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
-    let mut config = BrokerConfig::default();
-    if let Some(path) = &args.config {
-        warn(Some(path), &config.apply(&read_settings(path)?).with_context(|| path.display().to_string())?);
-        config.broker_config_path = path.display().to_string();
-    }
-    if let Some(data) = &args.data {
-        config.store_path_root_dir = data.display().to_string();
-    }
-    if args.config.is_none() {
-        apply_changed(&mut config, &args.set)?;
-    }
-    if let Some(nameservers) = &args.nameservers {
-        config.namesrv_addr = nameservers.clone();
-    }
-    if let Some(id) = args.broker_id {
-        config.broker_id = id;
-        config.broker_role = match (id, config.broker_role) {
-            (0, BrokerRole::Slave) => BrokerRole::AsyncMaster,
-            (0, role) => role,
-            _ => BrokerRole::Slave,
-        };
-    }
-    apply_sets(&mut config, &args.set)?;
-    config.apply_environment(|name| std::env::var(name).ok());
-    config.check_role().map_err(UsageError)?;
+    let mut settings = settings::broker(&args)?;
     if args.print {
-        say!("{}", config.to_properties().trim_end());
+        say!("{}", settings.to_properties().trim_end());
         return Ok(ExitCode::SUCCESS);
     }
+    let config = &mut settings.config;
     let address = match &args.listen {
         Some(address) => resolve(address)?,
-        None => SocketAddr::from(([0, 0, 0, 0], config.listen_port)),
+        None => resolve_bind_address(&settings.extra.bind_address, config.listen_port)?,
     };
+    settings.extra.bind_address = address.ip().to_string();
     if args.listen.is_some() && config.broker_ip1.is_empty() && !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
     config.listen_port = address.port();
-    resolve_own_names(&mut config)?;
+    resolve_own_names(config)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
         let env = real::env();
-        let nameservers = config.namesrv_addr.clone();
-        let data = config.store_path_root_dir.clone();
-        let broker = BrokerHandle::start(&env, config, address).await?;
+        let nameservers = settings.config.namesrv_addr.clone();
+        let data = settings.config.store_path_root_dir.clone();
+        let broker = BrokerHandle::start_with(&env, settings, address).await?;
         print_broker(&broker, Path::new(&data));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
@@ -340,6 +309,13 @@ fn resolve(address: &str) -> Result<SocketAddr> {
     addresses.next().with_context(|| format!("`{address}` has no address"))
 }
 
+/// The address that `bindAddress` and `listenPort` name. Of a host name's addresses IPv4 goes first, as in Java.
+fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
+    let found = (host.trim_matches(['[', ']']), port).to_socket_addrs().ok();
+    let unknown = || format!("bindAddress `{host}` is no IP address, and no host name that can be found");
+    found.and_then(|all| all.min_by_key(SocketAddr::is_ipv6)).with_context(unknown)
+}
+
 /// Records and message ids hold the broker's address as numbers, so a host name is looked up here, once. IPv4 goes first:
 /// that is what a broker listens on unless it is told otherwise.
 fn resolve_own_names(config: &mut BrokerConfig) -> Result<()> {
@@ -368,55 +344,5 @@ fn reachable(address: SocketAddr) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], address.port()))
     } else {
         address
-    }
-}
-
-fn read_settings(path: &Path) -> Result<String> {
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    SettingsFile::read(&*real::env().disk, path).with_context(unreadable)
-}
-
-/// Takes what requests changed while the broker last ran on this store. The command line says where the store is, and
-/// wins again afterwards.
-fn apply_changed(config: &mut BrokerConfig, sets: &[String]) -> Result<()> {
-    let mut where_it_is = config.clone();
-    for pair in sets {
-        where_it_is.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?;
-    }
-    let path = where_it_is.settings_path();
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    let text = SettingsFile::read_if_there(&*real::env().disk, &path).with_context(unreadable)?;
-    warn(Some(&path), &config.apply(&text).with_context(|| path.display().to_string())?);
-    Ok(())
-}
-
-/// The same for a NameServer and its data folder.
-fn apply_changed_nameserver(settings: &mut NameServerSettings, data: &Path) -> Result<()> {
-    let path = data.join(&settings.config_store_path);
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    let text = SettingsFile::read_if_there(&*real::env().disk, &path).with_context(unreadable)?;
-    warn(Some(&path), &settings.apply(&text).with_context(|| path.display().to_string())?);
-    Ok(())
-}
-
-fn apply_sets(config: &mut BrokerConfig, sets: &[String]) -> Result<()> {
-    for pair in sets {
-        warn(None, &config.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?);
-    }
-    Ok(())
-}
-
-/// What of the settings was not taken, and from which file.
-fn warn(file: Option<&PathBuf>, warnings: &[impl Display]) {
-    let from = file.map_or_else(String::new, |file| format!("{}: ", file.display()));
-    for warning in warnings {
-        tell!("warning: {from}{warning}");
-    }
-}
-
-fn checked(pair: &str) -> Result<&str, UsageError> {
-    match pair.split_once('=') {
-        Some((key, _)) if !key.trim().is_empty() => Ok(pair),
-        _ => Err(UsageError(format!("`--set {pair}` is no KEY=VALUE"))),
     }
 }

@@ -1,17 +1,37 @@
 //! Settings of a broker: the keys of RocketMQ's `broker.conf` that mean something here.
 
+/// A settings struct and its defaults from one table.
+macro_rules! settings {
+    ($(#[$outer:meta])* $table:ident; $($(#[$attribute:meta])* $name:ident: $type:ty = $default:expr;)+) => {
+        $(#[$outer])*
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase", default)]
+        pub struct $table {
+            $($(#[$attribute])* pub $name: $type,)+
+        }
+
+        impl Default for $table {
+            fn default() -> $table {
+                $table { $($name: $default,)+ }
+            }
+        }
+    };
+}
+
 mod changes;
+mod extra;
 
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::{keys, properties};
+use super::keys;
 use crate::proto::message::DelayLevels;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 pub use super::keys::SetError;
 pub use changes::{Update, UpdateError, Warning};
+pub use extra::{BrokerSettings, ExtraConfig};
 
 /// What a broker is to its group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,25 +57,11 @@ pub enum FlushDiskType {
     SyncFlush,
 }
 
-macro_rules! settings {
-    ($($(#[$attribute:meta])* $name:ident: $type:ty = $default:expr;)+) => {
-        /// Settings of a broker, with RocketMQ's keys and defaults. Times are in milliseconds, sizes in bytes, unless
-        /// a key's comment says otherwise.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[serde(rename_all = "camelCase", default)]
-        pub struct BrokerConfig {
-            $($(#[$attribute])* pub $name: $type,)+
-        }
-
-        impl Default for BrokerConfig {
-            fn default() -> BrokerConfig {
-                BrokerConfig { $($name: $default,)+ }
-            }
-        }
-    };
-}
-
 settings! {
+    /// Settings of a broker, with RocketMQ's keys and defaults. Times are in milliseconds, sizes in bytes, unless a key's
+    /// comment says otherwise. [`BrokerSettings`] holds these and the remaining keys.
+    BrokerConfig;
+
     // Who it is and where it listens.
     /// The file these settings came from, where those that a request changes are written to; by default
     /// `config/broker.properties` in the store.
@@ -300,11 +306,7 @@ impl BrokerConfig {
     pub fn to_properties(&self) -> String {
         let mut shown = self.clone();
         shown.ha_listen_port = self.ha_port();
-        let mut text = String::new();
-        for (key, value) in keys::list(&shown) {
-            properties::write(&mut text, &key, &value);
-        }
-        text
+        keys::to_properties(&shown)
     }
 
     /// The most bytes of a body: `maxMessageSize`, as far as a frame can bring the record to a consumer.

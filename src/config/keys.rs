@@ -85,6 +85,15 @@ pub fn list<S: Serialize>(settings: &S) -> Vec<(String, String)> {
     fields(settings).into_iter().map(|(key, value)| (key, text(value))).collect()
 }
 
+/// All keys with their values, `key=value` a line.
+pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
+    let mut text = String::new();
+    for (key, value) in list(settings) {
+        super::properties::write(&mut text, &key, &value);
+    }
+    text
+}
+
 /// The key that differs least from `key`, if it differs little enough to be a slip.
 pub fn nearest<'a>(key: &str, keys: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // Comparing takes the product of the lengths, and whoever sends a request chooses this one.

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::options::{group_rules, memory_window, topic_rules};
 use super::registrar::RegistrarMessage;
 use super::saved::Saved;
-use super::shared::{Settings, Shared};
+use super::shared::Shared;
 use super::topics_file::TopicsFile;
 use crate::actors::settings_file::SettingsFile;
 use crate::broker::admin::statistics::local_day;
@@ -251,13 +251,12 @@ impl State {
     async fn update_settings(&mut self, text: &str) -> Result<Update, SettingsError> {
         let shared = &self.arguments.shared;
         let current = shared.settings();
-        let mut stored = current.stored.clone();
+        let mut stored = shared.stored_settings();
         let update = stored.update(text)?;
         self.arguments.settings.save(&update.changes).await.map_err(SettingsError::NotSaved)?;
-        let config = current.config.with_runtime_keys_of(&stored);
-        shared.topics().set_rules(topic_rules(&config));
-        shared.groups().set_rules(group_rules(&config));
-        shared.set_settings(Settings { stored, ..Settings::new(config, shared.advertised, &shared.role) });
+        shared.set_stored_settings(stored);
+        shared.topics().set_rules(topic_rules(&shared.settings().config));
+        shared.groups().set_rules(group_rules(&shared.settings().config));
         shared.set_retention();
         shared.store.set_memory_window(memory_window(&shared.settings().config, &shared.env));
         if shared.settings().config.route_permission() != current.config.route_permission() {

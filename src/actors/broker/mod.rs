@@ -74,7 +74,7 @@ use crate::broker::groups::GroupTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
-use crate::config::broker::BrokerConfig;
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
 use crate::store::Opened;
 
@@ -101,8 +101,17 @@ impl BrokerHandle {
     /// # Errors
     /// Whatever keeps it from serving, named.
     pub async fn start(env: &Env, config: BrokerConfig, address: SocketAddr) -> Result<Self> {
-        let mut config = config;
-        config.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
+        BrokerHandle::start_with(env, config.into(), address).await
+    }
+
+    /// [`BrokerHandle::start`] with all settings. A wildcard `address` is narrowed to `bindAddress`.
+    ///
+    /// # Errors
+    /// Whatever keeps it from serving, named.
+    pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
+        settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
+        let BrokerSettings { mut config, mut extra } = settings;
+        let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         config.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let role = role_of(&mut config);
         if config.broker_name.is_empty() {
@@ -161,7 +170,7 @@ impl BrokerHandle {
             settings: Settings::new(config, advertised, &role),
             role,
         };
-        let shared = Arc::new(Shared::new(parts));
+        let shared = Arc::new(Shared::with_extra(parts, extra));
         let (registrar, _) = Actor::spawn_linked(None, Registrar, Arc::clone(&shared), root.get_cell()).await?;
         let arguments = KeeperArguments {
             shared: Arc::clone(&shared),

@@ -43,7 +43,7 @@ use crate::broker::send::{stamps, SendRules};
 use crate::broker::timer::{DueSecond, TimerRules};
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::{BrokerError, Effect, QueueKey};
-use crate::config::broker::{BrokerConfig, Update};
+use crate::config::broker::{BrokerConfig, BrokerSettings, ExtraConfig, Update};
 use crate::env::{Canary, ConnectionId, Env, Millis};
 use crate::nameserver::Master;
 use crate::proto::message::unique_key::UniqueKeys;
@@ -155,6 +155,8 @@ pub struct Shared {
     /// Groups, for lookups.
     pub group_directory: Arc<Directory<GroupView>>,
     settings: RwLock<Arc<Settings>>,
+    /// The keys that [`Settings`] has no field for: those in effect, and those for the next start.
+    extra: RwLock<(Arc<ExtraConfig>, ExtraConfig)>,
     topics: Mutex<TopicTable>,
     groups: Mutex<GroupTable>,
     clients: Mutex<Clients>,
@@ -212,6 +214,11 @@ pub struct Parts {
 impl Shared {
     /// A broker's shared state. [`Shared::set_actors`] comes next, before any request.
     pub fn new(parts: Parts) -> Self {
+        Shared::with_extra(parts, ExtraConfig::default())
+    }
+
+    /// The same with the settings that [`Parts`] has no field for.
+    pub(crate) fn with_extra(parts: Parts, extra: ExtraConfig) -> Self {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
         let config = &settings.config;
@@ -241,6 +248,7 @@ impl Shared {
             clients: Mutex::new(Clients::new(config.clients_max, config.subscription_expired_timeout)),
             locks: Mutex::new(locks),
             settings: RwLock::new(Arc::new(settings)),
+            extra: RwLock::new((Arc::new(extra.clone()), extra)),
             topics: Mutex::new(topics),
             groups: Mutex::new(groups),
             offsets: Mutex::new(offsets),
@@ -403,6 +411,25 @@ impl Shared {
         let mut current = self.settings.write().unwrap_or_else(PoisonError::into_inner);
         settings.send.levels = current.send.levels.clone();
         *current = Arc::new(settings);
+    }
+
+    /// The remaining settings as they are now.
+    pub fn extra(&self) -> Arc<ExtraConfig> {
+        Arc::clone(&self.extra.read().unwrap_or_else(PoisonError::into_inner).0)
+    }
+
+    /// All settings, with the values that requests have saved for the next start.
+    pub(crate) fn stored_settings(&self) -> BrokerSettings {
+        let extra = self.extra.read().unwrap_or_else(PoisonError::into_inner).1.clone();
+        BrokerSettings { config: self.settings().stored.clone(), extra }
+    }
+
+    /// Takes settings that were saved. The keys that can change at run time take effect.
+    pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
+        let running = BrokerSettings { config: self.settings().config.clone(), extra: (*self.extra()).clone() };
+        let BrokerSettings { config, extra } = running.with_runtime_keys_of(&stored);
+        self.set_settings(Settings { stored: stored.config, ..Settings::new(config, self.advertised, &self.role) });
+        *self.extra.write().unwrap_or_else(PoisonError::into_inner) = (Arc::new(extra), stored.extra);
     }
 
     /// Topics.

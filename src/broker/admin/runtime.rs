@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::broker::BrokerConfig;
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Millis, Space};
 use crate::proto::body::{DataVersion, KvTable};
 use crate::proto::message::record::{self, BodyCrc, Parsed};
@@ -16,8 +16,13 @@ use super::{json, Answer};
 
 /// 26
 pub fn broker_config(config: &BrokerConfig, version: &DataVersion) -> Answer {
+    broker_settings(&config.clone().into(), version)
+}
+
+/// 26, with all settings.
+pub(crate) fn broker_settings(settings: &BrokerSettings, version: &DataVersion) -> Answer {
     let version = GetBrokerConfigResponse { version: version.to_text().into() };
-    Ok(Response::success().with_ext(&version).with_body(config.to_properties()))
+    Ok(Response::success().with_ext(&version).with_body(settings.to_properties()))
 }
 
 /// 315

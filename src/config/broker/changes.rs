@@ -1,6 +1,9 @@
 //! How a broker's settings are changed: by a file, by the command line, by a request.
 
-use super::{BrokerConfig, SetError};
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+
+use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::{keys, properties};
 
 /// Keys that take effect at once when a request changes them; the others do at the next start.
@@ -145,63 +148,42 @@ pub enum UpdateError {
     Role(String),
 }
 
-impl BrokerConfig {
-    /// Takes every pair of a properties text; what is unknown comes back as warnings, a value that does not fit is an
-    /// error.
+impl BrokerSettings {
+    /// Takes every pair of a properties text. Unknown keys come back as warnings; a value that does not fit is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
-        let mut warnings = Vec::new();
-        for (key, value) in properties::parse(text) {
-            match self.set(&key, &value) {
-                Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
-                    warnings.push(Warning::WithoutEffect { key });
-                }
-                Err(error @ SetError::UnknownKey { .. }) => warnings.push(Warning::Unknown(error)),
-                other => other?,
-            }
-        }
-        Ok(warnings)
+        apply(self, text)
     }
 
     /// Sets one key from text.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        let changed = keys::with(self, key, value)?;
-        changed.check().map_err(|reason| SetError::BadValue {
-            key: keys::shown(key),
-            value: keys::shown(value),
-            reason,
-        })?;
-        *self = changed;
-        Ok(())
+        set(self, key, value)
     }
 
-    /// UPDATE_BROKER_CONFIG: all pairs of a properties text or none. Unknown keys are ignored, as RocketMQ does, and told.
+    /// UPDATE_BROKER_CONFIG: all pairs of a properties text or none. Unknown keys are ignored, as RocketMQ does, and reported.
     pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
-        let pairs = properties::parse(text);
-        if pairs.iter().any(|(key, _)| self.is_protected(key)) {
-            return Err(UpdateError::Protected);
-        }
-        let (mut changed, mut update) = (self.clone(), Update::default());
-        for (key, value) in pairs {
-            match changed.set(&key, &value) {
-                Ok(()) => {
-                    let counts =
-                        if RUNTIME_KEYS.contains(&key.as_str()) { &mut update.now } else { &mut update.at_next_start };
-                    counts.push(key.clone());
-                    update.changes.push((key, value));
-                }
-                Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
-                    update.ignored.push(Warning::WithoutEffect { key });
-                }
-                Err(error @ SetError::UnknownKey { .. }) => update.ignored.push(Warning::Unknown(error)),
-                Err(error) => return Err(error.into()),
-            }
-        }
-        if keys::merged(self, &changed, &STORE_KEYS) != *self {
-            return Err(UpdateError::Store);
-        }
-        changed.check_role().map_err(UpdateError::Role)?;
-        *self = changed;
-        Ok(update)
+        update(self, text)
+    }
+
+    /// These settings with the newer values of the keys that take effect at once.
+    pub fn with_runtime_keys_of(&self, newer: &BrokerSettings) -> BrokerSettings {
+        keys::merged(self, newer, RUNTIME_KEYS)
+    }
+}
+
+impl BrokerConfig {
+    /// [`BrokerSettings::apply`] for the keys of this struct.
+    pub fn apply(&mut self, text: &str) -> Result<Vec<Warning>, SetError> {
+        apply(self, text)
+    }
+
+    /// Sets one key from text.
+    pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
+        set(self, key, value)
+    }
+
+    /// [`BrokerSettings::update`] for the keys of this struct.
+    pub fn update(&mut self, text: &str) -> Result<Update, UpdateError> {
+        update(self, text)
     }
 
     /// These settings with the newer values of the keys that count at once.
@@ -213,6 +195,86 @@ impl BrokerConfig {
     pub fn is_protected(&self, key: &str) -> bool {
         key == "rocketmqHome" || key == "configBlackList" || self.config_black_list.split(';').any(|it| it == key)
     }
+}
+
+/// What the two settings structs have in common.
+trait Table: Clone + PartialEq + Serialize + DeserializeOwned {
+    fn config(&self) -> &BrokerConfig;
+    fn check_values(&self) -> Result<(), String>;
+}
+
+impl Table for BrokerConfig {
+    fn config(&self) -> &BrokerConfig {
+        self
+    }
+
+    fn check_values(&self) -> Result<(), String> {
+        self.check()
+    }
+}
+
+impl Table for BrokerSettings {
+    fn config(&self) -> &BrokerConfig {
+        &self.config
+    }
+
+    fn check_values(&self) -> Result<(), String> {
+        self.check()
+    }
+}
+
+fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
+    let mut warnings = Vec::new();
+    for (key, value) in properties::parse(text) {
+        match set(table, &key, &value) {
+            Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
+                warnings.push(Warning::WithoutEffect { key });
+            }
+            Err(error @ SetError::UnknownKey { .. }) => warnings.push(Warning::Unknown(error)),
+            other => other?,
+        }
+    }
+    Ok(warnings)
+}
+
+fn set(table: &mut impl Table, key: &str, value: &str) -> Result<(), SetError> {
+    let changed = keys::with(table, key, value)?;
+    changed.check_values().map_err(|reason| SetError::BadValue {
+        key: keys::shown(key),
+        value: keys::shown(value),
+        reason,
+    })?;
+    *table = changed;
+    Ok(())
+}
+
+fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
+    let pairs = properties::parse(text);
+    if pairs.iter().any(|(key, _)| table.config().is_protected(key)) {
+        return Err(UpdateError::Protected);
+    }
+    let (mut changed, mut update) = (table.clone(), Update::default());
+    for (key, value) in pairs {
+        match set(&mut changed, &key, &value) {
+            Ok(()) => {
+                let counts =
+                    if RUNTIME_KEYS.contains(&key.as_str()) { &mut update.now } else { &mut update.at_next_start };
+                counts.push(key.clone());
+                update.changes.push((key, value));
+            }
+            Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
+                update.ignored.push(Warning::WithoutEffect { key });
+            }
+            Err(error @ SetError::UnknownKey { .. }) => update.ignored.push(Warning::Unknown(error)),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    if keys::merged(table, &changed, &STORE_KEYS) != *table {
+        return Err(UpdateError::Store);
+    }
+    changed.config().check_role().map_err(UpdateError::Role)?;
+    *table = changed;
+    Ok(update)
 }
 
 #[cfg(test)]
@@ -283,7 +345,7 @@ mod tests {
 
     #[test]
     fn every_listed_key_exists() {
-        let known: Vec<String> = keys::list(&BrokerConfig::default()).into_iter().map(|(key, _)| key).collect();
+        let known: Vec<String> = keys::list(&BrokerSettings::default()).into_iter().map(|(key, _)| key).collect();
         for key in RUNTIME_KEYS {
             assert!(known.iter().any(|it| it == key), "{key}");
         }

@@ -5,7 +5,7 @@ use crate::actors::broker::delay;
 use crate::actors::broker::shared::Shared;
 use crate::broker::admin::progress::{progress, Progress, Wanted};
 use crate::broker::admin::queues::{asked_subscription, entries, EntryQuery};
-use crate::broker::admin::runtime::{broker_config, runtime_info, stats_data, Copies, Copy, RuntimeFacts};
+use crate::broker::admin::runtime::{broker_settings, runtime_info, stats_data, Copies, Copy, RuntimeFacts};
 use crate::broker::admin::{clients, offsets, progress as consumption, topics};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::{BrokerError, Effect};
@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering;
 /// 26
 pub fn config(call: &Call) -> Result<Response, Refused> {
     let version = call.shared.topics().version();
-    Ok(broker_config(&call.shared.settings().stored, &version)?)
+    Ok(broker_settings(&call.shared.stored_settings(), &version)?)
 }
 
 /// 28

@@ -1,0 +1,73 @@
+//! Broker settings that are no fields of [`BrokerConfig`]. Users build that struct by its fields, so it cannot grow.
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use super::BrokerConfig;
+
+settings! {
+    /// More settings of a broker. Files, flags and requests treat them like the keys of [`BrokerConfig`].
+    #[non_exhaustive]
+    ExtraConfig;
+
+    /// The address that all three ports are bound to.
+    bind_address: String = "0.0.0.0".to_owned();
+}
+
+impl ExtraConfig {
+    /// The address to listen on: `address`, or `bindAddress` if that is a wildcard. `bindAddress` names the result afterwards.
+    pub(crate) fn bind(&mut self, mut address: SocketAddr) -> Result<SocketAddr, String> {
+        if address.ip().is_unspecified() {
+            let host = &self.bind_address;
+            let ip: IpAddr = host.parse().map_err(|_| format!("bindAddress `{host}` is no IP address"))?;
+            if !ip.is_unspecified() {
+                address.set_ip(ip);
+            }
+        }
+        self.bind_address = address.ip().to_string();
+        Ok(address)
+    }
+
+    /// Checks what the types do not. The text is the reason.
+    pub(super) fn check(&self) -> Result<(), String> {
+        if self.bind_address.is_empty() {
+            return Err("bindAddress is empty; 0.0.0.0 listens on all addresses".to_owned());
+        }
+        Ok(())
+    }
+}
+
+/// All settings of a broker, for [`BrokerHandle::start_with`](crate::actors::broker::BrokerHandle::start_with).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BrokerSettings {
+    /// Most of the keys.
+    #[serde(flatten)]
+    pub config: BrokerConfig,
+    /// The other keys.
+    #[serde(flatten)]
+    pub extra: ExtraConfig,
+}
+
+impl From<BrokerConfig> for BrokerSettings {
+    fn from(config: BrokerConfig) -> BrokerSettings {
+        BrokerSettings { config, extra: ExtraConfig::default() }
+    }
+}
+
+impl BrokerSettings {
+    /// Checks what the types do not.
+    ///
+    /// # Errors
+    /// The first value that is out of range, as a sentence.
+    pub fn check(&self) -> Result<(), String> {
+        self.config.check()?;
+        self.extra.check()
+    }
+
+    /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line.
+    pub fn to_properties(&self) -> String {
+        self.config.to_properties() + &crate::config::keys::to_properties(&self.extra)
+    }
+}
