@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::config::encoding::Encoding;
 use crate::config::properties::{self, BYTES_MAX};
 use crate::env::{Disk, OpenMode};
 use crate::store::config_file::sync_names;
@@ -15,29 +16,14 @@ pub struct SettingsFile {
     path: PathBuf,
 }
 
-/// A file is written as it was read, so comments in an encoding that nobody names keep their bytes.
-enum Encoding {
-    Utf8,
-    Latin1,
-}
-
-impl Encoding {
-    fn encode(&self, text: String) -> io::Result<Vec<u8>> {
-        let byte = |c| u8::try_from(c).map_err(|_| io::Error::other(format!("it is not UTF-8 and cannot hold `{c}`")));
-        match self {
-            Encoding::Utf8 => Ok(text.into_bytes()),
-            Encoding::Latin1 => text.chars().map(byte).collect(),
-        }
-    }
-}
-
 impl SettingsFile {
     /// The file at `path`, which need not be there.
     pub fn new(disk: Arc<dyn Disk>, path: PathBuf) -> SettingsFile {
         SettingsFile { disk, path }
     }
 
-    /// The text of a settings file. One that is not UTF-8 is read as Java reads it, as Latin-1.
+    /// The text of a settings file. UTF-8 and UTF-16 with a byte order mark are recognised; other
+    /// bytes are read as Java reads them, as Latin-1.
     ///
     /// # Errors
     /// If it is not there, cannot be read, or is longer than [`BYTES_MAX`].
@@ -54,10 +40,7 @@ impl SettingsFile {
         let mut bytes = vec![0; len as usize];
         let read = file.read_at(0, &mut bytes)?;
         bytes.truncate(read);
-        Ok(match String::from_utf8(bytes) {
-            Ok(text) => (text, Encoding::Utf8),
-            Err(error) => (error.into_bytes().into_iter().map(char::from).collect(), Encoding::Latin1),
-        })
+        Encoding::decode(&bytes).map_err(io::Error::other)
     }
 
     /// The same; nothing if the file is not there.
@@ -98,15 +81,19 @@ impl SettingsFile {
         self.disk.create_dir_all(directory)?;
         sync_names(&*self.disk, directory).await?;
         let (text, encoding) = match SettingsFile::read_with_encoding(&*self.disk, &path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Encoding::Utf8),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => (String::new(), Encoding::default()),
             read => read?,
         };
-        let bytes = encoding.encode(properties::edited(&text, changes))?;
+        let encode = |text: &str| encoding.encode(text).map_err(io::Error::other);
+        let bytes = encode(&properties::edited(&text, changes))?;
+        if bytes.len() > BYTES_MAX {
+            return Err(io::Error::other(format!("it would have more than {BYTES_MAX} bytes, which no start reads")));
+        }
         self.replace(&path, &bytes).await?;
         let synced = self.disk.sync_dir(directory).await;
         if synced.is_err() {
             // Who is told of a failure goes on with the old settings, and so must the next start, as far as the disk lets it.
-            self.replace(&path, &encoding.encode(text)?).await?;
+            self.replace(&path, &encode(&text)?).await?;
             let _ = self.disk.sync_dir(directory).await;
         }
         synced
@@ -127,6 +114,9 @@ impl SettingsFile {
             self.disk.copy_permissions(path, &new)?;
         }
         file.sync().await?;
-        self.disk.rename(&new, path)
+        self.disk.rename(&new, path).inspect_err(|_| {
+            // A file that is a mount point cannot be replaced.
+            let _ = self.disk.remove_file(&new);
+        })
     }
 }

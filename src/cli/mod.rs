@@ -32,6 +32,7 @@ use std::process::ExitCode;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 
 use self::console::tell;
+use self::settings::Given;
 
 /// Something was refused or not found.
 pub const EXIT_REFUSED: u8 = 1;
@@ -75,10 +76,10 @@ struct Cli {
 enum Command {
     /// Start a NameServer and a broker in one process: all that a first try or a test needs
     #[command(verbatim_doc_comment)]
-    Up(UpArgs),
+    Up(Given<UpArgs>),
     /// Start a NameServer
     #[command(alias = "namesrv")]
-    Nameserver(NameserverArgs),
+    Nameserver(Given<NameserverArgs>),
     /// Start a broker, or promote a slave
     Broker(BrokerArgs),
     Send(send::SendArgs),
@@ -112,8 +113,8 @@ pub struct UpArgs {
     /// Folder for all data; made if missing, kept over restarts
     #[arg(long, value_name = "DIR", default_value = "./metaq-data")]
     pub data: PathBuf,
-    /// Where the NameServer listens
-    #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:9876")]
+    /// Where the NameServer listens; else 127.0.0.1:9876 if the broker is on loopback, else 0.0.0.0:9876
+    #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:9876", hide_default_value = true)]
     pub nameserver: String,
     /// Where the broker listens; its host is also the address told to clients. Old clients use the port two below too
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:10911")]
@@ -136,8 +137,8 @@ pub struct NameserverArgs {
     /// Where to listen; else `bindAddress` and `listenPort` of the settings, 0.0.0.0:9876
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
-    /// Folder for its key-value settings
-    #[arg(long, value_name = "DIR", default_value = "./metaq-data")]
+    /// Folder that holds its `namesrv` folder; else ./metaq-data if that has its files, else the home folder
+    #[arg(long, value_name = "DIR", default_value = "./metaq-data", hide_default_value = true)]
     pub data: PathBuf,
     /// Any key of namesrv.conf, as often as needed
     #[arg(long, value_name = "KEY=VALUE")]
@@ -160,10 +161,10 @@ pub struct BrokerArgs {
     /// NameServers, separated by `;`; else `namesrvAddr` of the settings, else NAMESRV_ADDR
     #[arg(short = 'n', long = "namesrv", value_name = "HOST:PORT")]
     pub nameservers: Option<String>,
-    /// Folder for its store; else `storePathRootDir` of the settings
+    /// Folder for its store; else `storePathRootDir` of the settings, else ./store if that holds a store, else $HOME/store
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// Where to listen; else `listenPort` of the settings on all addresses
+    /// Where to listen; else `bindAddress` and `listenPort` of the settings, 0.0.0.0:10911
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
     /// 0 makes it the master of its brokerName, any other a slave: short for brokerId and brokerRole

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use anyhow::{Context, Result};
 use futures::future::LocalBoxFuture;
 
 use super::console::{say, tell};
-use super::{settings, signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
+use super::settings::{self, Given};
+use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::broker::replica_group::KnownGroup;
 use crate::actors::broker::BrokerHandle;
 use crate::actors::nameserver::NameServerHandle;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
-use crate::config::nameserver::NameServerSettings;
 use crate::env::{real, Env};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
@@ -26,7 +26,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: UpArgs) -> Result<ExitCode> {
+pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
@@ -36,15 +36,15 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
         let env = real::env();
-        let nameserver_address = resolve(&args.nameserver)?;
         let broker_address = resolve(&args.broker)?;
+        let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
         let mut configs = vec![member_config(&args, broker_address, master, true)?];
         for member in (0..=args.slaves).filter(|member| *member != master) {
             configs.push(member_config(&args, broker_address, member, false)?);
         }
-        let mut settings = NameServerSettings::default();
-        settings::apply_changed_nameserver(&mut settings, &args.data)?;
+        let (root, is_new) = store_of(&configs[0].config);
+        let settings = settings::nameserver_in(&args.data)?;
         let nameserver = NameServerHandle::start(&env, settings, nameserver_address, &args.data)
             .await
             .context("the NameServer did not start")?;
@@ -61,7 +61,8 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
         if !until_in_sync(&env, broker, slaves.len()).await {
             tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows how far they are");
         }
-        print_broker(broker, &args.data);
+        print_broker(broker);
+        settings::announce_store(&root, is_new);
         for slave in slaves {
             say!("slave {}     {}", slave.shared().role.broker_id(), slave.address());
         }
@@ -71,6 +72,22 @@ pub fn up(args: UpArgs) -> Result<ExitCode> {
         nameserver.stop().await;
         Ok(code)
     })
+}
+
+/// Anybody who reaches a NameServer can change its routes, so by default it is as local as its broker.
+fn up_nameserver_address(args: &Given<UpArgs>, broker: SocketAddr) -> Result<SocketAddr> {
+    let mut address = resolve(&args.nameserver)?;
+    if !args.has("nameserver") && broker.ip().is_loopback() {
+        address.set_ip([127, 0, 0, 1].into());
+    }
+    Ok(address)
+}
+
+/// A broker's store folder, and whether its start will make a new store there.
+fn store_of(config: &BrokerConfig) -> (PathBuf, bool) {
+    let root = PathBuf::from(&config.store_path_root_dir);
+    let is_new = !settings::holds_store(&root, &config.store_path_commit_log);
+    (root, is_new)
 }
 
 /// Ports between one member of a group in one process and the next: each has three, its own, the one above for slaves and
@@ -107,17 +124,12 @@ fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
 /// The settings of a member. A slave stays one whatever `--set brokerRole` asks of its master.
 fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -> Result<BrokerSettings> {
     let data = member_data(args, id);
-    let mut config = BrokerConfig {
-        broker_name: "broker-a".to_owned(),
-        store_path_root_dir: data.display().to_string(),
-        ..BrokerConfig::default()
-    };
+    let mut config = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
     if !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    let mut settings = BrokerSettings::from(config);
-    settings::apply_changed(&mut settings, &args.set)?;
-    settings::apply_sets(&mut settings, &args.set)?;
+    let mut settings = settings::member(config, &data, &args.set)?;
+    settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
     resolve_own_names(config)?;
     config.listen_port = member_port(address, id)?;
@@ -182,22 +194,26 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 }
 
 /// `metaq nameserver`
-pub fn nameserver(args: NameserverArgs) -> Result<ExitCode> {
-    let settings = settings::nameserver(&args)?;
+pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
+    let (mut settings, data) = settings::nameserver(&args)?;
+    let listen = args.listen.as_deref().map(resolve).transpose()?;
+    if let Some(address) = listen {
+        settings::override_bind_address(&mut settings.bind_address, "--listen", address);
+        settings.listen_port = address.port();
+    }
     if args.print {
         say!("{}", settings.to_properties().trim_end());
         return Ok(ExitCode::SUCCESS);
     }
-    let address = match &args.listen {
-        Some(address) => resolve(address)?,
-        None => resolve_bind_address(&settings.bind_address, settings.listen_port)?,
-    };
+    let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
         let env = real::env();
-        let nameserver = NameServerHandle::start(&env, settings, address, &args.data).await?;
+        let kv_config = settings.kv_config_path.clone();
+        let nameserver = NameServerHandle::start(&env, settings, address, &data).await?;
         say!("nameserver  {}", nameserver.address());
+        say!("data        {}", kv_config.parent().unwrap_or(&data).display());
         say!("ready       try: metaq broker -n {}", reachable(nameserver.address()));
         stop.await?;
         nameserver.stop().await;
@@ -208,29 +224,32 @@ pub fn nameserver(args: NameserverArgs) -> Result<ExitCode> {
 /// `metaq broker`
 pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
     let mut settings = settings::broker(&args)?;
+    let config = &mut settings.config;
+    let listen = args.listen.as_deref().map(resolve).transpose()?;
+    if let Some(address) = listen {
+        settings::override_bind_address(&mut settings.extra.bind_address, "--listen", address);
+        config.listen_port = address.port();
+    }
+    config.check_ports().map_err(UsageError)?;
     if args.print {
         say!("{}", settings.to_properties().trim_end());
         return Ok(ExitCode::SUCCESS);
     }
-    let config = &mut settings.config;
-    let address = match &args.listen {
-        Some(address) => resolve(address)?,
-        None => resolve_bind_address(&settings.extra.bind_address, config.listen_port)?,
-    };
+    let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, config.listen_port), Ok)?;
     settings.extra.bind_address = address.ip().to_string();
     if args.listen.is_some() && config.broker_ip1.is_empty() && !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    config.listen_port = address.port();
     resolve_own_names(config)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
         let env = real::env();
         let nameservers = settings.config.namesrv_addr.clone();
-        let data = settings.config.store_path_root_dir.clone();
+        let (root, is_new) = store_of(&settings.config);
         let broker = BrokerHandle::start_with(&env, settings, address).await?;
-        print_broker(&broker, Path::new(&data));
+        print_broker(&broker);
+        settings::announce_store(&root, is_new);
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
             say!("ready");
@@ -261,13 +280,12 @@ async fn serve_until_stopped(members: &[BrokerHandle], stop: impl Future<Output 
     }
 }
 
-fn print_broker(broker: &BrokerHandle, data: &Path) {
+fn print_broker(broker: &BrokerHandle) {
     let old_clients = match broker.old_clients_address() {
         Some(address) => format!(" (old clients: {address})"),
         None => String::new(),
     };
     say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.advertised());
-    say!("data        {}", data.display());
 }
 
 fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
@@ -344,5 +362,25 @@ fn reachable(address: SocketAddr) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], address.port()))
     } else {
         address
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::{Cli, Command};
+
+    #[test]
+    fn op_16_the_nameserver_of_up_is_as_local_as_its_broker() {
+        for (flags, expected) in [
+            (&[][..], "127.0.0.1:9876"),
+            (&["--broker", "0.0.0.0:10911"], "0.0.0.0:9876"),
+            (&["--nameserver", "0.0.0.0:9876"], "0.0.0.0:9876"),
+        ] {
+            let Command::Up(args) = Cli::parse_from([&["metaq", "up"], flags].concat()).command else { unreachable!() };
+            assert_eq!(up_nameserver_address(&args, resolve(&args.broker).unwrap()).unwrap().to_string(), expected);
+        }
     }
 }

@@ -1,109 +1,134 @@
 //! Builds a server's settings from its files, its flags and the environment.
 
-use std::fmt::Display;
+mod given;
+mod layers;
+mod places;
+
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
+use self::layers::Layers;
+use self::places::absolute;
 use super::console::tell;
 use super::{BrokerArgs, NameserverArgs, UsageError};
-use crate::actors::settings_file::SettingsFile;
-use crate::config::broker::{BrokerRole, BrokerSettings};
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::nameserver::NameServerSettings;
-use crate::env::real;
+
+pub(super) use self::given::Given;
+pub(super) use self::places::{announce_store, holds_store};
+
+const STORE: &str = "storePathRootDir";
 
 /// The settings of `metaq broker`.
 pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
-    let mut settings = BrokerSettings::default();
+    let sets = Layers::sets(&args.set)?;
+    let mut layers = Layers::default();
     if let Some(path) = &args.config {
-        warn(Some(path), &settings.apply(&read_settings(path)?).with_context(|| path.display().to_string())?);
-        settings.config.broker_config_path = path.display().to_string();
+        layers.file(path)?;
     }
-    if let Some(data) = &args.data {
-        settings.config.store_path_root_dir = data.display().to_string();
-    }
+    let root = match (sets.last(STORE), &args.data, layers.last(STORE)) {
+        (Some(root), ..) | (None, None, Some(root)) => PathBuf::from(root),
+        (None, Some(data), _) => data.clone(),
+        (None, None, None) => places::default_store()?,
+    };
+    let mut settings = in_store(BrokerConfig::default(), &root);
     if args.config.is_none() {
-        apply_changed(&mut settings, &args.set)?;
+        layers.saved(&saved_path(&settings, &sets))?;
     }
-    let config = &mut settings.config;
+    if let Some(path) = &args.config {
+        settings.config.broker_config_path = path.display().to_string();
+        layers.remove("brokerConfigPath");
+    }
+    // Only the `-c` file can name the store, and `--data` wins over it.
+    if args.config.is_none() || args.data.is_some() {
+        layers.remove(STORE);
+    }
     if let Some(nameservers) = &args.nameservers {
-        config.namesrv_addr = nameservers.clone();
+        layers.flag("-n", "namesrvAddr", nameservers);
     }
     if let Some(id) = args.broker_id {
-        config.broker_id = id;
-        config.broker_role = match (id, config.broker_role) {
-            (0, BrokerRole::Slave) => BrokerRole::AsyncMaster,
-            (0, role) => role,
-            _ => BrokerRole::Slave,
-        };
+        layers.flag("--broker-id", "brokerId", &id.to_string());
+        if id > 0 {
+            layers.flag("--broker-id", "brokerRole", "SLAVE");
+        } else if layers.last("brokerRole") == Some("SLAVE") {
+            layers.flag("--broker-id", "brokerRole", "ASYNC_MASTER");
+        }
     }
-    apply_sets(&mut settings, &args.set)?;
-    settings.config.apply_environment(|name| std::env::var(name).ok());
+    layers.extend(sets);
+    if let ("", Ok(nameservers)) = (layers.last("namesrvAddr").unwrap_or_default(), std::env::var("NAMESRV_ADDR")) {
+        layers.flag("NAMESRV_ADDR", "namesrvAddr", &nameservers);
+    }
+    layers.apply(|key, value| settings.set(key, value))?;
     settings.config.check_role().map_err(UsageError)?;
     Ok(settings)
 }
 
-/// The settings of `metaq nameserver`.
-pub(super) fn nameserver(args: &NameserverArgs) -> Result<NameServerSettings> {
-    let mut settings = NameServerSettings::default();
-    if let Some(path) = &args.config {
-        warn(Some(path), &settings.apply(&read_settings(path)?).with_context(|| path.display().to_string())?);
-        settings.config_store_path = std::path::absolute(path).with_context(|| path.display().to_string())?;
-    } else {
-        apply_changed_nameserver(&mut settings, &args.data)?;
-    }
-    for pair in &args.set {
-        warn(None, &settings.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?);
-    }
+/// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, and `--set`.
+pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
+    let sets = Layers::sets(sets)?;
+    let mut settings = in_store(defaults, sets.last(STORE).map_or(data, Path::new));
+    let mut layers = Layers::default();
+    layers.saved(&saved_path(&settings, &sets))?;
+    layers.remove(STORE);
+    layers.extend(sets);
+    layers.apply(|key, value| settings.set(key, value))?;
     Ok(settings)
 }
 
-fn read_settings(path: &Path) -> Result<String> {
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    SettingsFile::read(&*real::env().disk, path).with_context(unreadable)
+fn in_store(config: BrokerConfig, root: &Path) -> BrokerSettings {
+    BrokerConfig { store_path_root_dir: root.display().to_string(), ..config }.into()
 }
 
-/// Takes what requests changed while the broker last ran on this store. The command line says where the store is, and
-/// wins again afterwards.
-pub(super) fn apply_changed(settings: &mut BrokerSettings, sets: &[String]) -> Result<()> {
-    let mut where_it_is = settings.clone();
-    for pair in sets {
-        where_it_is.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?;
-    }
-    let path = where_it_is.config.settings_path();
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    let text = SettingsFile::read_if_there(&*real::env().disk, &path).with_context(unreadable)?;
-    warn(Some(&path), &settings.apply(&text).with_context(|| path.display().to_string())?);
-    Ok(())
-}
-
-/// The same for a NameServer and its data folder.
-pub(super) fn apply_changed_nameserver(settings: &mut NameServerSettings, data: &Path) -> Result<()> {
-    let path = data.join(&settings.config_store_path);
-    let unreadable = || format!("settings file {} cannot be read", path.display());
-    let text = SettingsFile::read_if_there(&*real::env().disk, &path).with_context(unreadable)?;
-    warn(Some(&path), &settings.apply(&text).with_context(|| path.display().to_string())?);
-    Ok(())
-}
-
-pub(super) fn apply_sets(settings: &mut BrokerSettings, sets: &[String]) -> Result<()> {
-    for pair in sets {
-        warn(None, &settings.apply(checked(pair)?).map_err(|error| UsageError(error.to_string()))?);
-    }
-    Ok(())
-}
-
-/// What of the settings was not taken, and from which file.
-fn warn(file: Option<&PathBuf>, warnings: &[impl Display]) {
-    let from = file.map_or_else(String::new, |file| format!("{}: ", file.display()));
-    for warning in warnings {
-        tell!("warning: {from}{warning}");
+/// Where requests saved their changes while a broker without `-c` last ran on this store.
+fn saved_path(settings: &BrokerSettings, sets: &Layers) -> PathBuf {
+    match sets.last("brokerConfigPath") {
+        None | Some("") => settings.config.settings_path(),
+        Some(path) => PathBuf::from(path),
     }
 }
 
-fn checked(pair: &str) -> Result<&str, UsageError> {
-    match pair.split_once('=') {
-        Some((key, _)) if !key.trim().is_empty() => Ok(pair),
-        _ => Err(UsageError(format!("`--set {pair}` is no KEY=VALUE"))),
+/// The settings of `metaq nameserver`, with absolute paths, and its data folder.
+pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSettings, PathBuf)> {
+    let sets = Layers::sets(&args.set)?;
+    let mut settings = NameServerSettings::default();
+    let mut layers = Layers::default();
+    if let Some(path) = &args.config {
+        layers.file(path)?;
     }
+    let data = if args.has("data") {
+        args.data.clone()
+    } else {
+        places::default_nameserver_data(&args.data, sets.last("kvConfigPath").or(layers.last("kvConfigPath")))?
+    };
+    if let Some(path) = &args.config {
+        settings.config_store_path = absolute(path);
+        layers.remove("configStorePath");
+    } else {
+        layers
+            .saved(&data.join(sets.last("configStorePath").map_or(settings.config_store_path.as_path(), Path::new)))?;
+    }
+    layers.extend(sets);
+    layers.apply(|key, value| settings.set(key, value))?;
+    settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));
+    settings.config_store_path = absolute(&data.join(&settings.config_store_path));
+    Ok((settings, data))
+}
+
+/// The settings of the NameServer of `metaq up`: what requests saved in its data folder.
+pub(super) fn nameserver_in(data: &Path) -> Result<NameServerSettings> {
+    let (mut settings, mut layers) = (NameServerSettings::default(), Layers::default());
+    layers.saved(&data.join(&settings.config_store_path))?;
+    layers.apply(|key, value| settings.set(key, value))?;
+    Ok(settings)
+}
+
+/// Replaces `bindAddress` by the address that `flag` names. A `bindAddress` that loses is never dropped silently.
+pub(super) fn override_bind_address(bind_address: &mut String, flag: &str, address: SocketAddr) {
+    let ip = address.ip().to_string();
+    if ![ip.as_str(), "0.0.0.0"].contains(&bind_address.as_str()) {
+        tell!("warning: {flag} overrides bindAddress={bind_address}: listening on {ip}");
+    }
+    *bind_address = ip;
 }

@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::keys;
+use super::{keys, values};
 use crate::proto::message::DelayLevels;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
@@ -216,7 +216,7 @@ settings! {
     transaction_check_interval: u64 = 30_000;
 
     // The store.
-    /// Where everything is.
+    /// Where everything is. Unless it is named, `metaq broker` uses `$HOME/store`, or `./store` if that holds a store.
     store_path_root_dir: String = "store".to_owned();
     /// Where the commit log is; by default `commitlog` in the root.
     store_path_commit_log: String = String::new();
@@ -341,7 +341,7 @@ impl BrokerConfig {
 
     /// NameServers, each `host:port`.
     pub fn name_servers(&self) -> impl Iterator<Item = &str> {
-        self.namesrv_addr.split([';', ',']).map(str::trim).filter(|address| !address.is_empty())
+        values::addresses(&self.namesrv_addr)
     }
 
     /// Whether the whole broker may be read.
@@ -372,6 +372,14 @@ impl BrokerConfig {
             (BrokerRole::Slave, 0) => Err("a slave needs a brokerId of its own, above 0".to_owned()),
             _ => Ok(()),
         }
+    }
+
+    /// Clients and slaves need a port each. The text is the reason.
+    pub(crate) fn check_ports(&self) -> Result<(), String> {
+        if self.listen_port != 0 && self.listen_port == self.ha_listen_port {
+            return Err(format!("listenPort and haListenPort are both {}; they have to differ", self.listen_port));
+        }
+        Ok(())
     }
 
     /// What types do not say. The text is the reason.

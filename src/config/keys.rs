@@ -1,8 +1,13 @@
 //! Settings structs by the names of their keys. Serde knows the names and types, so no key is listed twice.
 
+use std::collections::BTreeSet;
+
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 use serde_json::{Map, Value};
+
+use super::apache::Server;
+use super::{properties, values};
 
 /// Why a setting was not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +31,25 @@ pub enum SetError {
         /// What is expected.
         reason: String,
     },
+    /// The key is Apache RocketMQ's, and its value asks for a feature that metaq lacks.
+    #[error("`{key}={value}` cannot be served: metaq has no {feature}; remove the key to run without it")]
+    NotOffered {
+        /// The key.
+        key: String,
+        /// The value.
+        value: String,
+        /// What metaq lacks.
+        feature: &'static str,
+    },
+    /// A request is larger than any settings file.
+    #[error("a request can have {REQUEST_KEYS_MAX} keys and {} bytes at most", properties::BYTES_MAX)]
+    TooLarge,
+}
+
+impl SetError {
+    pub(crate) fn bad_value(key: &str, value: &str, reason: String) -> SetError {
+        SetError::BadValue { key: shown(key), value: shown(value), reason }
+    }
 }
 
 fn hint(nearest: Option<&str>) -> String {
@@ -37,9 +61,76 @@ const KEY_BYTES_MAX: usize = 100;
 /// How much of a key or value an error repeats.
 const SHOWN_CHARS: usize = 200;
 
-/// The beginning of a text, for an error.
-pub(super) fn shown(text: &str) -> String {
-    text.chars().take(SHOWN_CHARS).collect()
+/// About twice as many keys as Apache RocketMQ has.
+const REQUEST_KEYS_MAX: usize = 1_200;
+
+/// The beginning of a text, for an error. Characters that cannot be seen are escaped.
+pub(crate) fn shown(text: &str) -> String {
+    let escaped = |c: char| if matches!(c, '\\' | '"' | '\'') { c.to_string() } else { c.escape_debug().to_string() };
+    text.chars().take(SHOWN_CHARS).map(escaped).collect()
+}
+
+/// The last entry of each key, which is the one that counts, in their order.
+pub(crate) fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    entries.reverse();
+    entries.retain(|entry| seen.insert(key(entry).clone()));
+    entries.reverse();
+    entries
+}
+
+/// The pairs of a properties text that count.
+///
+/// # Errors
+/// If one asks for a feature that metaq lacks. That comes first: it explains why other values do not fit.
+pub(super) fn pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
+    let pairs = last_of_each(properties::parse(text), |(key, _)| key);
+    pairs.iter().try_for_each(|(key, value)| offered(server, key, value))?;
+    Ok(pairs)
+}
+
+/// [`pairs`] of a request, whose size bounds the work it causes.
+pub(super) fn requested_pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
+    if text.len() > properties::BYTES_MAX {
+        return Err(SetError::TooLarge);
+    }
+    Some(pairs(server, text)?).filter(|pairs| pairs.len() <= REQUEST_KEYS_MAX).ok_or(SetError::TooLarge)
+}
+
+/// `settings` with one checked value replaced; `None` for a key of Apache's that has no effect with this value.
+pub(super) fn changed<S: Serialize + DeserializeOwned>(
+    settings: &S,
+    server: Server,
+    key: &str,
+    value: &str,
+) -> Result<Option<S>, SetError> {
+    offered(server, key, value)?;
+    let refusable = || server.refused().map(|refused| refused.key);
+    if refusable().chain(server.harmless()).any(|listed| listed == key) {
+        return Ok(None);
+    }
+    let changed = with(settings, key, value).map_err(|error| match error {
+        SetError::UnknownKey { key: shown, nearest: served } => {
+            let mut candidates: Vec<&str> = refusable().collect();
+            candidates.extend(served.as_deref());
+            SetError::UnknownKey { key: shown, nearest: nearest(key, candidates.into_iter()).map(str::to_owned) }
+        }
+        other => other,
+    })?;
+    values::check(key, value).map_err(|reason| SetError::bad_value(key, value, reason))?;
+    Ok(Some(changed))
+}
+
+/// Whether a server accepts this key of Apache's with any value.
+pub(crate) fn is_harmless(key: &str) -> bool {
+    Server::Broker.harmless().chain(Server::NameServer.harmless()).any(|listed| listed == key)
+}
+
+fn offered(server: Server, key: &str, value: &str) -> Result<(), SetError> {
+    match server.refused().find(|refused| refused.key == key && !refused.accepts(value)) {
+        Some(refused) => Err(SetError::NotOffered { key: shown(key), value: shown(value), feature: refused.feature }),
+        None => Ok(()),
+    }
 }
 
 /// `settings` with one value replaced.
@@ -49,7 +140,7 @@ pub fn with<S: Serialize + DeserializeOwned>(settings: &S, key: &str, value: &st
         let nearest = nearest(key, fields.keys().map(String::as_str)).map(str::to_owned);
         return Err(SetError::UnknownKey { key: shown(key), nearest });
     };
-    let bad = |reason: String| SetError::BadValue { key: shown(key), value: shown(value), reason };
+    let bad = |reason: String| SetError::bad_value(key, value, reason);
     let trimmed = value.trim();
     *field = match field {
         Value::Bool(_) if trimmed.eq_ignore_ascii_case("true") => Value::Bool(true),
@@ -89,7 +180,7 @@ pub fn list<S: Serialize>(settings: &S) -> Vec<(String, String)> {
 pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
     let mut text = String::new();
     for (key, value) in list(settings) {
-        super::properties::write(&mut text, &key, &value);
+        properties::write(&mut text, &key, &value);
     }
     text
 }

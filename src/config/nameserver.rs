@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::apache::Server;
 use super::keys::{self, SetError};
-use super::properties;
+use super::values;
 
 /// Settings of a NameServer, with RocketMQ's keys where it has them. Relative paths count from the data directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,9 +93,9 @@ impl NameServerSettings {
     /// warned of, a value that does not fit is an error.
     pub fn apply(&mut self, text: &str) -> Result<Vec<SetError>, SetError> {
         let mut unknown = Vec::new();
-        for (key, value) in properties::parse(text) {
-            match keys::with(self, &key, &value) {
-                Ok(changed) => *self = changed,
+        for (key, value) in keys::pairs(Server::NameServer, text)? {
+            match self.set(&key, &value) {
+                Ok(()) => {}
                 Err(error @ SetError::UnknownKey { .. }) => unknown.push(error),
                 Err(error) => return Err(error),
             }
@@ -102,22 +103,35 @@ impl NameServerSettings {
         Ok(unknown)
     }
 
+    /// Sets one key from text.
+    pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
+        if let Some(changed) = keys::changed(self, Server::NameServer, key, value)? {
+            *self = changed;
+        }
+        Ok(())
+    }
+
     /// True if no request may change `key`.
     pub fn protects(&self, key: &str) -> bool {
         let listed = || self.config_black_list.split(';').any(|listed| listed.trim() == key);
-        key == "rocketmqHome" || key == "configBlackList" || listed()
+        key == "rocketmqHome" || key == "configBlackList" || values::is_path(key) || listed()
     }
 
     /// These settings changed by the body of UPDATE_NAMESRV_CONFIG, a properties text. Unknown keys are ignored, as in
     /// RocketMQ. With them come the keys and values that were taken.
     pub fn changed_by(&self, text: &str) -> Result<(Self, Vec<(String, String)>), ChangeError> {
         let (mut changed, mut changes) = (self.clone(), Vec::new());
-        for (key, value) in properties::parse(text) {
+        for (key, value) in keys::requested_pairs(Server::NameServer, text)? {
             if self.protects(&key) {
                 return Err(ChangeError::Protected);
             }
-            match keys::with(&changed, &key, &value) {
-                Ok(with) => {
+            match keys::changed(&changed, Server::NameServer, &key, &value) {
+                Ok(None) => {}
+                Ok(Some(with)) => {
+                    if with != changed {
+                        values::check_requested(&key, &value)
+                            .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
+                    }
                     changed = with;
                     changes.push((key, value));
                 }
@@ -130,11 +144,7 @@ impl NameServerSettings {
 
     /// All settings as a properties text.
     pub fn to_properties(&self) -> String {
-        let mut text = String::new();
-        for (key, value) in keys::list(self) {
-            properties::write(&mut text, &key, &value);
-        }
-        text
+        keys::to_properties(self)
     }
 }
 

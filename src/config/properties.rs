@@ -1,31 +1,51 @@
 //! Java's properties format, in which `broker.conf` and `namesrv.conf` are written.
 //!
 //! `key=value`, `key:value` or `key value`, one a line; `#` and `!` begin comments; a backslash at a line's end joins it
-//! with the next one; `\t`, `\n`, `\r`, `\f`, `\uXXXX` and a backslash before any other character are escapes.
+//! with the next one; `\t`, `\n`, `\r`, `\f`, `\uXXXX` and a backslash before any other character are escapes. A line
+//! ends with LF, CR LF or CR.
+
+use std::ops::Range;
 
 /// Most bytes of a properties file that are read.
 pub const BYTES_MAX: usize = 1 << 20;
 
 /// The pairs of a text in order, repeated keys included (the last one counts). Lines without a key are left out.
 pub fn parse(text: &str) -> Vec<(String, String)> {
-    let mut pairs = Vec::new();
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        let line = line.trim_start();
-        if line.is_empty() || line.starts_with(['#', '!']) {
+    pairs(text).into_iter().map(|pair| (pair.key, pair.value)).collect()
+}
+
+/// A key, its value, and their place in a text.
+pub(crate) struct Pair {
+    pub key: String,
+    pub value: String,
+    /// The line it begins in, from 1.
+    pub line: usize,
+    /// Its lines with their line ends.
+    bytes: Range<usize>,
+}
+
+/// [`parse`] with the place of each pair.
+pub(crate) fn pairs(text: &str) -> Vec<Pair> {
+    let (mut pairs, mut at) = (Vec::new(), 0);
+    let mut lines = lines(text).zip(1..);
+    while let Some((first, line)) = lines.next() {
+        let start = at;
+        at += first.len();
+        // Files that were concatenated have a byte order mark in the middle.
+        let first = without_end(first).trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+        if first.is_empty() || first.starts_with(['#', '!']) {
             continue;
         }
-        let mut logical = line.to_owned();
+        let mut logical = first.to_owned();
         while ends_in_continuation(&logical) {
             logical.pop();
-            match lines.next() {
-                Some(next) => logical.push_str(next.trim_start()),
-                None => break,
-            }
+            let Some((next, _)) = lines.next() else { break };
+            at += next.len();
+            logical.push_str(without_end(next).trim_start());
         }
         let (key, value) = split(&logical);
         if !key.is_empty() {
-            pairs.push((unescape(key), unescape(value)));
+            pairs.push(Pair { key: unescape(key), value: unescape(value), line, bytes: start..at });
         }
     }
     pairs
@@ -55,16 +75,17 @@ pub fn edited(text: &str, changes: &[(String, String)]) -> String {
     for (key, value) in changes {
         let mut pair = String::new();
         write(&mut pair, key, value);
-        match last_lines_of(&out, key) {
-            Some(lines) => {
-                let end = if out[lines.clone()].ends_with("\r\n") { "\r\n" } else { "\n" };
+        match pairs(&out).into_iter().rfind(|old| old.key == *key) {
+            Some(Pair { bytes, .. }) => {
+                let old = &out[bytes.clone()];
+                let end = Some(&old[without_end(old).len()..]).filter(|end| !end.is_empty()).unwrap_or("\n");
                 pair.truncate(pair.len() - 1);
-                out.replace_range(lines, &(pair + end));
+                pair.push_str(end);
+                out.replace_range(bytes, &pair);
             }
             None => {
                 // A backslash at the end would join the new pair to the last one.
-                let joins =
-                    out.split_inclusive('\n').next_back().is_some_and(|last| ends_in_continuation(without_end(last)));
+                let joins = lines(&out).last().is_some_and(|last| ends_in_continuation(without_end(last)));
                 if !out.is_empty() && !out.ends_with('\n') {
                     out.push('\n');
                 }
@@ -78,32 +99,20 @@ pub fn edited(text: &str, changes: &[(String, String)]) -> String {
     out
 }
 
-/// The bytes of the last pair with this key, its line end and the lines it goes on in included.
-fn last_lines_of(text: &str, key: &str) -> Option<std::ops::Range<usize>> {
-    let mut found = None;
-    let mut at = 0;
-    let mut lines = text.split_inclusive('\n');
-    while let Some(line) = lines.next() {
-        let start = at;
-        at += line.len();
-        let mut logical = without_end(line).trim_start().to_owned();
-        if logical.is_empty() || logical.starts_with(['#', '!']) {
-            continue;
-        }
-        while ends_in_continuation(&logical) {
-            logical.pop();
-            let Some(next) = lines.next() else { break };
-            at += next.len();
-            logical.push_str(without_end(next).trim_start());
-        }
-        if unescape(split(&logical).0) == key {
-            found = Some(start..at);
-        }
-    }
-    found
+/// The lines of a text, each with its line end.
+fn lines(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let end = match text.find(['\r', '\n']) {
+            Some(at) if text[at..].starts_with("\r\n") => at + 2,
+            Some(at) => at + 1,
+            None => text.len(),
+        };
+        let (line, rest) = text.split_at(end);
+        text = rest;
+        (!line.is_empty()).then_some(line)
+    })
 }
 
-/// As [`str::lines`] sees a line.
 fn without_end(line: &str) -> &str {
     let line = line.strip_suffix('\n').unwrap_or(line);
     line.strip_suffix('\r').unwrap_or(line)
@@ -141,15 +150,24 @@ fn unescape(text: &str) -> String {
             Some('r') => out.push('\r'),
             Some('f') => out.push('\u{c}'),
             Some('u') => {
-                let digits: String = rest.by_ref().take(4).collect();
-                let unit = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
-                out.push(unit.unwrap_or(char::REPLACEMENT_CHARACTER));
+                // A character beyond the first plane is two escapes.
+                let mut units = vec![code_unit(&mut rest)];
+                while let Some(next) = rest.as_str().strip_prefix("\\u") {
+                    rest = next.chars();
+                    units.push(code_unit(&mut rest));
+                }
+                out.push_str(&String::from_utf16_lossy(&units));
             }
             Some(other) => out.push(other),
             None => {}
         }
     }
     out
+}
+
+/// The four digits of a `\u` escape; the replacement character if they are no number.
+fn code_unit(rest: &mut std::str::Chars<'_>) -> u16 {
+    u16::from_str_radix(&rest.take(4).collect::<String>(), 16).unwrap_or(0xfffd)
 }
 
 #[cfg(test)]
@@ -181,7 +199,8 @@ mod tests {
         assert_eq!(parse("a=\\u12"), [("a".to_owned(), "\u{12}".to_owned())]);
         assert_eq!(parse("a=\\"), [("a".to_owned(), String::new())]);
         assert_eq!(parse("\\=b"), [("=b".to_owned(), String::new())]);
-        assert_eq!(parse("\u{feff}"), [("\u{feff}".to_owned(), String::new())]);
+        assert_eq!(parse("\u{feff}"), []);
+        assert_eq!(parse("a=\\ud83d\\ude00\\u0041"), [("a".to_owned(), "😀A".to_owned())]);
     }
 
     fn change(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
@@ -202,7 +221,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn an_edit_changes_one_key(text in "([ab=:#! 12\\\\]|\r\n|\n){0,60}", value in "[a-z\\\\ =#]{0,8}") {
+        fn an_edit_changes_one_key(text in "([ab=:#! 12\\\\]|\r|\n){0,60}", value in "[a-z\\\\ =#]{0,8}") {
             let after = parse(&edited(&text, &change(&[("a", &value)])));
             let last = |pairs: &[(String, String)], wanted: &str| {
                 pairs.iter().rev().find(|(key, _)| key == wanted).map(|(_, value)| value.clone())

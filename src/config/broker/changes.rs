@@ -4,7 +4,8 @@ use serde::de::DeserializeOwned;
 use serde::Serialize;
 
 use super::{BrokerConfig, BrokerSettings, SetError};
-use crate::config::{keys, properties};
+use crate::config::apache::Server;
+use crate::config::{keys, values};
 
 /// Keys that take effect at once when a request changes them; the others do at the next start.
 const RUNTIME_KEYS: &[&str] = &[
@@ -52,41 +53,12 @@ const RUNTIME_KEYS: &[&str] = &[
 const STORE_KEYS: [&str; 4] =
     ["storePathRootDir", "storePathCommitLog", "mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
 
-/// RocketMQ's keys that tune what this broker does not have: thread pools, its locks, its buffers. They are taken
-/// without effect, so that an existing `broker.conf` starts.
-const WITHOUT_EFFECT: [&str; 24] = [
-    "rocketmqHome",
-    "sendMessageThreadPoolNums",
-    "pullMessageThreadPoolNums",
-    "queryMessageThreadPoolNums",
-    "adminBrokerThreadPoolNums",
-    "clientManageThreadPoolNums",
-    "consumerManageThreadPoolNums",
-    "heartbeatThreadPoolNums",
-    "endTransactionThreadPoolNums",
-    "serverWorkerThreads",
-    "serverSelectorThreads",
-    "serverCallbackExecutorThreads",
-    "useReentrantLockWhenPutMessage",
-    "waitTimeMillsInSendQueue",
-    "brokerFastFailureEnable",
-    "osPageCacheBusyTimeOutMills",
-    "transientStorePoolEnable",
-    "transientStorePoolSize",
-    "warmMapedFileEnable",
-    "transferMsgByHeap",
-    "flushCommitLogLeastPages",
-    "flushIntervalConsumeQueue",
-    "flushCommitLogThoroughInterval",
-    "fastFailIfNoBufferInStorePool",
-];
-
 /// Something in a settings text that was not taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Warning {
     /// The key means nothing here, perhaps because of a slip.
     Unknown(SetError),
-    /// The key belongs to RocketMQ and has no effect here.
+    /// The key belongs to RocketMQ and has no effect here. Only the response to a request reports it.
     WithoutEffect {
         /// The key.
         key: String,
@@ -156,7 +128,7 @@ impl BrokerSettings {
 
     /// Sets one key from text.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        set(self, key, value)
+        set(self, key, value).map(drop)
     }
 
     /// UPDATE_BROKER_CONFIG: all pairs of a properties text or none. Unknown keys are ignored, as RocketMQ does, and reported.
@@ -178,7 +150,7 @@ impl BrokerConfig {
 
     /// Sets one key from text.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
-        set(self, key, value)
+        set(self, key, value).map(drop)
     }
 
     /// [`BrokerSettings::update`] for the keys of this struct.
@@ -193,7 +165,12 @@ impl BrokerConfig {
 
     /// Whether no request may change the key.
     pub fn is_protected(&self, key: &str) -> bool {
-        key == "rocketmqHome" || key == "configBlackList" || self.config_black_list.split(';').any(|it| it == key)
+        let listed = self.config_black_list.split(';').any(|it| it.trim() == key);
+        // The store's paths are refused only if they change.
+        listed
+            || key == "rocketmqHome"
+            || key == "configBlackList"
+            || (values::is_path(key) && !STORE_KEYS.contains(&key))
     }
 }
 
@@ -225,46 +202,42 @@ impl Table for BrokerSettings {
 
 fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
     let mut warnings = Vec::new();
-    for (key, value) in properties::parse(text) {
+    for (key, value) in keys::pairs(Server::Broker, text)? {
         match set(table, &key, &value) {
-            Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
-                warnings.push(Warning::WithoutEffect { key });
-            }
+            Ok(_) => {}
             Err(error @ SetError::UnknownKey { .. }) => warnings.push(Warning::Unknown(error)),
-            other => other?,
+            Err(error) => return Err(error),
         }
     }
     Ok(warnings)
 }
 
-fn set(table: &mut impl Table, key: &str, value: &str) -> Result<(), SetError> {
-    let changed = keys::with(table, key, value)?;
-    changed.check_values().map_err(|reason| SetError::BadValue {
-        key: keys::shown(key),
-        value: keys::shown(value),
-        reason,
-    })?;
-    *table = changed;
-    Ok(())
+/// Returns the table as it was before; `None` for a key without effect.
+fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, SetError> {
+    let Some(changed) = keys::changed(table, Server::Broker, key, value)? else { return Ok(None) };
+    changed.check_values().map_err(|reason| SetError::bad_value(key, value, reason))?;
+    Ok(Some(std::mem::replace(table, changed)))
 }
 
 fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
-    let pairs = properties::parse(text);
+    let pairs = keys::requested_pairs(Server::Broker, text)?;
     if pairs.iter().any(|(key, _)| table.config().is_protected(key)) {
         return Err(UpdateError::Protected);
     }
     let (mut changed, mut update) = (table.clone(), Update::default());
     for (key, value) in pairs {
         match set(&mut changed, &key, &value) {
-            Ok(()) => {
+            Ok(Some(before)) => {
+                if before != changed {
+                    values::check_requested(&key, &value)
+                        .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
+                }
                 let counts =
                     if RUNTIME_KEYS.contains(&key.as_str()) { &mut update.now } else { &mut update.at_next_start };
                 counts.push(key.clone());
                 update.changes.push((key, value));
             }
-            Err(SetError::UnknownKey { .. }) if WITHOUT_EFFECT.contains(&key.as_str()) => {
-                update.ignored.push(Warning::WithoutEffect { key });
-            }
+            Ok(None) => update.ignored.push(Warning::WithoutEffect { key }),
             Err(error @ SetError::UnknownKey { .. }) => update.ignored.push(Warning::Unknown(error)),
             Err(error) => return Err(error.into()),
         }
@@ -273,6 +246,9 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
         return Err(UpdateError::Store);
     }
     changed.config().check_role().map_err(UpdateError::Role)?;
+    if let Some((key, value)) = update.changes.iter().find(|(key, _)| key == "listenPort" || key == "haListenPort") {
+        changed.config().check_ports().map_err(|reason| SetError::bad_value(key, value, reason))?;
+    }
     *table = changed;
     Ok(update)
 }
@@ -293,14 +269,7 @@ mod tests {
         assert_eq!(config.flush_disk_type, FlushDiskType::SyncFlush);
         assert_eq!((config.listen_port, config.ha_port()), (10921, 10922));
         let warnings: Vec<String> = warnings.iter().map(Warning::to_string).collect();
-        assert_eq!(
-            warnings,
-            [
-                "setting `sendMessageThreadPoolNums` has no effect here",
-                "unknown setting `brokername`, did you mean `brokerName`?",
-                "unknown setting `qqqq`",
-            ]
-        );
+        assert_eq!(warnings, ["unknown setting `brokername`, did you mean `brokerName`?", "unknown setting `qqqq`",]);
     }
 
     #[test]
@@ -348,9 +317,6 @@ mod tests {
         let known: Vec<String> = keys::list(&BrokerSettings::default()).into_iter().map(|(key, _)| key).collect();
         for key in RUNTIME_KEYS {
             assert!(known.iter().any(|it| it == key), "{key}");
-        }
-        for key in WITHOUT_EFFECT {
-            assert!(!known.iter().any(|it| it == key), "{key}");
         }
     }
 }

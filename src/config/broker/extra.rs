@@ -1,10 +1,11 @@
 //! Broker settings that are no fields of [`BrokerConfig`]. Users build that struct by its fields, so it cannot grow.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
 use super::BrokerConfig;
+use crate::config::{keys, values};
 
 settings! {
     /// More settings of a broker. Files, flags and requests treat them like the keys of [`BrokerConfig`].
@@ -20,7 +21,7 @@ impl ExtraConfig {
     pub(crate) fn bind(&mut self, mut address: SocketAddr) -> Result<SocketAddr, String> {
         if address.ip().is_unspecified() {
             let host = &self.bind_address;
-            let ip: IpAddr = host.parse().map_err(|_| format!("bindAddress `{host}` is no IP address"))?;
+            let ip = values::ip(host).ok_or_else(|| format!("bindAddress `{host}` is no IP address"))?;
             if !ip.is_unspecified() {
                 address.set_ip(ip);
             }
@@ -68,6 +69,6 @@ impl BrokerSettings {
 
     /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line.
     pub fn to_properties(&self) -> String {
-        self.config.to_properties() + &crate::config::keys::to_properties(&self.extra)
+        self.config.to_properties() + &keys::to_properties(&self.extra)
     }
 }

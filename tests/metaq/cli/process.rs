@@ -63,7 +63,7 @@ impl Process {
         Process::spawn(shell)
     }
 
-    fn spawn(mut command: Command) -> Process {
+    pub fn spawn(mut command: Command) -> Process {
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let (sender, lines) = channel();
         forward(child.stdout.take().unwrap(), sender.clone());

@@ -1,0 +1,142 @@
+//! Apache RocketMQ's keys that metaq does not serve.
+//!
+//! Each of Apache's keys is in one of three lists. A served key is a field of a settings struct. A key in [`harmless`] is
+//! accepted with any value. A key in the tables here is refused unless it has its default, because access, roles, file
+//! formats or delivery depend on it.
+
+mod harmless;
+
+/// The server whose settings are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Server {
+    Broker,
+    NameServer,
+}
+
+/// A key that asks for something metaq lacks.
+pub(super) struct Refused {
+    pub key: &'static str,
+    /// The values that ask for nothing, Apache's default first.
+    pub accepted: &'static [&'static str],
+    /// Completes "metaq has no".
+    pub feature: &'static str,
+}
+
+impl Refused {
+    pub(super) fn accepts(&self, value: &str) -> bool {
+        self.accepted.iter().any(|accepted| accepted.eq_ignore_ascii_case(value.trim()))
+    }
+}
+
+const fn unless(key: &'static str, accepted: &'static [&'static str], feature: &'static str) -> Refused {
+    Refused { key, accepted, feature }
+}
+
+/// Java reads an empty value as `false`.
+const OFF: &[&str] = &["false", ""];
+const ON: &[&str] = &["true"];
+const EMPTY: &[&str] = &[""];
+
+const BOTH: &[Refused] = &[
+    // In permissive mode Apache serves plain connections too, so that mode protects nothing.
+    unless("tls.server.mode", &["permissive", "disabled"], "TLS"),
+    unless("tlsMode", &["permissive", "disabled"], "TLS"),
+    unless("tls.enable", OFF, "TLS"),
+    unless("useTLS", OFF, "TLS"),
+    unless("tls.server.need.client.auth", &["none", ""], "TLS"),
+    unless("tls.server.authClient", OFF, "TLS"),
+    unless("tls.client.authServer", OFF, "TLS"),
+    unless("socksProxyConfig", &["{}", ""], "SOCKS client"),
+    unless("metricsExporterType", &["DISABLE", ""], "metrics exporter"),
+];
+
+const NAME_SERVER: &[Refused] = &[
+    unless("enableControllerInNamesrv", OFF, "controller"),
+    unless("clusterTest", OFF, "route lookup in another environment"),
+];
+
+const BROKER: &[Refused] = &[
+    // Access.
+    unless("aclEnable", OFF, "access control"),
+    unless("authenticationEnabled", OFF, "access control"),
+    unless("authorizationEnabled", OFF, "access control"),
+    unless("enableRegisterProducer", ON, "switch against new producers"),
+    unless("enableCreateSysGroup", ON, "switch against new system groups"),
+    unless("allowRecallWhenBrokerNotWriteable", ON, "switch against recalls on a read-only broker"),
+    // Roles and replication.
+    unless("enableControllerMode", OFF, "controller mode"),
+    unless("enableDLegerCommitLog", OFF, "DLedger replication"),
+    unless("enableSlaveActingMaster", OFF, "mode in which a slave acts as master"),
+    unless("allAckInSyncStateSet", OFF, "sync state set (inSyncReplicas sets how many copies a send waits for)"),
+    unless("duplicationEnable", OFF, "external replication"),
+    unless("lockInStrictMode", OFF, "queue locks that a quorum of replicas grants"),
+    unless("brokerConfigPaths", EMPTY, "broker container"),
+    unless("fetchNamesrvAddrByAddressServer", OFF, "NameServer discovery (list the NameServers in namesrvAddr)"),
+    unless("fetchNameSrvAddrByDnsLookup", OFF, "NameServer discovery (list the NameServers in namesrvAddr)"),
+    // File formats.
+    unless("storeType", &["default"], "RocksDB store"),
+    unless("configManagerVersion", &["v1"], "RocksDB store"),
+    unless("rocksdbCQDoubleWriteEnable", OFF, "RocksDB store"),
+    unless("timerRocksDBEnable", OFF, "RocksDB store"),
+    unless("transRocksDBEnable", OFF, "RocksDB store"),
+    unless("indexRocksDBEnable", OFF, "RocksDB store"),
+    unless("messageStorePlugIn", EMPTY, "store plugins or tiered storage"),
+    unless("readOnlyCommitLogStorePaths", EMPTY, "commit log in several folders"),
+    unless("enableLmq", OFF, "light message queues"),
+    unless("enableMultiDispatch", OFF, "light message queues"),
+    unless("enableConsumeQueueExt", OFF, "consume queue extension files"),
+    unless("enabledAppendPropCRC", OFF, "checksum over message properties"),
+    unless("forceVerifyPropCRC", OFF, "checksum over message properties"),
+    unless("timerPrecisionMs", &["1000"], "timer precision other than one second"),
+    // Delivery.
+    unless("timerStopEnqueue", OFF, "switch that pauses the timer"),
+    unless("timerStopDequeue", OFF, "switch that pauses the timer"),
+    unless("defaultMessageRequestMode", &["PULL"], "POP consumption"),
+    unless("filterServerNums", &["0"], "filter servers"),
+];
+
+impl Server {
+    /// The keys that are refused unless they have their default.
+    pub(super) fn refused(self) -> impl Iterator<Item = &'static Refused> {
+        let own = match self {
+            Server::Broker => BROKER,
+            Server::NameServer => NAME_SERVER,
+        };
+        own.iter().chain(BOTH)
+    }
+
+    /// The keys that are accepted with any value and have no effect.
+    pub(super) fn harmless(self) -> impl Iterator<Item = &'static str> {
+        let own = match self {
+            Server::Broker => harmless::BROKER,
+            Server::NameServer => harmless::NAME_SERVER,
+        };
+        own.iter().chain(harmless::BOTH).flat_map(|group| group.split_ascii_whitespace())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::config::broker::BrokerSettings;
+    use crate::config::keys;
+    use crate::config::nameserver::NameServerSettings;
+
+    #[test]
+    fn op_1_no_key_is_in_two_lists() {
+        for (server, served) in [
+            (Server::Broker, keys::list(&BrokerSettings::default())),
+            (Server::NameServer, keys::list(&NameServerSettings::default())),
+        ] {
+            let mut seen: BTreeSet<&str> = served.iter().map(|(key, _)| key.as_str()).collect();
+            for key in server.refused().map(|refused| refused.key) {
+                assert!(seen.insert(key), "{key}");
+            }
+            for key in server.harmless() {
+                assert!(seen.insert(key), "{key}");
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Checks of single values that their types do not make: addresses, paths, lengths and limits.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+/// The longest value. With it, all keys together fit a settings file.
+const VALUE_BYTES_MAX: usize = 16 << 10;
+/// The longest path that Linux takes.
+const PATH_BYTES_MAX: usize = 4095;
+/// The longest host name in DNS. Values that are stored with every message get no more either.
+const NAME_BYTES_MAX: usize = 253;
+const WEEK_MS: u64 = 7 * 24 * 3_600_000;
+
+/// Keys that name a file or folder. No request may point them elsewhere.
+const PATHS: [&str; 6] = [
+    "storePathRootDir",
+    "storePathCommitLog",
+    "brokerConfigPath",
+    "filterModulesDir",
+    "kvConfigPath",
+    "configStorePath",
+];
+
+/// Limits at which 0 would make a server refuse all work of one kind.
+const POSITIVE: &[&str] = &[
+    "sessionsMax",
+    "inFlightBytesPerSession",
+    "inFlightBytesPerBroker",
+    "inFlightRequestBytesPerBroker",
+    "parkedPullsMax",
+    "topicsMax",
+    "groupsMax",
+    "clientsMax",
+    "locksMax",
+    "offsetsMax",
+    "halfMessagesMax",
+    "deduplicationMaxKeys",
+    "maxTransferCountOnMessageInMemory",
+    "maxTransferBytesOnMessageInMemory",
+    "maxTransferCountOnMessageInDisk",
+    "maxTransferBytesOnMessageInDisk",
+    "haTransferBatchSize",
+    "maxHaTransferByteInSecond",
+    "registerBrokerTimeoutMills",
+    "maxBrokers",
+    "maxRouteEntries",
+    "maxKvConfigEntries",
+];
+
+/// Sizes that RocketMQ's files and frames hold in a signed 32-bit number.
+const SIZES: [&str; 2] = ["mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
+
+/// Whether the key names a file or folder.
+pub(super) fn is_path(key: &str) -> bool {
+    PATHS.contains(&key)
+}
+
+/// Checks the value of a served key. The error is the reason.
+pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
+    let bytes_max = match key {
+        "regionId" | "msgTraceTopicName" => NAME_BYTES_MAX,
+        _ if is_path(key) => PATH_BYTES_MAX,
+        _ => VALUE_BYTES_MAX,
+    };
+    if value.len() > bytes_max {
+        return Err(format!("it has {} bytes, and the limit is {bytes_max}", value.len()));
+    }
+    let value = value.trim();
+    // A malformed `\u` escape is read as the replacement character.
+    if value.contains(|c: char| (c.is_control() && (c != '\t' || is_path(key))) || c == char::REPLACEMENT_CHARACTER) {
+        return Err("it contains a control character or a malformed escape; write a backslash as `\\\\`".to_owned());
+    }
+    let number = value.parse::<u64>().ok();
+    let reason = match key {
+        "storePathRootDir" | "kvConfigPath" | "configStorePath" if value.is_empty() => "a path is expected",
+        "namesrvAddr" if !addresses(value).all(is_host_and_port) => "HOST:PORT is expected, several separated by `;`",
+        "haMasterAddress" if !value.is_empty() && !is_host_and_port(value) => "HOST:PORT is expected",
+        "bindAddress" if !is_host(value) => "an IP address or a host name is expected, without a port",
+        "brokerIP1" | "brokerIP2" if !value.is_empty() && !is_host(value) => {
+            "an IP address or a host name is expected, without a port"
+        }
+        "brokerIP1" | "brokerIP2" if ip(value).is_some_and(|ip| ip.is_unspecified()) => {
+            "it is a wildcard, which nobody can connect to"
+        }
+        "deduplicationWindowMs" if number > Some(WEEK_MS) => "the longest window is a week, 604800000",
+        _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",
+        _ if SIZES.contains(&key) && number > Some(i32::MAX as u64) => "it has to be below 2 GiB",
+        _ => return Ok(()),
+    };
+    Err(reason.to_owned())
+}
+
+/// The further check of a value that a request changes. A start looks up these hosts and binds to `bindAddress`. A request
+/// cannot try that, so it may only save what cannot fail there.
+pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
+    let value = value.trim();
+    let reason = match key {
+        "bindAddress" if !ip(value).is_some_and(|ip| ip.is_unspecified() || ip.is_loopback()) => {
+            "a request can only set a loopback or wildcard address; set others in the settings file"
+        }
+        "brokerIP1" | "brokerIP2" if !value.is_empty() && ip(value).is_none() => {
+            "a request can only set an IP address; set a host name in the settings file"
+        }
+        _ => return Ok(()),
+    };
+    Err(reason.to_owned())
+}
+
+/// Why a value probably does not mean what its author thinks. RocketMQ takes all of these literally too.
+pub(crate) fn doubt(key: &str, value: &str) -> Option<&'static str> {
+    let value = value.trim();
+    let has_drive = matches!(value.as_bytes(), [letter, b':', ..] if letter.is_ascii_alphabetic());
+    Some(if [" #", "\t#", " //", " !"].iter().any(|comment| value.contains(comment)) {
+        "a comment needs a line of its own; this one is part of the value"
+    } else if value.starts_with(['"', '\'', '“', '‘']) {
+        "the quotes are part of the value"
+    } else if value.contains("${") || value.starts_with('$') {
+        "variables are not expanded"
+    } else if is_path(key) && value.starts_with('~') {
+        "`~` is not expanded to the home folder"
+    } else if is_path(key) && has_drive {
+        "this Windows path is a relative path here"
+    } else if is_path(key) && value.contains('=') {
+        "a backslash at the end of a line joins the next line to it"
+    } else {
+        return None;
+    })
+}
+
+/// The entries of a list of addresses.
+pub(super) fn addresses(list: &str) -> impl Iterator<Item = &str> {
+    list.split([';', ',']).map(str::trim).filter(|address| !address.is_empty())
+}
+
+fn is_host_and_port(address: &str) -> bool {
+    address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|port| port > 0))
+}
+
+fn is_host(host: &str) -> bool {
+    let is_name = (1..=NAME_BYTES_MAX).contains(&host.len())
+        && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+    let is_numeric = host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    match (is_name, is_numeric) {
+        (true, true) => host.parse::<Ipv4Addr>().is_ok(),
+        (true, false) => true,
+        (false, _) => ip(host).is_some(),
+    }
+}
+
+/// An IPv6 address may have brackets and a zone.
+pub(super) fn ip(host: &str) -> Option<IpAddr> {
+    let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+    bare.split_once('%').filter(|(ip, _)| ip.contains(':')).map_or(bare, |(ip, _)| ip).parse().ok()
+}

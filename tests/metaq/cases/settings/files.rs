@@ -1,0 +1,117 @@
+//! How settings files are read, and which values are refused or warned of.
+
+use metaq::actors::settings_file::SettingsFile;
+use metaq::env::real;
+use tempfile::TempDir;
+
+use super::{assert_refused, printed, ran, value};
+use crate::cli::process::metaq;
+
+fn utf_16(text: &str, bytes_of: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(bytes_of).collect()
+}
+
+fn little_endian(unit: u16) -> [u8; 2] {
+    unit.swap_bytes().to_be_bytes()
+}
+
+/// One text as editors save it.
+fn variants(first: &str, second: &str) -> [Vec<u8>; 6] {
+    [
+        format!("\u{feff}{first}\n{second}\n").into_bytes(),
+        format!("# ours\r{first}\r{second}\r").into_bytes(),
+        format!("{first}\r\n\u{feff}{second}\r\n").into_bytes(),
+        [format!("\u{feff}{first}\n").as_bytes(), b"# \xd6\xf7\n", second.as_bytes(), b"\n"].concat(),
+        utf_16(&format!("\u{feff}{first}\r\n{second}\r\n"), little_endian),
+        utf_16(&format!("\u{feff}{first}\n# 主\n{second}\n"), u16::to_be_bytes),
+    ]
+}
+
+#[test]
+fn op_4_byte_order_marks_line_ends_and_utf_16_are_read() {
+    for content in variants("flushDiskType=SYNC_FLUSH", "brokerName=a") {
+        let shown = printed("broker", &content, &[]);
+        assert_eq!((value(&shown, "flushDiskType"), value(&shown, "brokerName"), &*shown.err), ("SYNC_FLUSH", "a", ""));
+    }
+    for content in variants("listenPort=7000", "orderMessageEnable=true") {
+        let shown = printed("nameserver", &content, &[]);
+        assert_eq!((value(&shown, "listenPort"), value(&shown, "orderMessageEnable")), ("7000", "true"));
+    }
+    for content in [utf_16("flushDiskType=SYNC_FLUSH\n", little_endian), b"\xff\xfea\0=".to_vec()] {
+        assert_refused(&printed("broker", content, &[]), 1, &["UTF-16", "save it as UTF-8"]);
+    }
+}
+
+#[tokio::test]
+async fn op_4_a_saved_change_keeps_the_encoding_and_the_line_ends() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("broker.conf");
+    let file = SettingsFile::new(real::env().disk, path.clone());
+    for (before, after) in variants("traceOn=true", "a=b").into_iter().zip(variants("traceOn=false", "a=b")) {
+        std::fs::write(&path, before).unwrap();
+        file.save(&[("traceOn".to_owned(), "false".to_owned())]).await.unwrap();
+        assert_eq!(std::fs::read(&path).unwrap(), after);
+    }
+}
+
+#[test]
+fn op_4_values_that_are_taken_literally_get_a_warning_with_the_line() {
+    for (key, literal, why) in [
+        ("storePathRootDir", "data # disk", "a comment needs a line of its own"),
+        ("storePathCommitLog", "${storePathRootDir}/commitlog", "variables are not expanded"),
+        ("storePathRootDir", "~/store", "`~` is not expanded"),
+        ("storePathRootDir", "\"/data\"", "the quotes are part of the value"),
+        ("storePathRootDir", "D:/store", "Windows path"),
+        ("brokerName", "'a'", "the quotes are part of the value"),
+    ] {
+        let shown = printed("broker", format!("# ours\n{key}={literal}\n"), &[]);
+        assert_eq!(value(&shown, key), literal);
+        assert!(shown.err.starts_with("warning: ") && shown.err.contains(why), "{shown:?}");
+        assert!(shown.err.ends_with("(line 2)\n"), "{shown:?}");
+    }
+}
+
+#[test]
+fn op_4_values_that_cannot_be_meant_are_refused_with_the_line() {
+    for (line, why) in [
+        (r"storePathRootDir=D:\rocketmq\new\store", "control character"),
+        (r"storePathRootDir=C:\users\store", "malformed escape"),
+        ("storePathRootDir=", "a path is expected"),
+        ("flushDiskType=SYNC_FLUSH # safe", "a comment needs a line of its own"),
+        ("flushDiskType=sync_flush", "SYNC_FLUSH"),
+        ("mappedFileSizeCommitLog=4294967296", "below 2 GiB"),
+        ("deduplicationWindowMs=604800001", "a week"),
+        ("sessionsMax=0", "1 or more"),
+    ] {
+        assert_refused(&printed("broker", format!("a=1,\\\r\n  2\r\n{line}\r\n"), &[]), 1, &[why, "(line 3)"]);
+    }
+}
+
+#[test]
+fn opn_7_an_address_that_can_never_work_is_refused() {
+    for line in [
+        "namesrvAddr=127.0.0.1:9876 # the name server",
+        "namesrvAddr=127.0.0.1",
+        "namesrvAddr=\"127.0.0.1:9876\"",
+        "namesrvAddr=127.0.0.1:9876；127.0.0.2:9876",
+        "namesrvAddr=127.0.0.1:9876 127.0.0.2:9876",
+        "namesrvAddr=127.0.0.256:9876",
+        "namesrvAddr=127.0.0.1:98760",
+        "haMasterAddress=master",
+        "brokerIP1=127.0.0.1:10911",
+        "brokerIP2=0.0.0.0",
+        "bindAddress=not an address",
+    ] {
+        let (key, value) = line.split_once('=').unwrap();
+        assert_refused(&printed("broker", line, &[]), 1, &[&format!("`{value}` is no value for `{key}`"), "(line 1)"]);
+    }
+    assert_refused(&printed("nameserver", "bindAddress=not an address", &[]), 1, &["`bindAddress`"]);
+    assert_refused(&printed("broker", "", &["-n", "localhost"]), 2, &["-n: `localhost`", "HOST:PORT"]);
+    let mut inherits = metaq(&["broker", "-p"]);
+    inherits.env("NAMESRV_ADDR", "localhost");
+    assert_refused(&ran(inherits), 2, &["NAMESRV_ADDR: `localhost`"]);
+
+    let valid = "not-yet.invalid:9876; ns_2:9876,[::1]:9876;127.0.0.1:1;";
+    let shown = printed("broker", format!("namesrvAddr={valid}"), &[]);
+    assert_eq!((value(&shown, "namesrvAddr"), shown.err.as_str()), (valid, ""));
+}

@@ -1,0 +1,156 @@
+//! Each of Apache's keys is served, harmless or refused.
+
+use std::net::{SocketAddr, TcpStream};
+
+use metaq::actors::broker::BrokerHandle;
+use metaq::config::broker::BrokerSettings;
+use metaq::env::real;
+use tempfile::TempDir;
+
+use super::{assert_refused, printed, ran, text, value, ANY};
+use crate::cli::process::{metaq, run, Process};
+use crate::cli::tool::file;
+use crate::cluster::support::free_port;
+
+const BROKER: &str = include_str!("../../../vectors/settings/apache-broker.properties");
+const NAMESRV: &str = include_str!("../../../vectors/settings/apache-namesrv.properties");
+
+/// A key in none of the three lists would get a warning.
+#[test]
+fn op_1_every_key_of_apache_is_known_and_silent_at_its_default() {
+    assert!(BROKER.lines().count() > 500 && NAMESRV.lines().count() > 100);
+    for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {
+        let shown = printed(server, all, &[]);
+        assert_eq!((shown.code, shown.err.as_str()), (Some(0), ""), "{server}");
+    }
+}
+
+#[test]
+fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
+    let directory = TempDir::new().unwrap();
+    let ports = format!("{BROKER}haListenPort={}\n", free_port());
+    let (file, data) = (file(&directory, "broker.conf", ports.as_bytes()), directory.path().join("store"));
+    let mut broker = Process::start(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]);
+    broker.line("ready");
+    broker.signal(libc::SIGTERM);
+    let ended = broker.ended();
+    let warnings: Vec<&str> = ended.lines_with("warning: ").filter(|line| !line.contains("no NameServer")).collect();
+    assert_eq!((ended.code, warnings), (Some(0), vec![]));
+}
+
+#[test]
+fn opn_3_a_broker_that_is_asked_for_access_control_does_not_start() {
+    let directory = TempDir::new().unwrap();
+    let data = directory.path().join("store");
+    let file = file(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
+    let refused = ran(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]));
+    let first =
+        "`aclEnable=true` cannot be served: metaq has no access control; remove the key to run without it (line 2)";
+    assert_refused(&refused, 1, &[first, "`authenticationEnabled=TRUE`"]);
+    let up = run(&["up", "--data", text(&data), "--nameserver", ANY, "--broker", ANY, "--set", "aclEnable=true"]);
+    assert!(up.code == Some(2) && up.says("no access control"), "{up:?}");
+    assert!(!data.exists(), "nothing was touched");
+}
+
+/// Values that ask for a feature that is not there.
+pub(super) const UNSERVED: [&str; 19] = [
+    "aclEnable=true",
+    "authenticationEnabled=true",
+    "authorizationEnabled=true",
+    "tlsMode=enforcing",
+    "tls.server.mode=enforcing",
+    "useTLS=true",
+    "enableControllerMode=true",
+    "enableDLegerCommitLog=true",
+    "enableSlaveActingMaster=true",
+    "allAckInSyncStateSet=true",
+    "storeType=defaultRocksDB",
+    "configManagerVersion=v2",
+    "timerRocksDBEnable=true",
+    "transRocksDBEnable=true",
+    "messageStorePlugIn=org.example.Tiered",
+    "enableLmq=true",
+    "enableMultiDispatch=true",
+    "timerPrecisionMs=200",
+    "metricsExporterType=PROM",
+];
+
+#[test]
+fn op_1_files_flags_and_the_library_give_the_same_verdict() {
+    let in_file = printed("broker", UNSERVED.join("\n"), &[]);
+    let sets: Vec<&str> = UNSERVED.iter().flat_map(|pair| ["--set", pair]).collect();
+    let by_flag = printed("broker", "", &sets);
+    for pair in UNSERVED {
+        let refusal = format!("`{pair}` cannot be served");
+        assert_refused(&in_file, 1, &[&refusal]);
+        assert_refused(&by_flag, 2, &[&refusal]);
+        assert!(BrokerSettings::default().apply(pair).unwrap_err().to_string().starts_with(&refusal));
+    }
+    for pair in ["enableControllerInNamesrv=true", "tls.server.mode=enforcing"] {
+        assert_refused(&printed("nameserver", pair, &[]), 1, &[pair]);
+    }
+}
+
+#[test]
+fn op_1_only_the_last_value_of_a_key_is_judged() {
+    for (content, more) in [
+        ("aclEnable=true\naclEnable=false\n", &[][..]),
+        ("aclEnable=true\n", &["--set", "aclEnable=false"]),
+        ("namesrvAddr=${NAMESRV}\nsendMessageThreadPoolNums=${N}\n", &["-n", "127.0.0.1:1"]),
+    ] {
+        let shown = printed("broker", content, more);
+        assert_eq!((shown.code, shown.err.as_str()), (Some(0), ""), "{content}");
+    }
+    assert!(printed("broker", "aclenable=true", &[]).err.contains("did you mean `aclEnable`?"));
+}
+
+#[test]
+fn op_2_files_for_dledger_and_the_controller_are_refused_by_name() {
+    let dledger = "brokerName=RaftNode00\nenableDLegerCommitLog=true\ndLegerGroup=RaftNode00\n\
+                   dLegerPeers=n0-127.0.0.1:40911;n1-127.0.0.1:40912\ndLegerSelfId=n0\nsendMessageThreadPoolNums=16\n";
+    let refused = printed("broker", dledger, &[]);
+    assert_refused(&refused, 1, &["`enableDLegerCommitLog=true`", "(line 2)"]);
+    assert_eq!(refused.err.lines().count(), 1, "{refused:?}");
+
+    let controlled =
+        "brokerId = -1\nbrokerRole = SLAVE\nenableControllerMode = true\ncontrollerAddr = 127.0.0.1:9878\n";
+    let refused = printed("broker", controlled, &[]);
+    assert!(refused.err.lines().next().unwrap().contains("`enableControllerMode=true`"), "{refused:?}");
+    assert!(BrokerSettings::default().apply(controlled).unwrap_err().to_string().contains("controller mode"));
+}
+
+#[test]
+fn opn_4_all_three_ports_are_bound_to_bind_address() {
+    let (directory, port) = (TempDir::new().unwrap(), free_port());
+    let settings = format!("bindAddress=127.0.0.1\nlistenPort={port}\nmappedFileSizeCommitLog=4194304\n");
+    assert_eq!(value(&printed("broker", &settings, &[]), "bindAddress"), "127.0.0.1");
+    let file = file(&directory, "broker.conf", settings.as_bytes());
+    let mut broker = Process::start(&["broker", "-c", &file, "--data", text(&directory.path().join("store"))]);
+    let line = broker.line("broker ");
+    assert!(line.starts_with(&format!("127.0.0.1:{port} ")) && line.ends_with(&format!("told 127.0.0.1:{port}")));
+    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+    for port in [port - 2, port, port + 1] {
+        TcpStream::connect(("127.0.0.1", port)).unwrap();
+        assert!(
+            sockets.contains(&format!(" 0100007F:{port:04X} 00000000:0000 0A ")),
+            "{port} listens on loopback only"
+        );
+    }
+}
+
+#[tokio::test]
+async fn opn_4_bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warning() {
+    let directory = TempDir::new().unwrap();
+    let mut settings = BrokerSettings::default();
+    settings.apply("bindAddress=127.0.0.1\nlistenPort=0\nmappedFileSizeCommitLog=4194304\n").unwrap();
+    settings.config.store_path_root_dir = text(directory.path()).to_owned();
+    let broker = BrokerHandle::start_with(&real::env(), settings, SocketAddr::from(([0; 4], 0))).await.unwrap();
+    assert!(broker.address().ip().is_loopback() && broker.ha_address().unwrap().ip().is_loopback());
+    broker.stop(std::time::Duration::from_secs(20)).await.unwrap();
+
+    for server in ["broker", "nameserver"] {
+        let shown = printed(server, "bindAddress=127.0.0.1", &["--listen", "0.0.0.0:7000"]);
+        assert_eq!((value(&shown, "bindAddress"), value(&shown, "listenPort")), ("0.0.0.0", "7000"));
+        assert!(shown.err.contains("--listen overrides bindAddress=127.0.0.1"), "{shown:?}");
+    }
+}

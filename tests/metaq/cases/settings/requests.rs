@@ -1,0 +1,107 @@
+//! What a request may save.
+
+use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::settings_file::SettingsFile;
+use metaq::config::nameserver::NameServerSettings;
+use metaq::config::properties::BYTES_MAX;
+use metaq::env::real;
+use metaq::proto::remoting::{request, Command};
+use tempfile::TempDir;
+
+use super::keys::UNSERVED;
+use super::{ran, text, value, ANY};
+use crate::cli::process::{metaq, Process};
+use crate::cluster::support::{Broker, Client};
+
+async fn assert_answer(client: &Client, request: i32, body: &str, code: i32, says: &str) {
+    let answer = client.ask(Command::request(request).with_body(body)).await;
+    let remark = answer.remark.unwrap_or_default();
+    assert!(answer.code == code && remark.contains(says), "{body:.80}: {} {remark}", answer.code);
+}
+
+#[tokio::test]
+async fn op_1_a_request_for_a_missing_feature_is_refused() {
+    let broker = Broker::start("").await;
+    let (client, update) = (broker.client().await, request::UPDATE_BROKER_CONFIG);
+    for pair in UNSERVED {
+        assert_answer(&client, update, &format!("traceOn=false\n{pair}"), 1, "cannot be served").await;
+    }
+    assert_answer(&client, update, "aclEnable=false\nsendMessageThreadPoolNums=4", 0, "has no effect").await;
+    assert!(!broker.directory().join("config/broker.properties").exists(), "nothing was saved");
+
+    assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "from the next start on: bindAddress").await;
+    let shown = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
+    assert!(String::from_utf8(shown.body).unwrap().contains("bindAddress=127.0.0.2\n"));
+    assert_eq!(broker.handle().shared().extra().bind_address, "127.0.0.1");
+}
+
+#[tokio::test]
+async fn op_5_a_broker_saves_nothing_that_the_next_start_would_refuse() {
+    let broker = Broker::start("configBlackList=traceOn\n").await;
+    let client = broker.client().await;
+    for (body, code, says) in [
+        (format!("deleteWhen={}", "04;".repeat(700_000)).as_str(), 1, "at most"),
+        (&format!("deleteWhen={}", "04;".repeat(7_000)), 1, "21000 bytes"),
+        (&format!("regionId={}", "r".repeat(300)), 1, "300 bytes"),
+        (&(0..2_000).map(|n| format!("key{n}=\n")).collect::<String>(), 1, "at most"),
+        ("listenPort=7000\nhaListenPort=7000", 1, "have to differ"),
+        ("sessionsMax=0", 1, "1 or more"),
+        ("inFlightBytesPerBroker=0", 1, "1 or more"),
+        ("namesrvAddr=nowhere", 1, "HOST:PORT"),
+        ("haMasterAddress=nowhere", 1, "HOST:PORT"),
+        ("brokerIP1=0.0.0.0", 1, "wildcard"),
+        ("brokerIP1=nowhere.invalid", 1, "only set an IP address"),
+        ("bindAddress=192.0.2.1", 1, "loopback or wildcard"),
+        ("filterModulesDir=/elsewhere", 16, "black list"),
+        ("brokerConfigPath=/elsewhere", 16, "black list"),
+    ] {
+        assert_answer(&client, request::UPDATE_BROKER_CONFIG, body, code, says).await;
+    }
+    assert!(!broker.directory().join("config/broker.properties").exists(), "nothing was saved");
+}
+
+#[tokio::test]
+async fn op_5_a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
+    let (env, directory) = (real::env(), TempDir::new().unwrap());
+    let settings = NameServerSettings { config_black_list: String::new(), ..NameServerSettings::default() };
+    let nameserver = NameServerHandle::start(&env, settings, ANY.parse().unwrap(), directory.path()).await.unwrap();
+    let client = Client::connect(&env, nameserver.address()).await;
+    for (body, code, says) in [
+        ("bindAddress=not an address", 1, "`bindAddress`"),
+        ("bindAddress=nowhere.invalid", 1, "loopback or wildcard"),
+        ("maxBrokers=0", 1, "1 or more"),
+        ("enableControllerInNamesrv=true", 1, "no controller"),
+        ("kvConfigPath=/elsewhere", 16, "black list"),
+        ("configStorePath=/elsewhere", 16, "black list"),
+    ] {
+        assert_answer(&client, request::UPDATE_NAMESRV_CONFIG, body, code, says).await;
+    }
+    assert!(!directory.path().join("namesrv/namesrv.properties").exists(), "nothing was saved");
+    nameserver.stop().await;
+}
+
+#[tokio::test]
+async fn op_5_a_settings_file_does_not_grow_beyond_what_a_start_reads() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("broker.conf");
+    std::fs::write(&path, vec![b'#'; BYTES_MAX]).unwrap();
+    let saved = SettingsFile::new(real::env().disk, path.clone()).save(&[("a".to_owned(), "b".to_owned())]).await;
+    assert!(saved.unwrap_err().contains("no start reads"));
+    assert_eq!(std::fs::metadata(&path).unwrap().len(), BYTES_MAX as u64);
+}
+
+/// Earlier releases saved these values when a request asked for them.
+#[test]
+fn op_5_a_store_with_saved_values_that_are_refused_now_still_opens() {
+    let directory = TempDir::new().unwrap();
+    let saved = "sessionsMax=0\nnamesrvAddr=nowhere\nstorePathRootDir=moved\nmappedFileSizeCommitLog=4194304\n";
+    std::fs::create_dir(directory.path().join("config")).unwrap();
+    std::fs::write(directory.path().join("config/broker.properties"), saved).unwrap();
+    let args = ["broker", "--listen", ANY, "--data", text(directory.path())];
+    let shown = ran(metaq(&[&args[..], &["-p"]].concat()));
+    let values =
+        ["sessionsMax", "namesrvAddr", "mappedFileSizeCommitLog", "storePathRootDir"].map(|key| value(&shown, key));
+    assert_eq!(values, ["50000", "", "4194304", text(directory.path())]);
+    assert!(shown.err.contains("ignored: `0` is no value for `sessionsMax`"), "{shown:?}");
+    Process::start(&args).line("ready");
+}
