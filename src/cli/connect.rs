@@ -1,5 +1,6 @@
 //! The cluster that a command works with.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,8 +11,8 @@ use futures::future::LocalBoxFuture;
 
 use super::console::tell;
 use super::fail::Failure;
-use super::show::Screen;
-use crate::client::{Admin, Client, Error};
+use super::show::{Screen, When};
+use crate::client::{Admin, Client, Error, Scope};
 use crate::config::keys::nearest;
 use crate::env::{real, Env, Millis};
 use crate::proto::body::TopicRouteData;
@@ -32,6 +33,15 @@ pub struct ClusterArgs {
         hide_env_values = true
     )]
     nameservers: String,
+    /// Only the brokers of this cluster; else of all clusters that the NameServers know
+    #[arg(long = "cluster", value_name = "NAME")]
+    only_cluster: Option<String>,
+    /// Only this broker, by its name or address
+    #[arg(short = 'b', long = "broker", value_name = "NAME")]
+    only_broker: Option<String>,
+    /// The command waits for brokers, so a cluster that is not registered yet is no error.
+    #[arg(skip)]
+    awaited: bool,
 }
 
 /// A cluster, and the screen to show it on.
@@ -44,6 +54,8 @@ pub struct Cluster {
     pub env: Env,
     /// Standard output.
     pub screen: Screen,
+    /// The brokers that were chosen.
+    scope: Scope,
     /// ` -n …` for the commands that hints show, if it is needed.
     named: String,
 }
@@ -68,17 +80,35 @@ fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {
         let env = real::env();
-        let client = Client::new(&env, &args.nameservers)?;
-        let assumed = std::env::var("NAMESRV_ADDR").unwrap_or_else(|_| DEFAULT_NAMESERVER.to_owned());
+        let client = args.client(&env)?;
+        let assumed = assumed_nameservers();
         let named = if assumed == args.nameservers { String::new() } else { format!(" -n '{}'", args.nameservers) };
-        let (admin, screen) = (client.admin(), Screen::new(&env));
-        let outcome = work(Cluster { client: client.clone(), admin, env, screen, named }).await;
+        let (admin, screen, scope) = (client.admin(), Screen::new(), args.scope());
+        let cluster = Cluster { client: client.clone(), admin: admin.clone(), env, screen, scope, named };
+        if !args.awaited {
+            cluster.check_scope().await?;
+        }
+        let outcome = work(cluster).await.inspect(|_| tell_missed_masters(&admin));
         client.close().await;
         outcome
     });
     // A thread that waits for a line of standard input may not keep the process alive.
     runtime.shutdown_timeout(Duration::ZERO);
     outcome
+}
+
+fn assumed_nameservers() -> String {
+    std::env::var("NAMESRV_ADDR").unwrap_or_else(|_| DEFAULT_NAMESERVER.to_owned())
+}
+
+fn tell_missed_masters(admin: &Admin) {
+    let missed = admin.missed_masters();
+    for broker in &missed.read_from_slave {
+        tell!("note: the master of {broker} is gone; a slave answered, whose data may be some seconds behind");
+    }
+    for broker in &missed.unchanged {
+        tell!("warning: {broker} has no master and was not changed; repeat the command when it has one");
+    }
 }
 
 /// The client library logs only errors, unless `METAQ_LOG` asks for more.
@@ -90,9 +120,24 @@ fn start_logging() {
 }
 
 impl ClusterArgs {
-    /// NameServers, separated by `;`.
-    pub fn nameservers(&self) -> &str {
-        &self.nameservers
+    /// All brokers of these NameServers, or of the assumed ones.
+    pub fn all_at(nameservers: Option<String>) -> ClusterArgs {
+        let nameservers = nameservers.unwrap_or_else(assumed_nameservers);
+        ClusterArgs { nameservers, only_cluster: None, only_broker: None, awaited: false }
+    }
+
+    /// For a command that may wait for the chosen brokers to register.
+    pub fn awaited(&self, awaited: bool) -> ClusterArgs {
+        ClusterArgs { awaited, ..self.clone() }
+    }
+
+    /// A new client of the chosen brokers.
+    pub fn client(&self, env: &Env) -> Result<Client, Error> {
+        Client::within(env, &self.nameservers, self.scope())
+    }
+
+    fn scope(&self) -> Scope {
+        Scope { cluster: self.only_cluster.clone(), broker: self.only_broker.clone() }
     }
 }
 
@@ -102,9 +147,58 @@ impl Cluster {
         self.env.clock.now()
     }
 
-    /// A command for hints, complete.
+    /// The instant that a time of the command line means.
+    pub fn time(&self, when: When) -> Result<Millis, Failure> {
+        when.resolve(self.now(), self.screen.zone)
+    }
+
+    /// The same of a time from which messages are read: one far in the future is refused.
+    pub fn start_time(&self, when: When) -> Result<Millis, Failure> {
+        when.resolve_start(self.now(), self.screen.zone)
+    }
+
+    /// Whether `--cluster` or `--broker` leaves brokers out.
+    pub fn is_narrowed(&self) -> bool {
+        !self.scope.is_all()
+    }
+
+    /// ` in cluster …` or ` on broker …` for sentences; empty if neither was chosen.
+    pub fn place(&self) -> String {
+        match (&self.scope.broker, &self.scope.cluster) {
+            (Some(broker), _) => format!(" on broker `{broker}`"),
+            (None, Some(cluster)) => format!(" in cluster `{cluster}`"),
+            (None, None) => String::new(),
+        }
+    }
+
+    /// Refuses a cluster or a broker that is not registered.
+    async fn check_scope(&self) -> Result<()> {
+        if self.scope.is_all() {
+            return Ok(());
+        }
+        let brokers = self.admin.all_clusters().await?.broker_addr_table;
+        if brokers.values().any(|broker| self.scope.holds(broker)) {
+            return Ok(());
+        }
+        let clusters: BTreeSet<&str> = brokers.values().map(|broker| broker.cluster.as_str()).collect();
+        let (what, near) = match (self.scope.cluster.as_deref(), self.scope.broker.as_deref().unwrap_or_default()) {
+            (Some(cluster), _) if !clusters.contains(cluster) => {
+                (format!("cluster `{cluster}` is not registered"), nearest(cluster, clusters.iter().copied()))
+            }
+            (Some(cluster), broker) => (format!("broker `{broker}` is not registered in cluster `{cluster}`"), None),
+            (None, broker) => {
+                (format!("broker `{broker}` is not registered"), nearest(broker, brokers.keys().map(String::as_str)))
+            }
+        };
+        let near = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
+        Err(Failure::refused(what).hint(format!("{near}list all with `metaq cluster list{}`", self.named)).into())
+    }
+
+    /// A command for hints, complete. It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
     pub fn command(&self, command: &str) -> String {
-        format!("`metaq {command}{}`", self.named)
+        let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| format!(" --cluster '{name}'"));
+        let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| format!(" --broker '{name}'"));
+        format!("`metaq {command}{cluster}{broker}{}`", self.named)
     }
 
     /// Says what to type next.
@@ -126,7 +220,7 @@ impl Cluster {
     /// The error of a topic that is not there.
     pub async fn no_topic(&self, topic: &str) -> Failure {
         let known = self.admin.topics().await.unwrap_or_default();
-        let failure = Failure::refused(format!("topic `{topic}` not found"));
+        let failure = Failure::refused(format!("topic `{topic}` not found{}", self.place()));
         let list = self.command("topic list");
         match nearest(topic, known.iter().map(String::as_str)) {
             Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),
@@ -138,7 +232,7 @@ impl Cluster {
     /// The error of a group that is not there.
     pub async fn no_group(&self, group: &str) -> Failure {
         let known = self.admin.groups().await.unwrap_or_default();
-        let failure = Failure::refused(format!("group `{group}` not found"));
+        let failure = Failure::refused(format!("group `{group}` not found{}", self.place()));
         let list = self.command("group list");
         match nearest(group, known.keys().map(String::as_str)) {
             Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),

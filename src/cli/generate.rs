@@ -59,5 +59,5 @@ pub fn man(args: ManArgs, command: Command) -> Result<ExitCode> {
 }
 
 fn print(text: &[u8]) {
-    Screen::new(&real::env()).line(text.trim_ascii_end());
+    Screen::new().line(text.trim_ascii_end());
 }

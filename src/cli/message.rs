@@ -63,10 +63,10 @@ pub struct FindMessages {
     #[arg(short = 'k', long)]
     pub key: String,
     /// Stored at this time or later: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub from: Option<When>,
     /// Stored at this time or before
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub to: Option<When>,
     /// At most so many of each broker, which gives no more than 64
     #[arg(long, value_name = "N", default_value_t = 64)]
@@ -146,6 +146,8 @@ async fn recall(cluster: Cluster, args: RecallMessage) -> Result<ExitCode> {
 
 /// A message by either id; the newest if it was sent repeatedly.
 async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Received> {
+    // An offset message id needs no topic, whichever is named.
+    let topic = if topic.is_some() && names_a_broker(cluster, id).await { None } else { topic };
     if let Some(topic) = topic {
         cluster.route(topic).await?;
         let found = cluster.admin.messages_by_unique_key(topic, id).await?;
@@ -172,12 +174,22 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
             let failure = not_found(cluster, id).hint("the broker that this id names does not answer");
             Err(failure.hint("if it is a producer's id, add `--topic TOPIC`").into())
         }
+        Err(Error::NoBroker { .. }) => {
+            Err(not_found(cluster, id).hint("the broker that this id names is not among the chosen ones").into())
+        }
         Err(error) => Err(error.into()),
     }
 }
 
-fn not_found(_cluster: &Cluster, id: &str) -> Failure {
-    Failure::refused(format!("message `{id}` not found"))
+/// Whether an id is an offset message id of a registered broker.
+async fn names_a_broker(cluster: &Cluster, id: &str) -> bool {
+    let Ok((host, _)) = parse_offset_message_id(id) else { return false };
+    let brokers = cluster.admin.brokers().await.unwrap_or_default();
+    brokers.iter().flat_map(|broker| broker.broker_addrs.values()).any(|address| *address == host.to_string())
+}
+
+fn not_found(cluster: &Cluster, id: &str) -> Failure {
+    Failure::refused(format!("message `{id}` not found{}", cluster.place()))
 }
 
 /// `metaq message show`
@@ -193,10 +205,9 @@ pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<ExitCode> {
 /// `metaq message find`
 pub async fn find(cluster: Cluster, args: FindMessages) -> Result<ExitCode> {
     cluster.route(&args.topic).await?;
-    let at = |when: Option<When>, else_at| {
-        when.map_or(Millis(else_at), |when| when.resolve(cluster.now(), cluster.screen.zone))
-    };
-    let (from, to) = (at(args.from, 0), at(args.to, i64::MAX));
+    refuse_blank_in(&args.key)?;
+    let from = args.from.map_or(Ok(Millis(0)), |when| cluster.start_time(when))?;
+    let to = args.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
     let found = cluster.admin.messages_by_key(&args.topic, &args.key, from, to, args.max).await?;
     let listing = list_of(found.iter(), &args.list);
     cluster.screen.list(&listing, &args.list)?;
@@ -212,6 +223,16 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<ExitCode> {
         cluster.hint("see all of one with", &show);
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// No message has a key with a space in it.
+pub fn refuse_blank_in(key: &str) -> Result<(), Failure> {
+    if !key.contains(' ') {
+        return Ok(());
+    }
+    let keys: Vec<_> = key.split(' ').filter(|part| !part.is_empty()).map(|part| format!("`{part}`")).collect();
+    let failure = Failure::refused(format!("no message has the key `{key}`: a space separates keys"));
+    Err(failure.hint(format!("search for one of its parts: {}", keys.join(", "))))
 }
 
 /// Messages as a list, with bodies cut for eyes.

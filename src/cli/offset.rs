@@ -29,7 +29,7 @@ pub struct SearchArgs {
     /// Which topic
     pub topic: String,
     /// When: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30` or milliseconds since 1970
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub time: When,
     #[command(flatten)]
     pub list: ListArgs,
@@ -44,7 +44,7 @@ pub fn run(args: OffsetArgs) -> Result<ExitCode> {
 /// `metaq offset search`
 pub async fn search(cluster: Cluster, args: SearchArgs) -> Result<ExitCode> {
     cluster.route(&args.topic).await?;
-    let time = args.time.resolve(cluster.now(), cluster.screen.zone);
+    let time = cluster.start_time(args.time)?;
     let columns = [
         ("broker", "BROKER"),
         ("queue", "QUEUE"),

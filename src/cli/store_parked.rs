@@ -43,6 +43,6 @@ pub fn run(args: &ParkedArgs) -> Result<ExitCode> {
             }
         }
     }
-    Screen::new(&env).list(&listing, &args.list)?;
+    Screen::new().list(&listing, &args.list)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -15,6 +15,7 @@ use super::nameservers::NameServers;
 use super::recorder::Recorder;
 use super::requests::Requests;
 use super::rules::route::{Route, RouteTable};
+use super::scope::Scope;
 use super::trace::Tracer;
 use crate::env::Env;
 use crate::proto::remoting::{response, Command};
@@ -59,6 +60,7 @@ pub(super) struct Shared {
     pub id: String,
     pub connections: Connections,
     pub nameservers: NameServers,
+    pub scope: Scope,
     pub routes: Mutex<RouteTable>,
     /// Held while a topic's route is fetched, so that callers at the same time share the answer.
     fetching: Mutex<BTreeMap<String, Weak<tokio::sync::Mutex<()>>>>,
@@ -82,6 +84,11 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if no NameServer is named.
     pub fn new(env: &Env, nameservers: &str) -> Result<Client, Error> {
+        Client::within(env, nameservers, Scope::default())
+    }
+
+    /// A client that sees only the brokers of `scope`.
+    pub(crate) fn within(env: &Env, nameservers: &str, scope: Scope) -> Result<Client, Error> {
         let nameservers = NameServers::parse(nameservers)?;
         let (address, instance) = (env.net.own_address(), env.rng.next_u64());
         // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
@@ -90,6 +97,7 @@ impl Client {
         let shared = Arc::new_cyclic(|weak| Shared {
             connections: Connections::new(env, Weak::clone(weak)),
             nameservers,
+            scope,
             routes: Mutex::default(),
             fetching: Mutex::default(),
             members: Mutex::default(),

@@ -31,12 +31,14 @@ mod recorder;
 mod remote;
 mod requests;
 mod rules;
+mod scope;
 mod server_requests;
 mod timing;
 mod trace;
 
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
+pub(crate) use admin::Expired;
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
@@ -52,3 +54,4 @@ pub use producer::{
 };
 pub use recorder::Recorder;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
+pub(crate) use scope::Scope;

@@ -86,7 +86,7 @@ impl Shared {
             Some(response::TOPIC_NOT_EXIST) => Error::NoRoute { topic: topic.to_owned() },
             _ => error,
         })?;
-        read_body(&answer)
+        self.scope.narrow_route(read_body(&answer)?).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
     }
 
     /// As [`Shared::fetch_route`]; for a topic that does not exist, the route it will have once the broker makes it.
@@ -101,8 +101,13 @@ impl Shared {
         }
     }
 
-    /// All clusters and brokers.
+    /// The clusters and brokers of this client's scope.
     pub async fn cluster_info(&self) -> Result<ClusterInfo, Error> {
+        Ok(self.scope.narrow_clusters(self.all_clusters().await?))
+    }
+
+    /// All clusters and brokers.
+    pub async fn all_clusters(&self) -> Result<ClusterInfo, Error> {
         read_body(&self.ask_nameservers(Command::request(request::GET_BROKER_CLUSTER_INFO)).await?)
     }
 

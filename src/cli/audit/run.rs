@@ -16,8 +16,7 @@ use super::verdict::{read_all, verdict, TermsArgs};
 use crate::audit::file::EXTENSION;
 use crate::cli::connect::{run as run_on, Cluster, ClusterArgs};
 use crate::cli::console::tell;
-use crate::cli::fail::Failure;
-use crate::cli::show::JsonArg;
+use crate::cli::show::{seconds_f64, JsonArg};
 use crate::cli::signals::stop_requested;
 use crate::client::{Client, Error, MessageQueue, Recorder};
 
@@ -42,7 +41,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", default_value_t = 2)]
     consumers: usize,
     /// How long to send
-    #[arg(long, value_name = "N", default_value_t = 10.0)]
+    #[arg(long, value_name = "DURATION", default_value_t = 10.0, value_parser = seconds_f64)]
     seconds: f64,
     /// Messages a second of each producer at most
     #[arg(long, value_name = "N")]
@@ -66,7 +65,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", default_value_t = 0)]
     retries: u32,
     /// How long the group may take to come to the end after the last message
-    #[arg(long, value_name = "N", default_value_t = 60.0)]
+    #[arg(long, value_name = "DURATION", default_value_t = 60.0, value_parser = seconds_f64)]
     settle: f64,
     /// Only record: somebody else reads and judges
     #[arg(long)]
@@ -83,10 +82,7 @@ pub fn run(args: RunArgs) -> Result<ExitCode> {
 }
 
 async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
-    let seconds = |number: f64, what| {
-        Duration::try_from_secs_f64(number).map_err(|_| Failure::usage(format!("{what} is no number of seconds")))
-    };
-    let (sending, settling) = (seconds(args.seconds, "--seconds")?, seconds(args.settle, "--settle")?);
+    let (sending, settling) = (Duration::from_secs_f64(args.seconds), Duration::from_secs_f64(args.settle));
     let env = &cluster.env;
     env.disk.create_dir_all(&args.history).context("the folder for the history cannot be made")?;
     let name = format!("run-{}-{:04x}", std::process::id(), env.rng.next_u64() as u16);
@@ -110,7 +106,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         waiting: Default::default(),
     });
     let client = || -> Result<Client> {
-        let client = Client::new(env, args.cluster.nameservers())?;
+        let client = args.cluster.client(env)?;
         client.record(&recorder)?;
         Ok(client)
     };

@@ -44,6 +44,7 @@ use self::table::Table;
 use self::target::Target;
 use self::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::console::{say, tell};
+use crate::cli::show::seconds_f64;
 use crate::env::real::{self, process};
 
 /// Measure how fast a broker is
@@ -144,13 +145,13 @@ struct Common {
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
     /// How long to measure; rounds of a comparison are 1.5 s
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "DURATION", value_parser = seconds_f64)]
     seconds: Option<f64>,
     /// Messages after which it ends earlier
     #[arg(long, value_name = "N")]
     messages: Option<u64>,
     /// Seconds before it, without being counted
-    #[arg(long, value_name = "N", default_value_t = 0.3)]
+    #[arg(long, value_name = "DURATION", default_value_t = 0.3, value_parser = seconds_f64)]
     warmup: f64,
     /// Rounds of a comparison
     #[arg(long, value_name = "N", default_value_t = 5)]

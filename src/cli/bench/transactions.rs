@@ -12,6 +12,7 @@ use serde_json::json;
 use super::measured::Measured;
 use crate::cli::connect::{run as run_on, Cluster, ClusterArgs};
 use crate::cli::console::{say, tell};
+use crate::cli::show::seconds_f64;
 use crate::client::{LocalTransaction, Message, TransactionProducer};
 
 /// Arguments of `metaq bench transactions`.
@@ -29,7 +30,7 @@ pub struct TransactionsArgs {
     #[arg(long, value_name = "N", default_value_t = 64)]
     in_flight: usize,
     /// How long to measure
-    #[arg(long, value_name = "N", default_value_t = 5.0)]
+    #[arg(long, value_name = "DURATION", default_value_t = 5.0, value_parser = seconds_f64)]
     seconds: f64,
     /// Print the result as JSON
     #[arg(long)]

@@ -9,12 +9,12 @@ use super::master;
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::show::{Cell, ListArgs, Listing};
 
-/// Show the settings of a master, as it runs with them
+/// Show the settings that a broker runs with
 #[derive(Debug, Args)]
 pub struct ConfigArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which broker, by its name or address
+    /// Which broker: the address of a master or slave, or a name, which means its master while it has one
     pub broker: String,
     /// Only keys that contain this
     #[arg(short = 'k', long, value_name = "TEXT")]
@@ -25,8 +25,13 @@ pub struct ConfigArgs {
 
 /// `metaq cluster config`
 pub async fn config(cluster: Cluster, args: ConfigArgs) -> Result<ExitCode> {
-    let (_, address) = master(&cluster, &args.broker).await?;
-    let text = cluster.admin.broker_settings(&address).await?;
+    let (admin, brokers) = (&cluster.admin, cluster.admin.clusters().await?.broker_addr_table);
+    let is_address = brokers.values().any(|broker| broker.broker_addrs.values().any(|at| *at == args.broker));
+    let text = match brokers.get(&args.broker) {
+        Some(broker) => admin.read_with(broker, |address| admin.broker_settings(address)).await?,
+        None if is_address => admin.broker_settings(&args.broker).await?,
+        None => admin.broker_settings(&master(&cluster, &args.broker).await?.1).await?,
+    };
     let mut settings: Vec<(&str, &str)> = text.lines().filter_map(|line| line.split_once('=')).collect();
     settings.sort_unstable();
     let wanted = args.key.unwrap_or_default().to_lowercase();

@@ -1,8 +1,10 @@
 //! Which dead letters.
 
+use anyhow::Result;
 use clap::Args;
 
 use crate::cli::connect::Cluster;
+use crate::cli::message::refuse_blank_in;
 use crate::cli::show::When;
 use crate::client::Received;
 use crate::env::Millis;
@@ -11,10 +13,10 @@ use crate::env::Millis;
 #[derive(Clone, Debug, Default, Args)]
 pub struct FilterArgs {
     /// Only those that died at this time or later: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub from: Option<When>,
     /// Only those that died before this time
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub to: Option<When>,
     /// Only those that were sent to this topic
     #[arg(long)]
@@ -49,11 +51,11 @@ impl FilterArgs {
     }
 
     /// With their times known.
-    pub fn resolve(&self, cluster: &Cluster) -> Filter {
-        let at = |when: Option<When>, else_at| {
-            when.map_or(Millis(else_at), |when| when.resolve(cluster.now(), cluster.screen.zone))
-        };
-        Filter { from: at(self.from, i64::MIN), to: at(self.to, i64::MAX), args: self.clone() }
+    pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
+        self.key.as_deref().map(refuse_blank_in).transpose()?;
+        let from = self.from.map_or(Ok(Millis(i64::MIN)), |when| cluster.start_time(when))?;
+        let to = self.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
+        Ok(Filter { from, to, args: self.clone() })
     }
 }
 

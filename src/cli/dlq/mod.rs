@@ -86,6 +86,7 @@ struct DeadQueue {
 async fn queues(cluster: &Cluster, group: &str) -> Result<Vec<DeadQueue>> {
     let topic = dlq_topic(group);
     if let Err(Error::NoRoute { .. }) = cluster.admin.route(&topic).await {
+        cluster.admin.brokers().await?;
         let failure = Failure::refused(format!("group `{group}` has no dead letters"));
         return Err(failure.hint(format!("{} shows who has some", cluster.command("dlq list"))).into());
     }
@@ -105,6 +106,8 @@ async fn queues(cluster: &Cluster, group: &str) -> Result<Vec<DeadQueue>> {
 }
 
 async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<ExitCode> {
+    // Without a broker nobody can say that there are none.
+    cluster.admin.brokers().await?;
     let topics = cluster.admin.topics().await?;
     let columns = [("group", "GROUP"), ("messages", "MESSAGES"), ("new", "NOT REDRIVEN"), ("newest", "NEWEST")];
     let mut listing = Listing::new(&columns, "no dead letters");
@@ -132,7 +135,7 @@ async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<ExitCode> {
 
 async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<ExitCode> {
     let queues = queues(&cluster, &args.group).await?;
-    let filter = args.filter.resolve(&cluster);
+    let filter = args.filter.resolve(&cluster)?;
     let mut found = Vec::new();
     scan::scan(&cluster, &queues, &filter, async |message| {
         found.push(message);

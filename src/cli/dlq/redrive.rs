@@ -74,7 +74,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     } else {
         crate::cli::group::settings(&cluster, &args.group).await?;
     }
-    let filter = args.filter.resolve(&cluster);
+    let filter = args.filter.resolve(&cluster)?;
     let max = args.max.map_or(usize::MAX, NonZeroUsize::get);
     let (mut listed, mut found) = (Vec::new(), 0);
     scan(&cluster, &queues, &filter, async |message| {

@@ -5,7 +5,6 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{ArgAction, Args};
 
-use crate::cli::cluster::{master, master_if};
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
@@ -25,9 +24,6 @@ pub struct CreateGroup {
     /// If it is there already, change it to be so
     #[arg(long)]
     pub replace: bool,
-    /// Only on this broker
-    #[arg(short = 'b', long, value_name = "NAME")]
-    pub broker: Option<String>,
 }
 
 /// Arguments of `metaq group update`.
@@ -39,9 +35,6 @@ pub struct UpdateGroup {
     pub group: String,
     #[command(flatten)]
     pub settings: GroupSettings,
-    /// Only on this broker
-    #[arg(short = 'b', long, value_name = "NAME")]
-    pub broker: Option<String>,
 }
 
 /// What can be said of a group.
@@ -104,11 +97,8 @@ pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<ExitCode> {
     }
     let mut config = SubscriptionGroupConfig::new(&args.group);
     args.settings.apply(&mut config);
-    match master_if(&cluster, args.broker.as_deref()).await? {
-        Some((_, address)) => cluster.admin.put_group_on(&address, &config).await?,
-        None => cluster.admin.put_group(&config).await?,
-    }
-    tell!("made group {}", args.group);
+    cluster.admin.put_group(&config).await?;
+    tell!("made group {}{}", args.group, cluster.place());
     cluster.hint("see its settings with", &format!("group show {}", args.group));
     Ok(ExitCode::SUCCESS)
 }
@@ -120,21 +110,19 @@ pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<ExitCode> {
         let failure = Failure::usage("nothing is to be changed");
         return Err(failure.hint("name `--retries N` or `--consume false`; `--help` lists all").into());
     }
-    let only = master_if(&cluster, args.broker.as_deref()).await?;
     let configs = cluster.admin.group_configs(&args.group).await?;
     if configs.is_empty() {
         return Err(cluster.no_group(&args.group).await.into());
     }
     let mut changed = 0;
-    for (broker, mut config) in
-        configs.into_iter().filter(|(name, _)| only.as_ref().is_none_or(|(only, _)| only == name))
-    {
+    for (broker, mut config) in configs {
+        let Some(master) = cluster.admin.master_if_any(&broker).await? else { continue };
         args.settings.apply(&mut config);
-        cluster.admin.put_group_on(&master(&cluster, &broker).await?.1, &config).await?;
+        cluster.admin.put_group_on(&master, &config).await?;
         changed += 1;
     }
     if changed == 0 {
-        return Err(Failure::refused(format!("group `{}` is not on that broker", args.group)).into());
+        return Err(Failure::unreachable(format!("no broker of group `{}` has a master", args.group)).into());
     }
     tell!("changed group {} on {}", args.group, count(changed, "broker"));
     Ok(ExitCode::SUCCESS)

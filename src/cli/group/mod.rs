@@ -6,6 +6,7 @@ mod watch;
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
@@ -14,10 +15,12 @@ use self::change::{create, refuse_system_group, update, CreateGroup, UpdateGroup
 use self::reset::{reset, ResetArgs};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::tell;
-use super::show::{confirmed, count, span, Cell, ConfirmArgs, Details, JsonArg, ListArgs, Listing, Plan, Progress};
-use crate::client::GroupLag;
+use super::show::{
+    confirmed, count, seconds, span, Cell, ConfirmArgs, Details, JsonArg, ListArgs, Listing, Plan, Progress,
+};
+use crate::client::{Error, Expired, GroupLag};
 use crate::proto::body::{Connection, ConsumerConnection, MessageModel, SubscriptionGroupConfig};
-use crate::proto::message::names::retry_topic;
+use crate::proto::message::names::{dlq_topic, retry_topic};
 use crate::proto::message::system::is_system_group;
 use crate::proto::remoting::version;
 
@@ -92,8 +95,8 @@ pub struct LagArgs {
     #[arg(long, requires = "watch")]
     pub exit_when_done: bool,
     /// With `--watch`, end after so long
-    #[arg(long, value_name = "SECONDS", requires = "watch")]
-    pub timeout: Option<u64>,
+    #[arg(long, value_name = "DURATION", requires = "watch", value_parser = seconds)]
+    pub timeout: Option<Duration>,
     #[command(flatten)]
     pub list: ListArgs,
 }
@@ -139,6 +142,9 @@ pub struct DeleteGroup {
     /// Keep its offsets, for a group that comes back under this name
     #[arg(long)]
     pub keep_offsets: bool,
+    /// Also delete its retry topic and its dead letters
+    #[arg(long, conflicts_with = "only_broker")]
+    pub with_topics: bool,
     #[command(flatten)]
     pub confirm: ConfirmArgs,
     #[command(flatten)]
@@ -301,16 +307,23 @@ pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<ExitCode> {
     if args.watch {
         return watch::watch(&cluster, &args).await;
     }
-    let lag = cluster.admin.lag(&args.group, args.topic.as_deref()).await?;
-    cluster.screen.list(&lag_list(&cluster, &lag), &args.list)?;
+    let (lag, expired) = cluster.admin.lag_and_expired(&args.group, args.topic.as_deref()).await?;
+    cluster.screen.list(&lag_list(&cluster, &lag, &expired), &args.list)?;
     if !args.list.json.json && args.list.format.is_none() {
         let (total, tps) = (lag.total(), lag.consume_tps);
         tell!("{} {}, {tps:.1}/s are consumed", count(total, "message"), if total == 1 { "waits" } else { "wait" });
+        tell_expired(&expired);
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn lag_list(cluster: &Cluster, lag: &GroupLag) -> Listing {
+fn tell_expired(expired: &Expired) {
+    if !expired.is_empty() {
+        tell!("{} expired unread", count(expired.values().sum(), "message"));
+    }
+}
+
+fn lag_list(cluster: &Cluster, lag: &GroupLag, expired: &Expired) -> Listing {
     let columns = [
         ("topic", "TOPIC"),
         ("broker", "BROKER"),
@@ -321,10 +334,12 @@ fn lag_list(cluster: &Cluster, lag: &GroupLag) -> Listing {
         ("lastConsumed", ""),
         ("behindMs", ""),
         ("behind", "BEHIND"),
+        ("expired", if expired.is_empty() { "" } else { "EXPIRED" }),
     ];
     let mut listing = Listing::new(&columns, "the group has consumed nothing yet");
     for (queue, offsets) in &lag.queues {
         let waits = (offsets.broker_offset - offsets.consumer_offset).max(0);
+        let expired = expired.get(queue).copied().unwrap_or(0);
         // Brokers tell when the last consumed message was stored.
         let behind = (waits > 0 && offsets.last_timestamp > 0).then(|| cluster.now().0 - offsets.last_timestamp);
         listing.push(vec![
@@ -332,11 +347,12 @@ fn lag_list(cluster: &Cluster, lag: &GroupLag) -> Listing {
             Cell::text(&queue.broker_name),
             Cell::Number(i64::from(queue.queue_id)),
             Cell::Number(offsets.broker_offset),
-            Cell::Number(offsets.consumer_offset),
+            Cell::Number(offsets.consumer_offset - expired),
             Cell::Number(waits),
             Cell::time(offsets.last_timestamp),
             behind.map_or(Cell::None, Cell::Number),
             behind.map_or(Cell::None, |behind| Cell::text(span(behind))),
+            Cell::Number(expired),
         ]);
     }
     listing
@@ -373,8 +389,13 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<ExitCode> {
             ]);
         }
     }
-    let plan = Plan { what: format!("give group {} the offsets of group {}", args.to, args.from), changes };
+    let what = format!("give group {} the offsets of group {}{}", args.to, args.from, cluster.place());
+    let plan = Plan { what, changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
+        if topics.is_empty() {
+            tell!("nothing was changed: group {} has no offsets", args.from);
+            return Ok(ExitCode::SUCCESS);
+        }
         for topic in &topics {
             cluster.admin.clone_offsets(&args.from, &args.to, Some(topic)).await?;
         }
@@ -383,20 +404,39 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// The retry topic and the dead-letter topic of a group, as far as they exist and can be deleted.
+async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let mut topics = Vec::new();
+    for topic in [retry_topic(group), dlq_topic(group)] {
+        match cluster.admin.all_masters_of(&topic, None).await {
+            Ok(_) => topics.push(topic),
+            Err(Error::NoRoute { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(topics)
+}
+
 /// `metaq group delete`
 pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<ExitCode> {
     refuse_system_group(&args.group)?;
     settings(&cluster, &args.group).await?;
     let members = cluster.admin.consumers(&args.group).await?;
     let members_count = members.as_ref().map_or(0, |members| members.connection_set.len());
-    let lag = cluster.admin.lag(&args.group, None).await?;
-    let changes = lag_list(&cluster, &lag);
+    let (lag, expired) = cluster.admin.lag_and_expired(&args.group, None).await?;
+    let changes = lag_list(&cluster, &lag, &expired);
+    let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
+    let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
     let connected = if members_count > 0 { format!("; members are connected: {members_count}") } else { String::new() };
-    let plan = Plan { what: format!("delete group {}{offsets}{connected}", args.group), changes };
+    let plan =
+        Plan { what: format!("delete group {}{offsets}{also}{}{connected}", args.group, cluster.place()), changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         cluster.admin.delete_group(&args.group, !args.keep_offsets).await?;
-        tell!("deleted group {}", args.group);
+        for topic in &topics {
+            cluster.admin.delete_topic(topic).await?;
+        }
+        tell!("deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {
             tell!("note: members are still connected and may bring it back; stop them first");
         }

@@ -1,5 +1,6 @@
 //! `metaq group reset`: having a group consume again, or skip.
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -10,7 +11,7 @@ use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
 use crate::cli::show::{confirmed, count, Cell, ConfirmArgs, ListArgs, Listing, Plan};
-use crate::cli::tail::{is_queue, offset_at, From};
+use crate::cli::tail::{ends, named, From, Place};
 use crate::client::ResetTo;
 
 /// Move a group in a topic: consume again, or skip
@@ -29,11 +30,14 @@ pub struct ResetArgs {
     /// In which topic
     pub topic: String,
     /// Where to: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
-    #[arg(long, value_name = "PLACE")]
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
     pub to: From,
     /// Only in this queue: `BROKER/NUMBER` or, of all brokers, `NUMBER`
     #[arg(long, value_name = "QUEUE")]
     pub queue: Option<String>,
+    /// Skip nothing: leave each queue alone in which the group has not reached that place
+    #[arg(long)]
+    pub rewind_only: bool,
     #[command(flatten)]
     pub confirm: ConfirmArgs,
     #[command(flatten)]
@@ -46,11 +50,20 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
     cluster.route(&args.topic).await?;
     let mut queues = cluster.admin.queues(&args.topic).await?;
     if let Some(wanted) = &args.queue {
-        queues.retain(|queue| is_queue(queue, wanted));
-        if queues.is_empty() {
-            let failure = Failure::refused(format!("topic `{}` has no queue `{wanted}`", args.topic));
-            return Err(failure.hint(cluster.command(&format!("topic show {}", args.topic)) + " lists them").into());
-        }
+        queues = named(&cluster, &args.topic, queues, wanted)?;
+    }
+    let wholes = ends(&cluster, queues).await?;
+    let place = args.to.start(&cluster, &wholes)?;
+    let of_topic = match place {
+        _ if args.queue.is_some() || args.rewind_only => None,
+        Place::Begin => Some(ResetTo::Begin),
+        Place::End => Some(ResetTo::End),
+        Place::Time(time) => Some(ResetTo::Time(time)),
+        Place::Offset(_) => None,
+    };
+    if wholes.is_empty() && of_topic.is_none() {
+        let failure = Failure::refused(format!("topic `{}` has no queue that can be read", args.topic));
+        return Err(failure.hint(cluster.command(&format!("topic show {}", args.topic)) + " shows why").into());
     }
     let columns = [
         ("broker", "BROKER"),
@@ -62,42 +75,52 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         ("again", "AGAIN"),
     ];
     let mut changes = Listing::new(&columns, "nothing");
-    let (mut targets, mut moved) = (Vec::new(), 0);
-    for queue in queues {
-        let (min, max) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
-        let then = offset_at(&cluster, &queue, args.to, (min, max)).await?.clamp(min, max);
-        let now = cluster.admin.committed(&args.group, &queue).await?;
-        let again = now.map_or(0, |now| now - then);
-        moved += again;
+    let (mut targets, mut repeated, mut skipped) = (Vec::new(), 0, 0);
+    for whole in wholes {
+        let then = place.offset_in(&cluster, &whole).await?;
+        let now = cluster.admin.committed(&args.group, &whole.queue).await?;
+        if args.rewind_only && now.is_none_or(|now| then >= now) {
+            continue;
+        }
+        // Messages that have expired are neither repeated nor skipped.
+        let again = now.map_or(0, |now| now.clamp(whole.from, whole.to) - then);
+        (repeated, skipped) = (repeated + again.max(0), skipped + (-again).max(0));
         changes.push(vec![
-            Cell::text(&queue.broker_name),
-            Cell::Number(i64::from(queue.queue_id)),
-            Cell::Number(min),
-            Cell::Number(max),
+            Cell::text(&whole.queue.broker_name),
+            Cell::Number(i64::from(whole.queue.queue_id)),
+            Cell::Number(whole.from),
+            Cell::Number(whole.to),
             now.map_or(Cell::None, Cell::Number),
             Cell::Number(then),
             Cell::Number(again),
         ]);
-        targets.push((queue, then));
+        targets.push((whole.queue, then));
     }
-    let what = match moved {
-        0 => format!("move group {} in topic {}", args.group, args.topic),
-        1.. => format!("have group {} consume {} of topic {} again", args.group, count(moved, "message"), args.topic),
-        _ => format!("have group {} skip {} of topic {}", args.group, count(-moved, "message"), args.topic),
+    if args.rewind_only && targets.is_empty() {
+        tell!("nothing was changed: group {} is not past that place in any queue", args.group);
+        cluster.screen.list(&changes, &args.list)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let (group, topic, to) =
+        (&args.group, format!("topic {}{}", args.topic, cluster.place()), place.described(&cluster));
+    let (again, skip) = (count(repeated, "message"), count(skipped, "message"));
+    let what = match (repeated, skipped) {
+        (0, 0) => format!("move group {group} in {topic} to {to}"),
+        (_, 0) => format!("have group {group} consume {again} of {topic} again, from {to}"),
+        (0, _) => format!("have group {group} skip {skip} of {topic}, up to {to}"),
+        _ => format!("have group {group} consume {again} of {topic} again and skip {skip}, to go on at {to}"),
     };
     let plan = Plan { what, changes };
     if !confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         return Ok(ExitCode::SUCCESS);
     }
-    let to = match args.to {
-        From::Begin => Some(ResetTo::Begin),
-        From::End => Some(ResetTo::End),
-        From::Time(when) => Some(ResetTo::Time(when.resolve(cluster.now(), cluster.screen.zone))),
-        From::Offset(_) => None,
-    };
-    match to {
-        Some(to) if args.queue.is_none() => drop(cluster.admin.reset(&args.group, &args.topic, to).await?),
-        _ => {
+    match of_topic {
+        Some(to) => drop(cluster.admin.reset(&args.group, &args.topic, to).await?),
+        None => {
+            // No queue is moved if a broker of another one has no master.
+            for broker in targets.iter().map(|(queue, _)| &queue.broker_name).collect::<BTreeSet<_>>() {
+                cluster.admin.all_masters_of(&args.topic, Some(broker)).await?;
+            }
             for (queue, then) in &targets {
                 cluster.admin.reset_queue(&args.group, queue, *then).await?;
             }
@@ -107,7 +130,7 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
     if args.confirm.yes {
         cluster.screen.list(&plan.changes, &args.list)?;
     }
-    tell!("group {} was moved in topic {}", args.group, args.topic);
+    tell!("group {group} was moved in {topic} to {to}");
     cluster.hint("see how far it is with", &format!("group lag {}", args.group));
     Ok(ExitCode::SUCCESS)
 }

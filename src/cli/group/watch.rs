@@ -1,16 +1,16 @@
 //! `metaq group lag --watch`: whether a group catches up.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 
-use super::LagArgs;
+use super::{tell_expired, LagArgs};
 use crate::cli::connect::Cluster;
 use crate::cli::fail::Failure;
 use crate::cli::show::{count, span, Cell, Listing, Template};
-use crate::client::GroupLag;
+use crate::client::{Expired, GroupLag};
 
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -26,9 +26,10 @@ struct Look {
 }
 
 impl Look {
-    fn new(at: Duration, lag: &GroupLag) -> Look {
+    fn new(at: Duration, lag: &GroupLag, expired: &Expired) -> Look {
         let sum = |offset: fn(&crate::proto::body::OffsetWrapper) -> i64| lag.queues.values().map(offset).sum();
-        Look { at, end: sum(|queue| queue.broker_offset), committed: sum(|queue| queue.consumer_offset.max(0)) }
+        let passed: i64 = sum(|queue| queue.consumer_offset.max(0));
+        Look { at, end: sum(|queue| queue.broker_offset), committed: passed - expired.values().sum::<i64>() }
     }
 }
 
@@ -41,6 +42,15 @@ fn rates(looks: &VecDeque<Look>) -> Option<(f64, f64)> {
     (seconds > 0.0).then(|| (rate(first.end, last.end), rate(first.committed, last.committed)))
 }
 
+/// Messages that wait on brokers on which the group has no offset yet. Those answer only when the topic is named.
+async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &GroupLag) -> Result<i64> {
+    let mut waiting = 0;
+    for topic in lag.queues.keys().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
+        waiting += cluster.admin.lag(&args.group, Some(topic)).await?.total();
+    }
+    Ok(waiting)
+}
+
 /// Prints a line a second.
 pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
     let columns =
@@ -51,20 +61,27 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
         template.check(listing.columns.iter().map(|column| column.key))?;
     }
     let clock = &cluster.env.clock;
-    let deadline = args.timeout.map(|seconds| clock.monotonic() + Duration::from_secs(seconds));
-    let mut looks = VecDeque::new();
+    let deadline = args.timeout.map(|timeout| clock.monotonic() + timeout);
+    let (mut looks, mut brokers_seen) = (VecDeque::new(), BTreeSet::new());
     if template.is_none() && !args.list.json.json {
         cluster
             .screen
             .line(format!("{:<23}  {:>10}  {:>9}  {:>9}  DONE IN", "TIME", "LAG", "IN/S", "OUT/S").as_bytes());
     }
     loop {
-        let lag = cluster.admin.lag(&args.group, args.topic.as_deref()).await?;
-        looks.push_back(Look::new(clock.monotonic(), &lag));
+        let (lag, expired) = cluster.admin.lag_and_expired(&args.group, args.topic.as_deref()).await?;
+        looks.push_back(Look::new(clock.monotonic(), &lag, &expired));
         if looks.len() > LOOKS {
             looks.pop_front();
         }
-        let (total, rates) = (lag.total(), rates(&looks));
+        let (mut total, rates) = (lag.total(), rates(&looks));
+        if total == 0 && args.topic.is_none() {
+            total = not_begun(cluster, args, &lag).await?;
+        }
+        // A broker that has left the routes was not asked, so what waits on it is unknown.
+        let registered = cluster.admin.clusters().await?.broker_addr_table;
+        brokers_seen.extend(lag.queues.keys().map(|queue| queue.broker_name.clone()));
+        let gone = brokers_seen.iter().find(|broker| !registered.contains_key(*broker));
         let done_in = rates.filter(|(come, go)| total > 0 && go > come).map(|(come, go)| total as f64 / (go - come));
         let row = [
             Cell::Time(cluster.now()),
@@ -83,8 +100,9 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
             }
         };
         // A group that has consumed nothing yet waits for everything, though no broker can say how much that is.
-        let is_done = total == 0 && !lag.queues.is_empty();
+        let is_done = total == 0 && !lag.queues.is_empty() && gone.is_none();
         if !cluster.screen.line(&line) || is_done && args.exit_when_done {
+            tell_expired(&expired);
             return Ok(ExitCode::SUCCESS);
         }
         if deadline.is_some_and(|deadline| clock.monotonic() >= deadline) {
@@ -92,7 +110,13 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
                 return Ok(ExitCode::SUCCESS);
             }
             let waits = if total == 1 { "still waits" } else { "still wait" };
-            let failure = Failure::unreachable(format!("{} {waits} for group {}", count(total, "message"), args.group));
+            let failure = Failure::unreachable(match gone {
+                Some(broker) => {
+                    format!("broker {broker} is gone, and messages may wait there for group {}", args.group)
+                }
+                None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
+                None => format!("{} {waits} for group {}", count(total, "message"), args.group),
+            });
             let show = cluster.command(&format!("group show {}", args.group));
             return Err(failure.hint(format!("{show} says who consumes")).into());
         }

@@ -2,19 +2,25 @@
 //! as those, so there is one implementation of everything, and the hint teaches its name.
 
 mod options;
+mod words;
+
+use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use self::options::*;
+use self::words::{quoted, Words};
+use super::connect::{run as run_on, ClusterArgs};
 use super::console::tell;
 use super::fail::Failure;
+use super::show::TIME_DIGITS_MIN;
 
 /// RocketMQ's `mqadmin`: its names and short options for what both have
 ///
-/// Nothing is asked before it is done, as there. `-c` is taken but chooses
-/// nothing: changes go to every broker that the NameServers know, or to the one
-/// that `-b` names.
+/// Nothing is asked before it is done, as there. `-c` chooses the cluster and `-b`
+/// the broker. Where the NameServers know several clusters, a command that changes
+/// topics or groups needs one of the two. A number given as a time is milliseconds.
 ///
 ///   metaq mqadmin topicList -n 127.0.0.1:9876
 ///   metaq mqadmin updateTopic -c DefaultCluster -t Orders -r 8 -w 8
@@ -33,7 +39,7 @@ pub struct MqadminArgs {
 #[command(rename_all = "camelCase")]
 enum Mqadmin {
     /// As `topic list --all`
-    TopicList(Ignored),
+    TopicList(Listed),
     /// As `topic show`
     TopicRoute(OfTopic),
     /// As `topic show`
@@ -44,14 +50,14 @@ enum Mqadmin {
     UpdateOrderConf(UpdateOrderConf),
     /// As `topic update --perm`
     UpdateTopicPerm(UpdateTopic),
-    /// As `topic delete --yes`
+    /// As `topic delete --yes --keep-order`
     DeleteTopic(OfTopic),
     /// As `topic stats`
     StatsAll(StatsAll),
     /// As `cluster list`, with -m `cluster stats`
     ClusterList(ClusterList),
     /// As `cluster stats`
-    BrokerStatus(Ignored),
+    BrokerStatus(Listed),
     /// As `group lag`, without -g `group list`
     ConsumerProgress(ConsumerProgress),
     /// As `group create --replace`
@@ -66,7 +72,7 @@ enum Mqadmin {
     ConsumerStatus(OfGroup),
     /// As `group show`
     GetConsumerConfig(OfGroup),
-    /// As `group delete --yes`
+    /// As `group delete --yes`, with -c also `--with-topics`
     DeleteSubGroup(DeleteSubGroup),
     /// As `group reset --yes`
     ResetOffsetByTime(ResetOffsetByTime),
@@ -74,9 +80,9 @@ enum Mqadmin {
     SkipAccumulatedMessage(ResetToEnd),
     /// As `group clone --yes`
     CloneGroupOffset(CloneGroupOffset),
-    /// As `message show`, with -s or -g `message resend`
+    /// As `message show`, with -s or -g and -d `message resend`
     QueryMsgById(QueryMsg),
-    /// As `message show --topic`, with -g `message resend`
+    /// As `message show --topic`, with -g and -d `message resend`
     QueryMsgByUniqueKey(QueryMsg),
     /// As `message trace`
     QueryMsgTraceById(QueryMsgTrace),
@@ -99,22 +105,82 @@ enum Mqadmin {
 /// # Errors
 /// A usage error for what cannot be said so.
 pub fn translate(args: MqadminArgs) -> Result<Vec<String>> {
-    let mut words = words(args.command)?;
-    if let Some(nameservers) = args.nameservers {
-        words = words.option("-n", Some(nameservers));
+    if args.command.lacks_cluster() {
+        refuse_several_clusters(args.nameservers.clone())?;
     }
-    let words = words.finish();
+    let ignored = args.command.ignored();
+    let words = words(args.command)?.option("-n", args.nameservers).finish();
     tell!("hint: here this is `metaq {}`", quoted(&words));
+    for option in ignored {
+        tell!("note: {option} has no effect here");
+    }
     Ok(words)
+}
+
+impl Mqadmin {
+    /// Whether RocketMQ's tool would change nothing, because neither `-c` nor `-b` says where.
+    fn lacks_cluster(&self) -> bool {
+        match self {
+            Mqadmin::UpdateTopic(UpdateTopic { brokers, .. })
+            | Mqadmin::UpdateTopicPerm(UpdateTopic { brokers, .. })
+            | Mqadmin::UpdateSubGroup(UpdateSubGroup { brokers, .. })
+            | Mqadmin::DeleteSubGroup(DeleteSubGroup { brokers, .. }) => {
+                brokers.cluster.is_none() && brokers.broker.is_none()
+            }
+            Mqadmin::DeleteTopic(args) => args.cluster.is_none(),
+            _ => false,
+        }
+    }
+
+    /// The options that were given and have no effect. None of them narrows a change.
+    fn ignored(&self) -> Vec<&'static str> {
+        let options = match self {
+            Mqadmin::UpdateTopicPerm(args) => vec![
+                ("-r", args.read.is_some()),
+                ("-w", args.write.is_some()),
+                ("-o", args.order.is_some()),
+                ("-a", args.attributes.is_some()),
+            ],
+            Mqadmin::ConsumerConnection(args) | Mqadmin::ConsumerStatus(args) | Mqadmin::GetConsumerConfig(args) => {
+                vec![("-i", args.client.is_some()), ("-s", args.stacks)]
+            }
+            Mqadmin::StatsAll(args) => vec![("-a", args.active)],
+            Mqadmin::ClusterList(args) => vec![("-i", args.interval.is_some())],
+            Mqadmin::QueryMsgById(args) | Mqadmin::QueryMsgByUniqueKey(args) => vec![
+                ("-g without -d", args.group.is_some() && args.client.is_none()),
+                ("-d without -g", args.group.is_none() && args.client.is_some()),
+                ("-a", args.shown.all),
+            ],
+            Mqadmin::QueryMsgTraceById(args) => {
+                vec![("-b", args.begin.is_some()), ("-e", args.end.is_some()), ("-c", args.max.is_some())]
+            }
+            Mqadmin::ConsumeMessage(args) => vec![("-g", args.group.is_some())],
+            _ => Vec::new(),
+        };
+        options.into_iter().filter_map(|(option, is_given)| is_given.then_some(option)).collect()
+    }
+}
+
+fn refuse_several_clusters(nameservers: Option<String>) -> Result<ExitCode> {
+    run_on(&ClusterArgs::all_at(nameservers), |cluster| async move {
+        let names: Vec<_> = cluster.admin.clusters().await?.cluster_addr_table.into_keys().collect();
+        if names.len() > 1 {
+            let failure = Failure::usage(format!("the NameServers know several clusters: {}", names.join(", ")));
+            return Err(failure.hint("choose one with `-c CLUSTER`").into());
+        }
+        Ok(ExitCode::SUCCESS)
+    })
 }
 
 fn words(command: Mqadmin) -> Result<Words> {
     Ok(match command {
-        Mqadmin::TopicList(_) => Words::new("topic list --all"),
-        Mqadmin::TopicRoute(args) | Mqadmin::TopicStatus(args) => Words::new("topic show").name(args.topic),
+        Mqadmin::TopicList(args) => listed("topic list --all", args),
+        Mqadmin::TopicRoute(args) | Mqadmin::TopicStatus(args) => {
+            Words::new("topic show").name(args.topic).cluster(args.cluster)
+        }
         Mqadmin::UpdateTopic(args) => {
             let (read, write) = (args.read.unwrap_or(8), args.write.unwrap_or(8));
-            let words = Words::new("topic create --replace").name(args.topic).option("--broker", args.broker);
+            let words = Words::new("topic create --replace").name(args.topic).brokers(args.brokers);
             let words = words.option("--queues", Some(write));
             let words = words.option("--read-queues", (read != write).then_some(read)).option("--perm", args.perm);
             words.flag("--order", args.order == Some(true)).option("--attribute", args.attributes)
@@ -130,22 +196,26 @@ fn words(command: Mqadmin) -> Result<Words> {
         }
         Mqadmin::UpdateTopicPerm(args) => {
             let words = Words::new("topic update").name(args.topic);
-            words.option("--perm", args.perm).option("--broker", args.broker)
+            words.option("--perm", args.perm).brokers(args.brokers)
         }
-        Mqadmin::DeleteTopic(args) => Words::new("topic delete --yes").name(args.topic),
+        Mqadmin::DeleteTopic(args) => {
+            Words::new("topic delete --yes --keep-order").name(args.topic).cluster(args.cluster)
+        }
         Mqadmin::StatsAll(args) => args.topic.into_iter().fold(Words::new("topic stats"), Words::name),
-        Mqadmin::ClusterList(args) => Words::new(if args.more { "cluster stats" } else { "cluster list" }),
-        Mqadmin::BrokerStatus(_) => Words::new("cluster stats"),
+        Mqadmin::ClusterList(args) => {
+            Words::new(if args.more { "cluster stats" } else { "cluster list" }).cluster(args.cluster)
+        }
+        Mqadmin::BrokerStatus(args) => listed("cluster stats", args),
         Mqadmin::ConsumerProgress(args) => match args.group {
-            Some(group) => Words::new("group lag").name(group).option("--topic", args.topic),
-            None => Words::new("group list"),
+            Some(group) => Words::new("group lag").name(group).option("--topic", args.topic).cluster(args.cluster),
+            None => Words::new("group list").cluster(args.cluster),
         },
         Mqadmin::ConsumerConnection(args) | Mqadmin::ConsumerStatus(args) | Mqadmin::GetConsumerConfig(args) => {
-            Words::new("group show").name(args.group)
+            Words::new("group show").name(args.group).option("--broker", args.broker)
         }
         Mqadmin::UpdateSubGroup(args) => {
             // What is not named there is false, not what it was.
-            let words = Words::new("group create --replace").name(args.group).option("--broker", args.broker);
+            let words = Words::new("group create --replace").name(args.group).brokers(args.brokers);
             let words = words.option("--consume", args.consume).option("--from-min", Some(args.from_min == Some(true)));
             let words = words.option("--broadcast", Some(args.broadcast == Some(true)));
             let words = words.option("--orderly", args.orderly).option("--notify", args.notify);
@@ -153,51 +223,53 @@ fn words(command: Mqadmin) -> Result<Words> {
             words.option("--read-from", args.read_from).option("--read-slowly-from", args.read_slowly_from)
         }
         Mqadmin::ProducerConnection(args) => Words::new("group producers").name(args.group).name(args.topic),
-        Mqadmin::GetBrokerConfig(args) => Words::new("cluster config").name(args.broker),
+        Mqadmin::GetBrokerConfig(args) => Words::new("cluster config").name(args.broker).cluster(args.cluster),
         Mqadmin::DeleteSubGroup(args) => {
             let keep = args.remove_offset != Some(true);
-            Words::new("group delete --yes").flag("--keep-offsets", keep).name(args.group)
+            // RocketMQ's tool deletes the retry and dead-letter topics of a cluster, but not of one broker.
+            let with_topics = args.brokers.cluster.is_some() && args.brokers.broker.is_none();
+            let words = Words::new("group delete --yes").flag("--keep-offsets", keep);
+            words.flag("--with-topics", with_topics).name(args.group).brokers(args.brokers)
         }
         Mqadmin::ResetOffsetByTime(args) => reset(args)?,
         Mqadmin::SkipAccumulatedMessage(args) => {
-            Words::new("group reset --to end --yes").name(args.group).name(args.topic)
+            let words = Words::new("group reset --to end --yes").name(args.group).name(args.topic);
+            words.flag("--rewind-only", !is_forced(args.force)).cluster(args.cluster)
         }
         Mqadmin::CloneGroupOffset(args) => {
             Words::new("group clone --yes").name(args.from).name(args.to).option("--topic", args.topic)
         }
-        Mqadmin::QueryMsgById(args) if args.only_shows() => Words::new("message show").name(args.id),
-        Mqadmin::QueryMsgByUniqueKey(args) if args.only_shows() => {
-            Words::new("message show").name(args.id).option("--topic", args.topic)
-        }
-        Mqadmin::QueryMsgById(args) => resend(QueryMsg { topic: None, ..args }),
-        Mqadmin::QueryMsgByUniqueKey(args) => resend(args),
+        Mqadmin::QueryMsgById(args) | Mqadmin::QueryMsgByUniqueKey(args) => query(args),
         Mqadmin::QueryMsgTraceById(args) => {
             Words::new("message trace").name(args.id).option("--trace-topic", args.topic)
         }
         Mqadmin::QueryMsgByKey(args) => {
             let words = Words::new("message find").name(args.topic).option("--key", Some(args.key));
-            words.option("--from", args.begin).option("--to", args.end).option("--max", args.max)
+            let words = words.option("--from", args.begin.map(time)).option("--to", args.end.map(time));
+            words.option("--max", args.max).cluster(args.cluster)
         }
         Mqadmin::QueryMsgByOffset(args) => {
             let queue = format!("{}/{}", args.broker, args.queue);
             let words = Words::new("tail --max 1").name(args.topic).option("--queue", Some(queue));
-            words.option("--from", Some(args.offset))
+            words.option("--from", Some(offset(args.offset))).cluster(args.shown.cluster)
         }
         Mqadmin::SendMessage(args) => {
-            let words = Words::new("send").name(args.topic).name(args.body);
-            let words = words.option("--key", args.key).option("--tag", args.tags);
-            words.option("--queue", queue_name(args.broker, args.queue))
+            let words = Words::new("send").name(args.topic).name(trimmed(args.body));
+            let words = words.option("--key", args.key.map(trimmed)).option("--tag", args.tags.map(trimmed));
+            words.option("--queue", queue_name(args.broker, args.queue)).flag("--trace", args.traced == Some(true))
         }
         Mqadmin::PrintMsg(args) => print(args),
         Mqadmin::PrintMsgByQueue(args) => {
             print(args.print).option("--queue", queue_name(Some(args.broker), Some(args.queue)))
         }
         Mqadmin::ConsumeMessage(args) => {
+            // RocketMQ's tool only pulls: it commits no offset, also with -g.
             let queue = queue_name(args.broker, args.queue);
-            let from =
-                args.offset.map(|offset| offset.to_string()).or(args.begin).unwrap_or_else(|| "begin".to_owned());
+            let from = args.offset.map(offset).or(args.begin.map(time)).unwrap_or_else(|| "begin".to_owned());
             let words = Words::new("tail").name(args.topic).option("--queue", queue).option("--from", Some(from));
-            words.option("--to", args.end).option("--max", args.max.or(Some(128))).option("--group", args.group)
+            // There 0 means no end.
+            let to = args.end.filter(|end| end != "0").map(time);
+            words.option("--to", to).option("--max", args.max.or(Some(128)))
         }
     })
 }
@@ -211,77 +283,67 @@ fn queue_name(broker: Option<String>, queue: Option<i32>) -> Option<String> {
 }
 
 fn print(args: PrintMsg) -> Words {
-    let begin = args.begin.unwrap_or_else(|| "begin".to_owned());
+    let begin = args.begin.map(time).unwrap_or_else(|| "begin".to_owned());
     let words = Words::new("tail").name(args.topic).option("--from", Some(begin));
-    words.option("--to", args.end).option("--tag", args.tags)
+    words.option("--to", args.end.map(time)).option("--tag", args.tags)
+}
+
+fn listed(command: &str, args: Listed) -> Words {
+    Words::new(command).brokers(Brokers { cluster: args.cluster.flatten(), broker: args.broker })
+}
+
+/// As Java's `trim`, which RocketMQ's tool applies to every value.
+fn trimmed(text: String) -> String {
+    text.trim_matches(|letter| letter <= ' ').to_owned()
+}
+
+/// To RocketMQ's tool every number is milliseconds since 1970, however many digits it has.
+fn time(text: String) -> String {
+    text.trim().parse::<i64>().map_or(text, |millis| format!("@{}ms", millis.max(0)))
+}
+
+/// An offset in a form that is not taken for a time.
+fn offset(offset: i64) -> String {
+    let digits = offset.to_string();
+    if digits.len() < TIME_DIGITS_MIN {
+        digits
+    } else {
+        format!("offset:{digits}")
+    }
+}
+
+/// As Java's `parseBoolean`: whatever is not `true` is false.
+fn is_forced(force: Option<String>) -> bool {
+    force.is_none_or(|force| force.trim().eq_ignore_ascii_case("true"))
 }
 
 fn reset(args: ResetOffsetByTime) -> Result<Words> {
-    let to = match args.time.as_str() {
-        _ if args.offset.is_some() => args.offset.unwrap_or_default().to_string(),
-        "now" | "currentTimeMillis" | "-1" => "end".to_owned(),
-        "0" => "begin".to_owned(),
-        other => other.to_owned(),
-    };
-    if args.broker.is_some() && args.queue.is_none() {
+    let queue = args.queue.filter(|queue| *queue >= 0);
+    if args.broker.is_some() && queue.is_none() {
         return Err(Failure::usage("a broker is named but no queue").hint("add `-q QUEUE`").into());
     }
-    let queue = queue_name(args.broker, args.queue);
-    let words = Words::new("group reset --yes").name(args.group).name(args.topic);
-    Ok(words.option("--to", Some(to)).option("--queue", queue))
-}
-
-fn resend(args: QueryMsg) -> Words {
-    let words = Words::new("message resend --yes").name(args.id).option("--topic", args.topic);
-    words.option("--group", args.group).option("--client", args.client)
-}
-
-/// A command line: options first, so that names may look like options.
-struct Words {
-    options: Vec<String>,
-    names: Vec<String>,
-}
-
-impl Words {
-    fn new(command: &str) -> Words {
-        Words { options: command.split(' ').map(str::to_owned).collect(), names: Vec::new() }
+    if args.offset.is_some() && args.broker.is_none() {
+        // RocketMQ's tool would drop the offset and move every queue to the time of -s.
+        return Err(Failure::usage("an offset belongs to one queue").hint("add `-b BROKER -q QUEUE`").into());
     }
-
-    fn name(mut self, name: String) -> Words {
-        self.names.push(name);
-        self
-    }
-
-    fn flag(mut self, flag: &str, is_set: bool) -> Words {
-        self.options.extend(is_set.then(|| flag.to_owned()));
-        self
-    }
-
-    fn option(mut self, option: &str, value: Option<impl ToString>) -> Words {
-        if let Some(value) = value {
-            self.options.extend([option.to_owned(), value.to_string()]);
-        }
-        self
-    }
-
-    fn finish(self) -> Vec<String> {
-        let Words { mut options, names } = self;
-        if names.iter().any(|name| name.starts_with('-')) {
-            options.push("--".to_owned());
-        }
-        options.extend(names);
-        options
-    }
-}
-
-fn quoted(words: &[String]) -> String {
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=@".contains(letter);
-    let quote = |word: &String| {
-        if !word.is_empty() && word.chars().all(plain) {
-            word.clone()
-        } else {
-            format!("'{}'", word.replace('\'', r"'\''"))
-        }
+    let to = match (args.offset, args.time.trim(), args.time.trim().parse::<i64>()) {
+        (Some(number), ..) => offset(number),
+        (None, "now" | "currentTimeMillis", _) | (None, _, Ok(..0)) => "end".to_owned(),
+        (None, _, Ok(0)) => "begin".to_owned(),
+        (None, other, _) => time(other.to_owned()),
     };
-    words.iter().map(quote).collect::<Vec<_>>().join(" ")
+    let words = Words::new("group reset --yes").name(args.group).name(args.topic).option("--to", Some(to));
+    let words = words.option("--queue", queue).flag("--rewind-only", !is_forced(args.force));
+    Ok(words.brokers(Brokers { cluster: args.cluster.flatten(), broker: args.broker }))
+}
+
+fn query(args: QueryMsg) -> Words {
+    let words = match (args.group, args.client) {
+        (group @ Some(_), client @ Some(_)) => {
+            Words::new("message resend --yes").option("--group", group).option("--client", client)
+        }
+        _ if args.send == Some(true) => Words::new("message resend --yes"),
+        _ => Words::new("message show"),
+    };
+    words.name(args.id).option("--topic", args.topic).cluster(args.shown.cluster)
 }

@@ -1,14 +1,29 @@
-//! The options of RocketMQ's tools: short and long names as there. Hidden ones are taken and change nothing.
+//! The options of RocketMQ's tools: short and long names as there.
+//!
+//! A field whose name starts with `_` is accepted and ignored. It may only concern the layout of what is printed.
 
 use clap::Args;
 
-/// Options that hidden fields accept without effect: changes are always made in the whole cluster.
+/// Which brokers.
 #[derive(Debug, Args)]
-pub struct Ignored {
-    #[arg(short = 'c', long = "clusterName", num_args = 0..=1, default_missing_value = "", hide = true)]
-    pub _cluster: Option<String>,
-    #[arg(short = 'b', long = "brokerAddr", hide = true)]
-    pub _broker: Option<String>,
+pub struct Brokers {
+    /// Only this cluster
+    #[arg(short = 'c', long = "clusterName")]
+    pub cluster: Option<String>,
+    /// Only this broker
+    #[arg(short = 'b', long = "brokerAddr")]
+    pub broker: Option<String>,
+}
+
+/// As [`Brokers`], but `-c` may stand alone: for `topicList` it chooses a layout.
+#[derive(Debug, Args)]
+pub struct Listed {
+    /// Only this cluster
+    #[arg(short = 'c', long = "clusterName", alias = "clusterModel", num_args = 0..=1)]
+    pub cluster: Option<Option<String>>,
+    /// Only this broker
+    #[arg(short = 'b', long = "brokerAddr")]
+    pub broker: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -17,8 +32,9 @@ pub struct OfTopic {
     pub topic: String,
     #[arg(short = 'l', long = "list", hide = true)]
     pub _list: bool,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "clusterName", alias = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -26,21 +42,20 @@ pub struct OfGroup {
     #[arg(short = 'g', long = "consumerGroup", alias = "groupName")]
     pub group: String,
     #[arg(short = 'i', long = "clientId", hide = true)]
-    pub _client: Option<String>,
+    pub client: Option<String>,
     #[arg(short = 's', long = "jstack", hide = true)]
-    pub _stacks: bool,
-    #[arg(short = 'b', long = "brokerAddr", hide = true)]
-    pub _broker: Option<String>,
+    pub stacks: bool,
+    /// Only this broker
+    #[arg(short = 'b', long = "brokerAddr")]
+    pub broker: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct UpdateTopic {
     #[arg(short = 't', long = "topic")]
     pub topic: String,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
-    #[arg(short = 'b', long = "brokerAddr")]
-    pub broker: Option<String>,
+    #[command(flatten)]
+    pub brokers: Brokers,
     #[arg(short = 'r', long = "readQueueNums")]
     pub read: Option<i32>,
     #[arg(short = 'w', long = "writeQueueNums")]
@@ -67,8 +82,9 @@ pub struct UpdateOrderConf {
 pub struct OfBroker {
     #[arg(short = 'b', long = "brokerAddr")]
     pub broker: String,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "clusterName", alias = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -83,10 +99,8 @@ pub struct ProducerConnection {
 pub struct UpdateSubGroup {
     #[arg(short = 'g', long = "groupName")]
     pub group: String,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
-    #[arg(short = 'b', long = "brokerAddr")]
-    pub broker: Option<String>,
+    #[command(flatten)]
+    pub brokers: Brokers,
     #[arg(short = 's', long = "consumeEnable")]
     pub consume: Option<bool>,
     #[arg(short = 'm', long = "consumeFromMinEnable")]
@@ -112,17 +126,18 @@ pub struct StatsAll {
     #[arg(short = 't', long = "topic")]
     pub topic: Option<String>,
     #[arg(short = 'a', long = "activeTopic", hide = true)]
-    pub _active: bool,
+    pub active: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct ClusterList {
     #[arg(short = 'i', long = "interval", hide = true)]
-    pub _interval: Option<u64>,
+    pub interval: Option<u64>,
     #[arg(short = 'm', long = "moreStats")]
     pub more: bool,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "clusterName", alias = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -133,24 +148,26 @@ pub struct ConsumerProgress {
     pub topic: Option<String>,
     #[arg(short = 's', long = "showClientIP", num_args = 0..=1, default_missing_value = "true", hide = true)]
     pub _show_client: Option<String>,
-    #[arg(short = 'c', long = "cluster", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct DeleteSubGroup {
     #[arg(short = 'g', long = "groupName")]
     pub group: String,
-    #[arg(short = 'c', long = "clusterName", hide = true)]
-    pub _cluster: Option<String>,
+    #[command(flatten)]
+    pub brokers: Brokers,
     #[arg(short = 'r', long = "removeOffset", num_args = 0..=1, default_missing_value = "true")]
     pub remove_offset: Option<bool>,
 }
 
 #[derive(Debug, Args)]
 pub struct ResetOffsetByTime {
-    #[arg(short = 'c', long = "cplus", hide = true)]
-    pub _for_cplus: bool,
+    /// Only this cluster. Alone it is the old `--cplus`, which changes nothing: brokers know their clients' language
+    #[arg(short = 'c', long = "cluster", alias = "cplus", num_args = 0..=1)]
+    pub cluster: Option<Option<String>>,
     #[arg(short = 'g', long = "group")]
     pub group: String,
     #[arg(short = 't', long = "topic")]
@@ -158,11 +175,12 @@ pub struct ResetOffsetByTime {
     /// `now`, `currentTimeMillis`, milliseconds, or `2026-11-30#12:30:05:123`
     #[arg(short = 's', long = "timestamp", allow_hyphen_values = true)]
     pub time: String,
-    #[arg(short = 'f', long = "force", num_args = 0..=1, hide = true)]
-    pub _force: Option<String>,
+    /// With `false` no message is skipped
+    #[arg(short = 'f', long = "force", num_args = 0..=1, default_missing_value = "true")]
+    pub force: Option<String>,
     #[arg(short = 'b', long = "broker")]
     pub broker: Option<String>,
-    #[arg(short = 'q', long = "queue")]
+    #[arg(short = 'q', long = "queue", allow_negative_numbers = true)]
     pub queue: Option<i32>,
     #[arg(short = 'o', long = "offset")]
     pub offset: Option<i64>,
@@ -170,14 +188,16 @@ pub struct ResetOffsetByTime {
 
 #[derive(Debug, Args)]
 pub struct ResetToEnd {
-    #[arg(short = 'c', long = "cluster", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "cluster")]
+    pub cluster: Option<String>,
     #[arg(short = 'g', long = "group")]
     pub group: String,
     #[arg(short = 't', long = "topic")]
     pub topic: String,
-    #[arg(short = 'f', long = "force", num_args = 0..=1, hide = true)]
-    pub _force: Option<String>,
+    /// With `false` no message is skipped
+    #[arg(short = 'f', long = "force", num_args = 0..=1, default_missing_value = "true")]
+    pub force: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -188,6 +208,7 @@ pub struct CloneGroupOffset {
     pub to: String,
     #[arg(short = 't', long = "topic")]
     pub topic: Option<String>,
+    // RocketMQ's tool does not read it either.
     #[arg(short = 'o', long = "offline", num_args = 0..=1, hide = true)]
     pub _offline: Option<String>,
 }
@@ -205,14 +226,7 @@ pub struct QueryMsg {
     #[arg(short = 's', long = "sendMessage", num_args = 0..=1, default_missing_value = "true")]
     pub send: Option<bool>,
     #[command(flatten)]
-    pub _shown: Shown,
-}
-
-impl QueryMsg {
-    /// Whether nobody is to get the message again.
-    pub fn only_shows(&self) -> bool {
-        self.group.is_none() && self.send != Some(true)
-    }
+    pub shown: Shown,
 }
 
 /// How messages are shown there, and of which cluster.
@@ -221,9 +235,10 @@ pub struct Shown {
     #[arg(short = 'f', long = "bodyFormat", hide = true)]
     pub _body_format: Option<String>,
     #[arg(short = 'a', long = "showAll", hide = true)]
-    pub _all: bool,
-    #[arg(short = 'c', long = "cluster", hide = true)]
-    pub _cluster: Option<String>,
+    pub all: bool,
+    /// Only this cluster
+    #[arg(short = 'c', long = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -233,11 +248,11 @@ pub struct QueryMsgTrace {
     #[arg(short = 't', long = "traceTopic")]
     pub topic: Option<String>,
     #[arg(short = 'b', long = "beginTimestamp", hide = true)]
-    pub _begin: Option<String>,
+    pub begin: Option<String>,
     #[arg(short = 'e', long = "endTimestamp", hide = true)]
-    pub _end: Option<String>,
+    pub end: Option<String>,
     #[arg(short = 'c', long = "maxNum", hide = true)]
-    pub _max: Option<u32>,
+    pub max: Option<u32>,
 }
 
 #[derive(Debug, Args)]
@@ -252,8 +267,9 @@ pub struct QueryMsgByKey {
     pub end: Option<String>,
     #[arg(short = 'm', long = "maxNum")]
     pub max: Option<u32>,
-    #[arg(short = 'c', long = "cluster", hide = true)]
-    pub _cluster: Option<String>,
+    /// Only this cluster
+    #[arg(short = 'c', long = "cluster")]
+    pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -267,7 +283,7 @@ pub struct QueryMsgByOffset {
     #[arg(short = 'o', long = "offset")]
     pub offset: i64,
     #[command(flatten)]
-    pub _shown: Shown,
+    pub shown: Shown,
 }
 
 #[derive(Debug, Args)]
@@ -284,8 +300,8 @@ pub struct SendMessage {
     pub broker: Option<String>,
     #[arg(short = 'i', long = "qid")]
     pub queue: Option<i32>,
-    #[arg(short = 'm', long = "msgTraceEnable", hide = true)]
-    pub _traced: Option<bool>,
+    #[arg(short = 'm', long = "msgTraceEnable")]
+    pub traced: Option<bool>,
 }
 
 #[derive(Debug, Args)]

@@ -3,7 +3,7 @@
 use serde_json::{json, Value};
 
 use super::messages::{body_json, escaped};
-use super::when;
+use super::when::{self, Zone};
 use crate::env::Millis;
 
 /// A value, before it is known who will read it.
@@ -54,8 +54,8 @@ impl Cell {
         }
     }
 
-    /// For eyes, with `zone` seconds added to UTC.
-    pub fn human(&self, zone: i32) -> String {
+    /// For eyes, with times in `zone`.
+    pub fn human(&self, zone: Zone) -> String {
         match self {
             Cell::None => "-".to_owned(),
             Cell::Text(text) => escaped(text.as_bytes()),
@@ -75,7 +75,7 @@ impl Cell {
     }
 
     /// For templates: as for eyes, but nothing for what is missing, and on a pipe bodies as they are.
-    pub fn plain(&self, zone: i32, terminal: bool) -> Vec<u8> {
+    pub fn plain(&self, zone: Zone, terminal: bool) -> Vec<u8> {
         match self {
             Cell::None => Vec::new(),
             Cell::Texts(texts) if texts.is_empty() => Vec::new(),

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{bold, Cell, Listing};
+use super::{bold, Cell, Listing, Zone};
 
 /// One thing.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +41,7 @@ impl Details {
     }
 
     /// Facts one below the other, then the lists.
-    pub fn lines(&self, zone: i32, styled: bool) -> Vec<String> {
+    pub fn lines(&self, zone: Zone, styled: bool) -> Vec<String> {
         let width = self.facts.iter().map(|(_, title, _)| title.len()).max().unwrap_or(0);
         let facts = self.facts.iter().filter(|(_, title, _)| !title.is_empty());
         let mut lines: Vec<String> = facts

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{bold, Cell};
+use super::{bold, Cell, Zone};
 
 /// Blanks between columns.
 const GAP: &str = "  ";
@@ -67,7 +67,7 @@ impl Listing {
     }
 
     /// The table's lines.
-    pub fn lines(&self, zone: i32, styled: bool) -> Vec<String> {
+    pub fn lines(&self, zone: Zone, styled: bool) -> Vec<String> {
         if self.rows.is_empty() {
             return if self.empty.is_empty() { Vec::new() } else { vec![self.empty.to_owned()] };
         }
@@ -109,10 +109,10 @@ mod tests {
     #[test]
     fn numbers_stand_at_the_right_and_texts_at_the_left() {
         let mut listing = Listing::new(&[("topic", "TOPIC"), ("lag", "LAG"), ("hidden", "")], "nothing");
-        assert_eq!(listing.lines(0, false), ["nothing"]);
+        assert_eq!(listing.lines(Zone::UTC, false), ["nothing"]);
         listing.push(vec![Cell::text("Orders"), Cell::Number(7), Cell::None]);
         listing.push(vec![Cell::text("a"), Cell::Number(1234), Cell::Flag(true)]);
-        assert_eq!(listing.lines(0, false), ["TOPIC    LAG", "Orders     7", "a       1234"]);
+        assert_eq!(listing.lines(Zone::UTC, false), ["TOPIC    LAG", "Orders     7", "a       1234"]);
         let json = r#"[{"topic":"Orders","lag":7,"hidden":null},{"topic":"a","lag":1234,"hidden":true}]"#;
         assert_eq!(listing.to_json().to_string(), json);
     }

@@ -21,9 +21,8 @@ pub use self::listing::Listing;
 pub use self::messages::{body_of, escaped, message_columns, message_details, message_row};
 pub use self::progress::Progress;
 pub use self::template::Template;
-pub use self::when::{duration_of, span, When};
+pub use self::when::{duration_of, seconds, seconds_f64, span, time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
 use super::fail::Failure;
-use crate::env::Env;
 
 /// How a list is to be printed.
 #[derive(Clone, Debug, Default, Args)]
@@ -46,8 +45,8 @@ pub struct JsonArg {
 /// Where data goes, and who reads it.
 #[derive(Clone, Copy, Debug)]
 pub struct Screen {
-    /// Seconds to add to UTC for times shown to people.
-    pub zone: i32,
+    /// The zone of times that people type and read.
+    pub zone: Zone,
     /// Standard output is a terminal that shows bold and colours.
     styled: bool,
     /// Standard output is a terminal.
@@ -56,11 +55,11 @@ pub struct Screen {
 
 impl Screen {
     /// Standard output of this process.
-    pub fn new(env: &Env) -> Screen {
+    pub fn new() -> Screen {
         let terminal = io::stdout().is_terminal();
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_none_or(|terminal| terminal == "dumb");
-        Screen { zone: env.clock.local_offset_seconds(), styled: terminal && !plain, terminal }
+        Screen { zone: Zone::LOCAL, styled: terminal && !plain, terminal }
     }
 
     /// Prints a list as asked.

@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn names_are_replaced_and_braces_doubled() {
-        let screen = Screen { zone: 0, styled: false, terminal: false };
+        let screen = Screen { zone: crate::cli::show::Zone::UTC, styled: false, terminal: false };
         let template = Template::parse(r"{a}\t{{{b}}} \\").unwrap();
         let line = template.fill(|name| Cell::text(name.to_uppercase()), &screen);
         assert_eq!(String::from_utf8(line).unwrap(), "A\t{B} \\");

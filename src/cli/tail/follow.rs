@@ -7,7 +7,9 @@ use anyhow::Result;
 
 use super::{Printed, TailArgs};
 use crate::cli::connect::Cluster;
-use crate::client::{PullConsumer, Received};
+use crate::cli::console::tell;
+use crate::cli::fail::Failure;
+use crate::client::{MessageQueue, PullConsumer, Received};
 
 /// How long one look for messages waits; others follow.
 const POLL: Duration = Duration::from_secs(1);
@@ -15,6 +17,8 @@ const POLL: Duration = Duration::from_secs(1);
 const NEW_QUEUES: Duration = Duration::from_secs(5);
 /// A member that was given no messages for so long, while none wait in its queues, has them all.
 const IDLE: Duration = Duration::from_secs(2);
+/// How long a member may go without a message or a new queue while it lacks queues of its share.
+const SHARE_LIMIT: Duration = Duration::from_secs(60);
 
 /// Prints until `print` wants no more. Queues that the topic gets meanwhile are read from their beginning.
 pub async fn follow(
@@ -45,11 +49,12 @@ pub async fn follow(
 /// Consumes until `print` wants no more or, unless it is to go on, nothing waits any more.
 pub async fn consume(
     cluster: &Cluster,
+    args: &TailArgs,
     consumer: &mut PullConsumer,
-    on_and_on: bool,
     mut print: impl FnMut(&Received) -> Printed,
 ) -> Result<Printed> {
     let mut idle_since = cluster.env.clock.monotonic();
+    let mut queues = 0;
     loop {
         let messages = consumer.poll(POLL.min(IDLE)).await?;
         if !messages.is_empty() {
@@ -62,15 +67,33 @@ pub async fn consume(
             }
         }
         let idle = cluster.env.clock.monotonic().saturating_sub(idle_since);
-        if !on_and_on && idle >= IDLE && has_all(cluster, consumer).await? {
+        if args.follow || idle < IDLE {
+            continue;
+        }
+        let (has_share, positions) = (consumer.has_share().await, consumer.positions());
+        if has_share && has_all(cluster, &args.topic, &positions).await? && consumer.positions() == positions {
+            if positions.is_empty() {
+                tell!("note: nothing was read, because other members of the group have all queues");
+            }
             return Ok(Printed::Fine);
+        }
+        if positions.len() > queues {
+            (queues, idle_since) = (positions.len(), cluster.env.clock.monotonic());
+        } else if !has_share && idle >= SHARE_LIMIT {
+            let failure = Failure::unreachable(format!("this member was not given its queues of `{}`", args.topic));
+            return Err(failure
+                .hint(format!("{} shows which brokers answer", cluster.command("cluster health")))
+                .into());
         }
     }
 }
 
-async fn has_all(cluster: &Cluster, consumer: &PullConsumer) -> Result<bool> {
-    for (queue, position) in consumer.positions() {
-        if position < cluster.admin.max_offset(&queue).await? {
+/// Whether each position is at the end of its queue.
+async fn has_all(cluster: &Cluster, topic: &str, positions: &[(MessageQueue, i64)]) -> Result<bool> {
+    let ends = cluster.admin.topic_stats(topic).await?.offset_table;
+    for (queue, position) in positions {
+        let is_at_end = ends.get(queue).is_some_and(|ends| *position >= ends.max_offset);
+        if !is_at_end && *position < cluster.admin.max_offset(queue).await? {
             return Ok(false);
         }
     }

@@ -94,7 +94,8 @@ impl Merge {
         if lacking.peek().is_none() {
             return true;
         }
+        // A queue has no position while the reader takes it anew, as after the broker corrected its offset.
         let positions: BTreeMap<_, _> = reader.positions().into_iter().collect();
-        lacking.all(|(queue, waiting)| positions.get(queue).is_none_or(|position| *position >= waiting.end))
+        lacking.all(|(queue, waiting)| positions.get(queue).is_some_and(|position| *position >= waiting.end))
     }
 }

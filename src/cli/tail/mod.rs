@@ -2,6 +2,7 @@
 
 mod follow;
 mod merge;
+mod place;
 mod range;
 
 use std::collections::VecDeque;
@@ -14,8 +15,9 @@ use futures::future::{select, Either};
 
 use self::follow::follow;
 pub use self::merge::Merge;
-use self::range::ranges;
-pub use self::range::{is_queue, named, offset_at, From, Range};
+pub use self::place::{From, Place};
+pub use self::range::{ends, named, Range};
+use self::range::{ranges, readable};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::tell;
 use super::fail::Failure;
@@ -49,10 +51,10 @@ pub struct TailArgs {
     /// Which topic
     topic: String,
     /// Where to begin: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
-    #[arg(long, value_name = "PLACE")]
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
     from: Option<From>,
     /// Where to end: as `--from`, this place excluded
-    #[arg(long, value_name = "PLACE", conflicts_with_all = ["follow", "group"])]
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
     to: Option<From>,
     /// Show the last N messages
     #[arg(short = 'l', long, value_name = "N", conflicts_with_all = ["from", "group"])]
@@ -128,7 +130,7 @@ async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Optio
 
 /// In no group.
 async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
-    let ranges = ranges(cluster, args).await?;
+    let mut ranges = ranges(cluster, args).await?;
     let waiting: i64 = ranges.iter().map(Range::len).sum();
     if waiting == 0 && !args.follow {
         tell!("there are no messages to show");
@@ -137,6 +139,7 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
         return Ok(());
     }
     let reader = args.subscribe(cluster.client.reader()).consume_from(ConsumeFrom::First);
+    ranges.retain(|range| args.follow || range.len() > 0);
     let queues = ranges.iter().map(|range| range.queue.clone()).collect();
     let mut reader = reader.assign(queues).flow_control(256, 16 << 20).start().await?;
     let mut merge = Merge::start(&mut reader, ranges).await?;
@@ -176,12 +179,18 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
 
 /// As a member of a group: until nothing waits, or on and on.
 async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut Printer) -> Result<()> {
+    if cluster.is_narrowed() {
+        // With another list of queues this member would compute shares that overlap those of the others.
+        let failure = Failure::usage("a group shares the queues of all brokers, so `--group` cannot be narrowed");
+        return Err(failure.hint("leave out `--cluster` and `--broker`, or `--group`").into());
+    }
+    readable(cluster, &args.topic).await?;
     let from = match args.from {
         None => ConsumeFrom::Last,
         // `Last` gives all of a young queue.
         Some(From::End) => ConsumeFrom::Time(cluster.now()),
         Some(From::Begin) => ConsumeFrom::First,
-        Some(From::Time(when)) => ConsumeFrom::Time(when.resolve(cluster.now(), cluster.screen.zone)),
+        Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
         Some(From::Offset(_)) => {
             let failure = Failure::usage("a group does not begin at one offset in all its queues");
             let reset = cluster.command(&format!("group reset {group} {} --to PLACE", args.topic));
@@ -191,7 +200,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     // One at a time: what was polled counts as consumed, so nothing may be polled that is not printed.
     let builder = args.subscribe(cluster.client.pull_consumer(group)).consume_from(from).poll_max(1);
     let mut consumer = builder.start().await?;
-    let work = follow::consume(cluster, &mut consumer, args.follow, |message| printer.print(message));
+    let work = follow::consume(cluster, args, &mut consumer, |message| printer.print(message));
     let outcome = until_stopped(work).await;
     if matches!(outcome, Ok(Some(Printed::Unheard))) {
         drop(consumer);

@@ -1,45 +1,11 @@
 //! From where to where each queue is read.
 
-use std::str::FromStr;
-
 use anyhow::Result;
 
-use super::{TailArgs, LAST};
+use super::{Place, TailArgs, LAST};
 use crate::cli::connect::Cluster;
 use crate::cli::fail::Failure;
-use crate::cli::show::When;
 use crate::client::MessageQueue;
-use crate::env::Millis;
-
-/// A place in every queue of a topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum From {
-    /// The first message.
-    Begin,
-    /// Behind the last message.
-    End,
-    /// This number.
-    Offset(i64),
-    /// The first message stored then or later.
-    Time(When),
-}
-
-impl FromStr for From {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<From, String> {
-        match text {
-            "begin" | "first" | "earliest" => return Ok(From::Begin),
-            "end" | "latest" => return Ok(From::End),
-            _ => {}
-        }
-        // Whatever has fewer digits than a time in milliseconds is an offset.
-        match text.parse::<i64>() {
-            Ok(offset) if text.len() < 11 => Ok(From::Offset(offset)),
-            _ => text.parse().map(From::Time).map_err(|error: String| format!("{error}, or `begin`, `end`, an offset")),
-        }
-    }
-}
 
 /// A part of one queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,32 +27,46 @@ impl Range {
 
 /// What to read of each queue.
 pub async fn ranges(cluster: &Cluster, args: &TailArgs) -> Result<Vec<Range>> {
-    let mut queues = cluster.admin.queues(&args.topic).await?;
-    if queues.is_empty() {
-        let failure = Failure::refused(format!("topic `{}` cannot be read", args.topic));
-        let update = cluster.command(&format!("topic update '{}' --perm rw", args.topic));
-        return Err(failure.hint(format!("{update} allows it")).into());
-    }
+    let mut queues = readable(cluster, &args.topic).await?;
     if let Some(wanted) = &args.queue {
         queues = named(cluster, &args.topic, queues, wanted)?;
     }
+    let wholes = ends(cluster, queues).await?;
+    let start = args.from.map(|from| from.start(cluster, &wholes)).transpose()?;
+    let stop = args.to.map(|to| to.stop(cluster, &wholes)).transpose()?;
     let mut ranges = Vec::new();
-    for queue in queues {
-        let (min, max) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
-        let to = match args.to {
-            Some(place) => offset_at(cluster, &queue, place, (min, max)).await?,
-            None => max,
-        };
-        let to = to.clamp(min, max);
-        let from = match args.from {
-            Some(place) => offset_at(cluster, &queue, place, (min, max)).await?,
+    for whole in wholes {
+        let to = stop.unwrap_or(Place::End).offset_in(cluster, &whole).await?;
+        let from = match start {
+            Some(place) => place.offset_in(cluster, &whole).await?,
             // With a filter the last ones that fit may be anywhere.
             None if !args.chooses() => to - i64::try_from(args.last.unwrap_or(LAST)).unwrap_or(i64::MAX),
-            None => min,
+            None => whole.from,
         };
-        ranges.push(Range { from: from.clamp(min, max), to, queue });
+        ranges.push(Range { from: from.max(whole.from), to, queue: whole.queue });
     }
     Ok(ranges)
+}
+
+/// The queues of a topic that can be read; at least one.
+pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue>> {
+    let queues = cluster.admin.queues(topic).await?;
+    if queues.is_empty() {
+        let failure = Failure::refused(format!("topic `{topic}` cannot be read"));
+        let update = cluster.command(&format!("topic update '{topic}' --perm rw"));
+        return Err(failure.hint(format!("{update} allows it")).into());
+    }
+    Ok(queues)
+}
+
+/// Each queue from its first message to its end.
+pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Range>> {
+    let mut wholes = Vec::with_capacity(queues.len());
+    for queue in queues {
+        let (from, to) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        wholes.push(Range { queue, from: from.min(to), to });
+    }
+    Ok(wholes)
 }
 
 /// Those of a topic's queues that are called so; at least one.
@@ -100,7 +80,7 @@ pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name
 }
 
 /// Whether a queue is called so: `BROKER/NUMBER` or `NUMBER`.
-pub fn is_queue(queue: &MessageQueue, name: &str) -> bool {
+fn is_queue(queue: &MessageQueue, name: &str) -> bool {
     let number = queue.queue_id.to_string();
     match name.rsplit_once('/') {
         Some((broker, id)) => broker == queue.broker_name && id == number,
@@ -108,22 +88,12 @@ pub fn is_queue(queue: &MessageQueue, name: &str) -> bool {
     }
 }
 
-/// The offset of a place in a queue whose ends are known.
-pub async fn offset_at(cluster: &Cluster, queue: &MessageQueue, place: From, (min, max): (i64, i64)) -> Result<i64> {
-    Ok(match place {
-        From::Begin => min,
-        From::End => max,
-        From::Offset(offset) => offset,
-        From::Time(when) => {
-            let time: Millis = when.resolve(cluster.now(), cluster.screen.zone);
-            cluster.admin.search_offset(queue, time).await?
-        }
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::show::When;
+    use crate::cli::tail::From;
+    use crate::env::Millis;
 
     #[test]
     fn places_are_told_apart() {
@@ -131,6 +101,7 @@ mod tests {
         assert_eq!("17".parse(), Ok(From::Offset(17)));
         assert_eq!("17m".parse(), Ok(From::Time(When::Ago(17 * 60_000))));
         assert_eq!("1764000000000".parse(), Ok(From::Time(When::At(Millis(1_764_000_000_000)))));
+        assert_eq!("offset:17640000000".parse(), Ok(From::Offset(17_640_000_000)));
         assert!("beginning".parse::<From>().unwrap_err().contains("is no time"));
         let queue = MessageQueue { topic: "t".into(), broker_name: "a/b".into(), queue_id: 3 };
         assert!(is_queue(&queue, "3") && is_queue(&queue, "a/b/3") && !is_queue(&queue, "b/3"));

@@ -1,6 +1,6 @@
 //! Making, changing and deleting topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use clap::{Args, ValueEnum};
 use super::groups_of;
 use super::order::fix;
 use super::shrink::Backlog;
-use crate::cli::cluster::{master, master_if};
+use crate::broker::topics::QUEUES_MAX;
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
@@ -29,10 +29,10 @@ pub struct CreateTopic {
     /// Its name: letters, digits, `_`, `-`, `%`, `|`
     pub topic: String,
     /// Queues on each broker: as many consumers of a group can share the work
-    #[arg(short = 'q', long, default_value_t = 8, value_parser = clap::value_parser!(i32).range(1..=65_536))]
+    #[arg(short = 'q', long, default_value_t = 8, value_parser = queue_count())]
     pub queues: i32,
     /// Queues that are read, if they are not as many as are written
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..=65_536))]
+    #[arg(long, value_name = "N", value_parser = queue_count())]
     pub read_queues: Option<i32>,
     /// What clients may do
     #[arg(long, default_value = "rw")]
@@ -46,9 +46,6 @@ pub struct CreateTopic {
     /// If it is there already, change it to be so, whatever waits in queues that go
     #[arg(long)]
     pub replace: bool,
-    /// Only on this broker
-    #[arg(short = 'b', long, value_name = "NAME")]
-    pub broker: Option<String>,
 }
 
 /// Arguments of `metaq topic update`.
@@ -60,10 +57,10 @@ pub struct UpdateTopic {
     pub topic: String,
     /// Queues on each broker. Where messages still wait in queues that go, those are no longer written, and read until
     /// this is asked for again
-    #[arg(short = 'q', long, value_parser = clap::value_parser!(i32).range(1..=65_536))]
+    #[arg(short = 'q', long, value_parser = queue_count())]
     pub queues: Option<i32>,
     /// Queues that are read, if they are not as many as are written
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..=65_536))]
+    #[arg(long, value_name = "N", value_parser = queue_count())]
     pub read_queues: Option<i32>,
     /// Give up messages that wait in queues that go
     #[arg(long)]
@@ -74,9 +71,6 @@ pub struct UpdateTopic {
     /// An attribute, new or with another value
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
-    /// Only on this broker
-    #[arg(short = 'b', long, value_name = "NAME")]
-    pub broker: Option<String>,
 }
 
 /// Arguments of `metaq topic delete`.
@@ -86,6 +80,9 @@ pub struct DeleteTopic {
     pub cluster: ClusterArgs,
     /// Which topic
     pub topic: String,
+    /// Keep its fixed queues (see `metaq topic order`) for a later topic of this name
+    #[arg(long)]
+    pub keep_order: bool,
     #[command(flatten)]
     pub confirm: ConfirmArgs,
     #[command(flatten)]
@@ -109,6 +106,11 @@ pub enum Permission {
     None,
 }
 
+/// As many queues as a broker takes.
+fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
+    clap::value_parser!(i32).range(1..=i64::from(QUEUES_MAX))
+}
+
 fn attribute(text: &str) -> Result<(String, String), String> {
     let pair = text.strip_prefix('+').unwrap_or(text).split_once('=').ok_or("it has to be KEY=VALUE")?;
     Ok((pair.0.to_owned(), pair.1.to_owned()))
@@ -127,10 +129,7 @@ impl Permission {
 
 /// `metaq topic create`
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
-    let only = master_if(&cluster, args.broker.as_deref()).await?;
-    let is_meant = |queues: &QueueData| only.as_ref().is_none_or(|(only, _)| *only == queues.broker_name);
-    if !args.replace && cluster.admin.route(&args.topic).await.is_ok_and(|route| route.queue_datas.iter().any(is_meant))
-    {
+    if !args.replace && cluster.admin.route(&args.topic).await.is_ok() {
         let failure = Failure::refused(format!("topic `{}` is there already", args.topic));
         let update = cluster.command(&format!("topic update {}", args.topic));
         return Err(failure.hint(format!("{update} changes it")).into());
@@ -139,30 +138,16 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
     config.read_queue_nums = args.read_queues.unwrap_or(args.queues);
     config.order = args.order;
     config.attributes.extend(args.attributes);
-    put(&cluster, &config, args.broker.as_deref()).await?;
+    cluster.admin.put_topic(&config).await?;
+    let brokers = cluster.admin.brokers().await?.into_iter().filter(|broker| broker.broker_addrs.contains_key(&0));
+    let brokers: Vec<_> = brokers.map(|broker| broker.broker_name).collect();
+    wait_for_routes(&cluster, &config, &brokers).await;
     if args.order {
-        fix_queues(&cluster, &config, args.broker.as_deref()).await?;
+        fix(&cluster, &args.topic, &brokers.into_iter().map(|broker| (broker, args.queues)).collect()).await?;
     }
-    tell!("made topic {} with {} on each broker", args.topic, count(args.queues.into(), "queue"));
+    tell!("made topic {}{} with {} on each broker", args.topic, cluster.place(), count(args.queues.into(), "queue"));
     cluster.hint("send to it with", &format!("send {} 'a first message'", args.topic));
     Ok(ExitCode::SUCCESS)
-}
-
-/// Fixes the queues of a topic that was just made: on every broker, or on this one beside those fixed before.
-async fn fix_queues(cluster: &Cluster, config: &TopicConfig, broker: Option<&str>) -> Result<()> {
-    let (mut queues, brokers) = match broker {
-        Some(broker) => {
-            let before = cluster.admin.fixed_queues(&config.topic_name).await?.unwrap_or_default();
-            (before, vec![master(cluster, broker).await?.0])
-        }
-        None => {
-            let table = cluster.admin.clusters().await?.broker_addr_table;
-            let masters = table.into_values().filter(|data| data.broker_addrs.contains_key(&0));
-            (BTreeMap::new(), masters.map(|data| data.broker_name).collect())
-        }
-    };
-    queues.extend(brokers.into_iter().map(|broker| (broker, config.write_queue_nums)));
-    fix(cluster, &config.topic_name, &queues).await
 }
 
 /// `metaq topic update`
@@ -172,22 +157,21 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
         return Err(Failure::usage("nothing is to be changed").hint("name `--queues N` or `--perm rw`").into());
     }
     cluster.route(&args.topic).await?;
-    let configs = cluster.admin.topic_configs(&args.topic).await?;
-    let only = master_if(&cluster, args.broker.as_deref()).await?;
-    let wanted = |broker: &String| only.as_ref().is_none_or(|(only, _)| only == broker);
-    let mut configs: Vec<_> = configs.into_iter().filter(|(broker, _)| wanted(broker)).collect();
+    let mut configs: Vec<_> = cluster.admin.topic_configs(&args.topic).await?.into_iter().collect();
     let kept = set_queues(&cluster, &args, &mut configs).await?;
     let mut changed = 0;
     let fixed = cluster.admin.fixed_queues(&args.topic).await?;
     let mut fixed_now = fixed.clone();
     for (broker, mut config) in configs {
+        let Some(master) = cluster.admin.master_if_any(&broker).await? else { continue };
         if let Some(perm) = args.perm {
             config.perm = config.perm & !(permission::READ | permission::WRITE) | perm.bits();
         }
         config.attributes.extend(args.attributes.iter().cloned());
-        put(&cluster, &config, Some(&broker)).await?;
+        cluster.admin.put_topic_on(&master, &config).await?;
+        wait_for_routes(&cluster, &config, std::slice::from_ref(&broker)).await;
         if let Some(queues) = fixed_now.as_mut().and_then(|fixed| fixed.get_mut(&broker)) {
-            *queues = config.write_queue_nums;
+            *queues = args.queues.unwrap_or(*queues);
         }
         changed += 1;
     }
@@ -195,8 +179,8 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
         fix(&cluster, &args.topic, &queues).await?;
     }
     if changed == 0 {
-        let failure = Failure::refused(format!("topic `{}` is not on that broker", args.topic));
-        return Err(failure.hint(cluster.command(&format!("topic show {}", args.topic)) + " shows where it is").into());
+        let failure = Failure::unreachable(format!("no broker of topic `{}` has a master", args.topic));
+        return Err(failure.hint(cluster.command("cluster health") + " says what to do").into());
     }
     tell!("changed topic {} on {}", args.topic, count(changed, "broker"));
     if !kept.is_empty() {
@@ -231,33 +215,20 @@ async fn set_queues(cluster: &Cluster, args: &UpdateTopic, configs: &mut [(Strin
     Ok(kept)
 }
 
-/// Makes or changes a topic, and waits until NameServers tell clients so.
-async fn put(cluster: &Cluster, config: &TopicConfig, broker: Option<&str>) -> Result<()> {
-    let (only, brokers) = match master_if(cluster, broker).await? {
-        Some((name, address)) => {
-            cluster.admin.put_topic_on(&address, config).await?;
-            (Some(name), 1)
-        }
-        None => {
-            cluster.admin.put_topic(config).await?;
-            let table = cluster.admin.clusters().await?.broker_addr_table;
-            (None, table.values().filter(|data| data.broker_addrs.contains_key(&0)).count())
-        }
-    };
+/// Waits until NameServers tell clients of a topic that was made or changed on these brokers.
+async fn wait_for_routes(cluster: &Cluster, config: &TopicConfig, brokers: &[String]) {
     let seen = cluster.until(ROUTE_LIMIT, async || {
         let Ok(route) = cluster.admin.route(&config.topic_name).await else { return false };
-        let of_brokers =
-            route.queue_datas.iter().filter(|data| only.as_ref().is_none_or(|only| *only == data.broker_name));
+        let of_brokers = route.queue_datas.iter().filter(|data| brokers.contains(&data.broker_name));
         let same = |data: &QueueData| {
             (data.read_queue_nums, data.write_queue_nums) == (config.read_queue_nums, config.write_queue_nums)
                 && data.perm == config.perm
         };
-        of_brokers.filter(|data| same(data)).count() >= brokers
+        of_brokers.filter(|data| same(data)).count() >= brokers.len()
     });
     if !seen.await {
         tell!("warning: brokers have it, but the NameServers do not tell of it yet");
     }
-    Ok(())
 }
 
 /// `metaq topic delete`
@@ -265,7 +236,7 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<ExitCode> {
     if is_system_topic(&args.topic) {
         return Err(Failure::refused(format!("`{}` is a topic of RocketMQ itself", args.topic)).into());
     }
-    cluster.route(&args.topic).await?;
+    let route = cluster.route(&args.topic).await?;
     let stats = cluster.admin.topic_stats(&args.topic).await?;
     let groups = groups_of(&cluster, &args.topic).await?;
     let mut of_brokers: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
@@ -282,11 +253,18 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<ExitCode> {
     }
     let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
     let consumed = if groups.is_empty() { String::new() } else { format!(", which {} consume", groups.join(", ")) };
-    let plan =
-        Plan { what: format!("delete topic {} with {}{consumed}", args.topic, count(messages, "message")), changes };
-    if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
-        cluster.admin.delete_topic(&args.topic).await?;
-        tell!("deleted topic {}", args.topic);
+    let clusters: BTreeSet<_> = route.broker_datas.iter().map(|broker| broker.cluster.as_str()).collect();
+    let place = match clusters.len() {
+        0 | 1 => cluster.place(),
+        _ => format!(" in clusters {}", clusters.into_iter().collect::<Vec<_>>().join(" and ")),
+    };
+    let what = format!("delete topic {}{place} with {}{consumed}", args.topic, count(messages, "message"));
+    if confirmed(&cluster.screen, &Plan { what, changes }, args.confirm, &args.list)? {
+        match args.keep_order {
+            true => cluster.admin.delete_topic_and_routes(&args.topic).await?,
+            false => cluster.admin.delete_topic(&args.topic).await?,
+        }
+        tell!("deleted topic {}{place}", args.topic);
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -248,6 +248,8 @@ pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<ExitCode> {
             vec![topic.clone()]
         }
         None => {
+            // Without a broker nobody can say that there are no topics.
+            cluster.admin.brokers().await?;
             let kinds = Kinds::of(&cluster).await?;
             cluster.admin.topics().await?.into_iter().filter(|topic| kinds.kind(topic) == "normal").collect()
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 
+use crate::broker::topics::QUEUES_MAX;
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
@@ -44,8 +45,8 @@ pub struct OrderTopic {
 
 fn broker_queues(text: &str) -> Result<(String, i32), String> {
     let (broker, queues) = text.rsplit_once(':').ok_or("it has to be BROKER:N")?;
-    let queues = queues.parse().ok().filter(|queues| (1..=65_536).contains(queues));
-    Ok((broker.to_owned(), queues.ok_or("N has to be 1 to 65536")?))
+    let queues = queues.parse().ok().filter(|queues| (1..=QUEUES_MAX).contains(queues));
+    Ok((broker.to_owned(), queues.ok_or_else(|| format!("N has to be 1 to {QUEUES_MAX}"))?))
 }
 
 /// Carries it out.

@@ -41,6 +41,8 @@ impl fmt::Display for State {
 
 /// All of them, open ones first, each kind in the order of brokers and logs.
 pub async fn scan(cluster: &Cluster) -> Result<Vec<Open>> {
+    // Without a broker nobody can say that all are decided.
+    cluster.admin.brokers().await?;
     let halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
     let ops = read(cluster, system::TRANS_OP_HALF_TOPIC, true).await?;
     let open = undecided(halves, &ops);

@@ -8,34 +8,17 @@ use serde::Deserialize;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::client::MessageQueue;
 use crate::proto::body::{
-    from_slice, to_vec, ConsumeStats, ConsumerConnection, GroupList, OffsetWrapper, ProducerConnection,
-    SubscriptionGroupConfig, SubscriptionGroupWrapper, TopicList,
+    from_slice, to_vec, BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig,
+    SubscriptionGroupWrapper, TopicList,
 };
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
 use crate::proto::remoting::requests::{
-    DeleteSubscriptionGroup, GetConsumeStats, GetConsumerConnectionList, GetConsumerRunningInfo,
-    GetProducerConnectionList, QueryTopicConsumeByWho, QueryTopicsByConsumer,
+    DeleteSubscriptionGroup, GetConsumerConnectionList, GetConsumerRunningInfo, GetProducerConnectionList,
+    QueryTopicConsumeByWho, QueryTopicsByConsumer,
 };
 use crate::proto::remoting::{request, response, Command};
-
-/// How far a group is, queue by queue.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct GroupLag {
-    /// End of the queue and the group's offsets.
-    pub queues: BTreeMap<MessageQueue, OffsetWrapper>,
-    /// Messages a second that the group consumes.
-    pub consume_tps: f64,
-}
-
-impl GroupLag {
-    /// Messages that wait.
-    pub fn total(&self) -> i64 {
-        self.queues.values().map(|queue| (queue.broker_offset - queue.consumer_offset).max(0)).sum()
-    }
-}
 
 impl Admin {
     /// All groups that some broker keeps settings of.
@@ -44,8 +27,8 @@ impl Admin {
     /// [`Error::NoNameServer`], [`Error::NoBroker`], or a broker does not answer.
     pub async fn groups(&self) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
         let mut groups = BTreeMap::new();
-        for (_, address) in self.masters().await? {
-            groups.extend(self.groups_on(&address).await?);
+        for broker in self.brokers().await? {
+            groups.extend(self.groups_on(&broker).await?);
         }
         Ok(groups)
     }
@@ -72,15 +55,16 @@ impl Admin {
     /// As [`Admin::groups`].
     pub async fn group_configs(&self, group: &str) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
         let mut configs = BTreeMap::new();
-        for (broker, address) in self.masters().await? {
-            let config = self.groups_on(&address).await?.remove(group);
-            configs.extend(config.map(|config| (broker, config)));
+        for broker in self.brokers().await? {
+            let config = self.groups_on(&broker).await?.remove(group);
+            configs.extend(config.map(|config| (broker.broker_name, config)));
         }
         Ok(configs)
     }
 
-    async fn groups_on(&self, address: &str) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
-        let groups: SubscriptionGroupWrapper = self.pages(address, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?;
+    async fn groups_on(&self, broker: &BrokerData) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
+        let groups: SubscriptionGroupWrapper =
+            self.read_with(broker, |address| self.pages(address, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
         Ok(groups.subscription_group_table)
     }
 
@@ -101,8 +85,8 @@ impl Admin {
         let header = GetConsumerConnectionList { consumer_group: group.into() };
         let command = Command::request(request::GET_CONSUMER_CONNECTION_LIST).with_ext(&header);
         let mut all: Option<ConsumerConnection> = None;
-        for (_, address) in self.masters().await? {
-            let found: ConsumerConnection = match self.ask(&address, command.clone()).await {
+        for broker in self.brokers().await? {
+            let found: ConsumerConnection = match self.read(&broker, &command).await {
                 Ok(answer) => read_body(&answer)?,
                 Err(error) if error.code() == Some(response::CONSUMER_NOT_ONLINE) => continue,
                 Err(error) => return Err(error),
@@ -130,8 +114,8 @@ impl Admin {
         let header = GetProducerConnectionList { producer_group: group.into() };
         let command = Command::request(request::GET_PRODUCER_CONNECTION_LIST).with_ext(&header);
         let mut all = ProducerConnection::default();
-        for (_, address) in self.masters_of(topic).await? {
-            match self.ask(&address, command.clone()).await {
+        for broker in self.brokers_of(topic).await? {
+            match self.read(&broker, &command).await {
                 Ok(answer) => all.connection_set.extend(read_body::<ProducerConnection>(&answer)?.connection_set),
                 // What brokers say when the group has no producer.
                 Err(Error::Refused { code: response::SYSTEM_ERROR, .. }) => {}
@@ -139,22 +123,6 @@ impl Admin {
             }
         }
         Ok(all)
-    }
-
-    /// How far a group is in one topic, or in all topics it consumes. Its retry topic counts as one.
-    ///
-    /// # Errors
-    /// As [`Admin::groups`].
-    pub async fn lag(&self, group: &str, topic: Option<&str>) -> Result<GroupLag, Error> {
-        let header = GetConsumeStats { consumer_group: group.into(), topic: topic.map(Into::into), topic_list: None };
-        let command = Command::request(request::GET_CONSUME_STATS).with_ext(&header);
-        let mut lag = GroupLag::default();
-        for (_, address) in self.masters().await? {
-            let stats: ConsumeStats = read_body(&self.ask(&address, command.clone()).await?)?;
-            lag.queues.extend(stats.offset_table);
-            lag.consume_tps += stats.consume_tps;
-        }
-        Ok(lag)
     }
 
     /// The groups that consume a topic.
@@ -165,8 +133,8 @@ impl Admin {
         let header = QueryTopicConsumeByWho { topic: topic.into() };
         let command = Command::request(request::QUERY_TOPIC_CONSUME_BY_WHO).with_ext(&header);
         let mut groups = BTreeSet::new();
-        for (_, address) in self.masters_of(topic).await? {
-            groups.extend(read_body::<GroupList>(&self.ask(&address, command.clone()).await?)?.group_list);
+        for broker in self.brokers_of(topic).await? {
+            groups.extend(read_body::<GroupList>(&self.read(&broker, &command).await?)?.group_list);
         }
         Ok(groups)
     }
@@ -179,8 +147,8 @@ impl Admin {
         let header = QueryTopicsByConsumer { group: group.into() };
         let command = Command::request(request::QUERY_TOPICS_BY_CONSUMER).with_ext(&header);
         let mut topics = BTreeSet::new();
-        for (_, address) in self.masters().await? {
-            topics.extend(read_body::<TopicList>(&self.ask(&address, command.clone()).await?)?.topic_list);
+        for broker in self.brokers().await? {
+            topics.extend(read_body::<TopicList>(&self.read(&broker, &command).await?)?.topic_list);
         }
         topics.remove(&retry_topic(group));
         Ok(topics)
@@ -195,8 +163,8 @@ impl Admin {
             GetConsumerRunningInfo { consumer_group: group.into(), client_id: client_id.into(), jstack_enable: false };
         let command = Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&header);
         let mut last = Error::NoBroker { broker: "any".into() };
-        for (_, address) in self.masters().await? {
-            match self.ask(&address, command.clone()).await {
+        for broker in self.brokers().await? {
+            match self.read(&broker, &command).await {
                 Ok(answer) => return Ok(answer.body),
                 Err(error) => last = error,
             }

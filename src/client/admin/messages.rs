@@ -12,7 +12,8 @@ use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, Vie
 use crate::proto::remoting::{request, response, Command};
 
 impl Admin {
-    /// The message at the place that an offset message id names.
+    /// The message at the place that an offset message id names. If that broker is gone, another one with a copy of its
+    /// log is asked.
     ///
     /// # Errors
     /// [`Error::Invalid`] for a text that is no such id; [`Error::Refused`] if nothing is there any more.
@@ -20,9 +21,38 @@ impl Admin {
         let (host, at) = parse_offset_message_id(id).map_err(|error| Error::Invalid(error.to_string()))?;
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
         let command = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
-        let answer = self.ask(&host.to_string(), command).await?;
-        let found = Received::all_in("", &answer.body)?.into_iter().next();
-        found.ok_or_else(|| Error::Malformed { address: host.to_string(), what: "no message".into() })
+        let address = host.to_string();
+        let first = |broker: &str, answer: Command| {
+            let found = Received::all_in(broker, &answer.body)?.into_iter().next();
+            found.ok_or_else(|| Error::Malformed { address: address.clone(), what: "no message".into() })
+        };
+        let (is_all, brokers) = (self.client.scope.is_all(), self.brokers().await);
+        // The id alone is enough while no NameServer answers.
+        let brokers = if is_all { brokers.unwrap_or_default() } else { brokers? };
+        let owner = brokers.iter().find(|broker| broker.broker_addrs.values().any(|at| *at == address));
+        let mut gone = Error::NoBroker { broker: address.clone() };
+        if is_all || owner.is_some() {
+            match (self.ask(&address, command.clone()).await, owner) {
+                (Ok(answer), Some(owner)) => return first(&owner.broker_name, answer),
+                (Ok(answer), None) => return first(&self.broker_name_at(&address).await, answer),
+                (Err(error @ Error::Unreachable { .. }), _) => gone = error,
+                (Err(error), _) => return Err(error),
+            }
+        }
+        // Routes no longer say whose master that address was. A record names the broker that stored it.
+        for broker in &brokers {
+            let found = self.read(broker, &command).await.and_then(|answer| first(&broker.broker_name, answer));
+            if let Some(message) = found.ok().filter(|message| message.store_host == host) {
+                return Ok(message);
+            }
+        }
+        Err(gone)
+    }
+
+    /// The name of a broker that is in no route; its address if it does not tell.
+    async fn broker_name_at(&self, address: &str) -> String {
+        let settings = self.broker_settings(address).await.unwrap_or_default();
+        settings.lines().find_map(|line| line.strip_prefix("brokerName=")).unwrap_or(address).to_owned()
     }
 
     /// Messages of a topic with a key, stored from `from` to `to`, oldest first; at most `limit` of each broker, which
@@ -89,9 +119,9 @@ impl Admin {
         };
         let command = Command::request(request::QUERY_MESSAGE).with_ext(&header);
         let mut found = Vec::new();
-        for (broker, address) in self.masters_of(topic).await? {
-            match self.ask(&address, command.clone()).await {
-                Ok(answer) => found.extend(Received::all_in(&broker, &answer.body)?),
+        for broker in self.brokers_of(topic).await? {
+            match self.read(&broker, &command).await {
+                Ok(answer) => found.extend(Received::all_in(&broker.broker_name, &answer.body)?),
                 Err(error) if error.code() == Some(response::QUERY_NOT_FOUND) => {}
                 Err(error) => return Err(error),
             }

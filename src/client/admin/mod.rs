@@ -1,6 +1,8 @@
 //! Looking after a cluster: topics, groups, offsets, routes, messages, statistics.
 
+mod brokers;
 mod groups;
+mod lag;
 mod members;
 mod messages;
 mod nameservers;
@@ -10,17 +12,19 @@ mod statistics;
 mod topics;
 mod transactions;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use self::brokers::MissedMasters;
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::{Client, MessageQueue};
-use crate::proto::body::{BrokerData, ClusterInfo, TopicRouteData};
+use crate::proto::body::{ClusterInfo, TopicRouteData};
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::Command;
-pub use groups::GroupLag;
+pub(crate) use lag::Expired;
+pub use lag::GroupLag;
 pub use offsets::ResetTo;
 pub use statistics::TopicTraffic;
 
@@ -31,7 +35,7 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 /// Asks and changes what tools do. Cheap to clone; made by [`Client::admin`].
 ///
 /// Changes go to the master of every broker of the cluster, one after the other; the first refusal ends them and is the
-/// error, so what was done before stays. All of them may be repeated.
+/// error, so what was done before stays. All of them may be repeated. Reads go to a slave while its master is gone.
 ///
 /// ```
 /// # #[tokio::main(flavor = "current_thread")]
@@ -54,12 +58,13 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 #[derive(Clone)]
 pub struct Admin {
     client: Arc<Shared>,
+    missed: Arc<Mutex<MissedMasters>>,
 }
 
 impl Client {
     /// The tools' view of the cluster.
     pub fn admin(&self) -> Admin {
-        Admin { client: Arc::clone(&self.shared) }
+        Admin { client: Arc::clone(&self.shared), missed: Arc::default() }
     }
 }
 
@@ -86,42 +91,6 @@ impl Admin {
     /// As [`Admin::route`].
     pub async fn queues(&self, topic: &str) -> Result<Vec<MessageQueue>, Error> {
         Ok(self.client.fresh_route(topic).await?.readable.clone())
-    }
-
-    /// Addresses of all masters by broker name.
-    async fn masters(&self) -> Result<Vec<(String, String)>, Error> {
-        let brokers = self.clusters().await?.broker_addr_table;
-        let first = brokers.keys().next().cloned();
-        let master = |(name, broker): (String, BrokerData)| {
-            broker.broker_addrs.into_iter().find(|(id, _)| *id == 0).map(|(_, address)| (name, address))
-        };
-        let masters: Vec<_> = brokers.into_iter().filter_map(master).collect();
-        if masters.is_empty() {
-            return Err(Error::NoBroker { broker: first.unwrap_or_else(|| "any".into()) });
-        }
-        Ok(masters)
-    }
-
-    /// Addresses of the masters that have a topic.
-    async fn masters_of(&self, topic: &str) -> Result<Vec<(String, String)>, Error> {
-        let brokers = self.client.fetch_route(topic).await?.broker_datas;
-        let master = |broker: BrokerData| {
-            let address = broker.broker_addrs.get(&0).cloned();
-            address.map(|address| (broker.broker_name, address))
-        };
-        Ok(brokers.into_iter().filter_map(master).collect())
-    }
-
-    /// The same for a change, which must leave none out; with `only`, that broker's.
-    async fn all_masters_of(&self, topic: &str, only: Option<&str>) -> Result<Vec<String>, Error> {
-        let mut brokers = self.client.fetch_route(topic).await?.broker_datas;
-        brokers.retain(|broker| only.is_none_or(|only| only == broker.broker_name));
-        if let (Some(only), []) = (only, &brokers[..]) {
-            return Err(Error::NoBroker { broker: only.to_owned() });
-        }
-        let master =
-            |mut data: BrokerData| data.broker_addrs.remove(&0).ok_or(Error::NoBroker { broker: data.broker_name });
-        brokers.into_iter().map(master).collect()
     }
 
     async fn ask(&self, address: &str, command: Command) -> Result<Command, Error> {
@@ -151,7 +120,7 @@ impl Admin {
 
     /// Tells every master the same.
     async fn tell_all(&self, command: Command) -> Result<(), Error> {
-        for (_, address) in self.masters().await? {
+        for address in self.masters().await? {
             self.tell(&address, command.clone()).await?;
         }
         Ok(())

@@ -14,8 +14,14 @@ impl Admin {
         for address in self.client.nameservers.addresses() {
             let command = Command::request(request::GET_BROKER_CLUSTER_INFO);
             let answer = self.client.ask(address, command, ANSWER_LIMIT).await;
-            answers.push((address.clone(), answer.and_then(|answer| read_body(&answer))));
+            let info = answer.and_then(|answer| read_body(&answer));
+            answers.push((address.clone(), info.map(|info| self.client.scope.narrow_clusters(info))));
         }
         answers
+    }
+
+    /// All clusters and brokers, also those outside the client's scope.
+    pub(crate) async fn all_clusters(&self) -> Result<ClusterInfo, Error> {
+        self.client.all_clusters().await
     }
 }

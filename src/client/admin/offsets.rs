@@ -128,8 +128,13 @@ impl Admin {
     /// Gives a group the offsets of another, for one topic or all it has. Neither should run.
     ///
     /// # Errors
-    /// [`Error::Refused`] if a broker knows no such group or topic.
+    /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::NoBroker`] if a broker of `topic` has no master.
     pub async fn clone_offsets(&self, from: &str, to: &str, topic: Option<&str>) -> Result<(), Error> {
+        if let Some(topic) = topic {
+            if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {
+                return Err(error);
+            }
+        }
         let header = CloneGroupOffset {
             src_group: from.into(),
             dest_group: to.into(),

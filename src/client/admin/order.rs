@@ -16,6 +16,27 @@ impl Admin {
     /// # Errors
     /// [`Error::NoNameServer`].
     pub async fn fixed_queues(&self, topic: &str) -> Result<Option<BTreeMap<String, i32>>, Error> {
+        let mut fixed = self.all_fixed_queues(topic).await?;
+        if !self.client.scope.is_all() {
+            let ours = self.clusters().await?.broker_addr_table;
+            fixed.iter_mut().for_each(|fixed| fixed.retain(|broker, _| ours.contains_key(broker)));
+            fixed = fixed.filter(|fixed| !fixed.is_empty());
+        }
+        Ok(fixed)
+    }
+
+    /// The entries of brokers outside the client's scope. NameServers keep one value a topic for all clusters.
+    async fn fixed_elsewhere(&self, topic: &str) -> Result<BTreeMap<String, i32>, Error> {
+        if self.client.scope.is_all() {
+            return Ok(BTreeMap::new());
+        }
+        let ours = self.clusters().await?.broker_addr_table;
+        let mut fixed = self.all_fixed_queues(topic).await?.unwrap_or_default();
+        fixed.retain(|broker, _| !ours.contains_key(broker));
+        Ok(fixed)
+    }
+
+    async fn all_fixed_queues(&self, topic: &str) -> Result<Option<BTreeMap<String, i32>>, Error> {
         let header = GetKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
         let command = Command::request(request::GET_KV_CONFIG).with_ext(&header);
         match self.client.ask_nameservers(command).await {
@@ -31,7 +52,15 @@ impl Admin {
     /// # Errors
     /// [`Error::NoNameServer`]; it may be told to some of them then.
     pub async fn fix_queues(&self, topic: &str, queues: &BTreeMap<String, i32>) -> Result<(), Error> {
-        let value = print(queues);
+        if !self.client.scope.is_all() {
+            let ours = self.clusters().await?.broker_addr_table;
+            if let Some(other) = queues.keys().find(|broker| !ours.contains_key(*broker)) {
+                return Err(Error::Invalid(format!("broker `{other}` is not among the chosen brokers")));
+            }
+        }
+        let mut all = self.fixed_elsewhere(topic).await?;
+        all.extend(queues.clone());
+        let value = print(&all);
         let header =
             PutKvConfig { namespace: Some(NAMESPACE.into()), key: Some(topic.into()), value: value.as_str().into() };
         self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
@@ -42,6 +71,9 @@ impl Admin {
     /// # Errors
     /// As [`Admin::fix_queues`].
     pub async fn unfix_queues(&self, topic: &str) -> Result<(), Error> {
+        if !self.fixed_elsewhere(topic).await?.is_empty() {
+            return self.fix_queues(topic, &BTreeMap::new()).await;
+        }
         let header = DeleteKvConfig { namespace: NAMESPACE.into(), key: topic.into() };
         self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::{BrokerStatsData, KvTable};
+use crate::proto::body::{BrokerData, BrokerStatsData, KvTable};
 use crate::proto::remoting::requests::ViewBrokerStatsData;
 use crate::proto::remoting::{request, Command};
 
@@ -57,12 +57,12 @@ impl Admin {
     pub async fn topic_traffic(&self, topic: &str) -> Result<TopicTraffic, Error> {
         let groups = self.groups_of_topic(topic).await?;
         let mut traffic = TopicTraffic::default();
-        for (_, address) in self.masters_of(topic).await? {
-            let stored = self.counted(&address, "TOPIC_PUT_NUMS", topic).await?;
+        for broker in self.brokers_of(topic).await? {
+            let stored = self.counted(&broker, "TOPIC_PUT_NUMS", topic).await?;
             traffic.in_per_second += stored.stats_minute.tps;
             traffic.in_day += stored.stats_day.sum;
             for group in &groups {
-                let given = self.counted(&address, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
+                let given = self.counted(&broker, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
                 traffic.out_per_second += given.stats_minute.tps;
                 traffic.out_day += given.stats_day.sum;
             }
@@ -71,8 +71,8 @@ impl Admin {
     }
 
     /// A number that a broker counts; zeros if it does not.
-    async fn counted(&self, address: &str, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
-        match self.broker_stats(address, name, key).await {
+    async fn counted(&self, broker: &BrokerData, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
+        match self.read_with(broker, |address| self.broker_stats(address, name, key)).await {
             Err(Error::Refused { .. }) => Ok(BrokerStatsData::default()),
             other => other,
         }

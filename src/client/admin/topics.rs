@@ -1,13 +1,13 @@
 //! Topics, administered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
-use crate::proto::body::{permission, TopicConfig, TopicConfigSerializeWrapper, TopicStatsTable};
+use crate::proto::body::{permission, BrokerData, TopicConfig, TopicConfigSerializeWrapper, TopicStatsTable};
 use crate::proto::remoting::requests::{
     DeleteTopicInBroker, DeleteTopicInNamesrv, GetTopicStatsInfo, UpdateAndCreateTopic,
 };
@@ -19,7 +19,14 @@ impl Admin {
     /// # Errors
     /// [`Error::NoNameServer`].
     pub async fn topics(&self) -> Result<Vec<String>, Error> {
-        Ok(self.client.topic_list().await?.topic_list.into_iter().collect())
+        if self.client.scope.is_all() {
+            return Ok(self.client.topic_list().await?.topic_list.into_iter().collect());
+        }
+        let mut topics = BTreeSet::new();
+        for broker in self.brokers().await? {
+            topics.extend(self.topics_on(&broker).await?.into_keys());
+        }
+        Ok(topics.into_iter().collect())
     }
 
     /// Makes a topic with so many queues on every broker, to be written and read.
@@ -52,9 +59,9 @@ impl Admin {
     /// [`Error::NoRoute`] if there is no such topic.
     pub async fn topic_configs(&self, topic: &str) -> Result<BTreeMap<String, TopicConfig>, Error> {
         let mut configs = BTreeMap::new();
-        for (broker, address) in self.masters_of(topic).await? {
-            let config = self.topics_on(&address).await?.remove(topic);
-            configs.extend(config.map(|config| (broker, config)));
+        for broker in self.brokers_of(topic).await? {
+            let config = self.topics_on(&broker).await?.remove(topic);
+            configs.extend(config.map(|config| (broker.broker_name, config)));
         }
         Ok(configs)
     }
@@ -66,16 +73,16 @@ impl Admin {
     pub async fn all_topic_configs(
         &self,
     ) -> Result<BTreeMap<String, Result<BTreeMap<String, TopicConfig>, Error>>, Error> {
-        let masters = self.masters().await?;
-        let asked = masters.into_iter().map(|(broker, address)| async move {
-            let topics = self.topics_on(&address).await;
-            (broker, topics)
+        let asked = self.brokers().await?.into_iter().map(|broker| async move {
+            let topics = self.topics_on(&broker).await;
+            (broker.broker_name, topics)
         });
         Ok(join_all(asked).await.into_iter().collect())
     }
 
-    async fn topics_on(&self, address: &str) -> Result<BTreeMap<String, TopicConfig>, Error> {
-        let topics: TopicConfigSerializeWrapper = self.pages(address, request::GET_ALL_TOPIC_CONFIG).await?;
+    async fn topics_on(&self, broker: &BrokerData) -> Result<BTreeMap<String, TopicConfig>, Error> {
+        let topics: TopicConfigSerializeWrapper =
+            self.read_with(broker, |address| self.pages(address, request::GET_ALL_TOPIC_CONFIG)).await?;
         Ok(topics.topic_config_table)
     }
 
@@ -84,18 +91,30 @@ impl Admin {
     /// # Errors
     /// [`Error::Refused`] of a system topic; [`Error::NoBroker`] if a broker of it has no master, which would bring it back.
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
+        self.delete_topic_and_routes(topic).await?;
+        // A topic of that name that is made later begins without them.
+        self.unfix_queues(topic).await
+    }
+
+    /// [`Admin::delete_topic`], but its fixed queues stay, as after RocketMQ's `deleteTopic`.
+    pub(crate) async fn delete_topic_and_routes(&self, topic: &str) -> Result<(), Error> {
+        let scope = &self.client.scope;
+        if scope.broker.is_some() {
+            // NameServers delete routes by cluster.
+            return Err(Error::Invalid("a topic is deleted in a whole cluster, not on one broker".into()));
+        }
         if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {
             return Err(error);
         }
         let header = DeleteTopicInBroker { topic: topic.into() };
         self.tell_all(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await?;
-        let header = DeleteTopicInNamesrv { topic: topic.into(), cluster_name: None };
+        let header =
+            DeleteTopicInNamesrv { topic: topic.into(), cluster_name: scope.cluster.as_deref().map(Into::into) };
         let command = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with_ext(&header);
         for address in self.client.nameservers.addresses() {
             self.tell(address, command.clone()).await?;
         }
-        // A topic of that name that is made later begins without them.
-        self.unfix_queues(topic).await
+        Ok(())
     }
 
     /// First and next offset of each queue, and when its newest message came.
@@ -104,14 +123,17 @@ impl Admin {
     /// [`Error::NoRoute`] if there is no such topic.
     pub async fn topic_stats(&self, topic: &str) -> Result<TopicStatsTable, Error> {
         let mut all = TopicStatsTable::default();
-        let header = GetTopicStatsInfo { topic: topic.into() };
-        for (_, address) in self.masters_of(topic).await? {
-            let command = Command::request(request::GET_TOPIC_STATS_INFO).with_ext(&header);
-            let stats: TopicStatsTable = read_body(&self.ask(&address, command).await?)?;
+        for broker in self.brokers_of(topic).await? {
+            let stats = self.topic_stats_on(&broker, topic).await?;
             all.offset_table.extend(stats.offset_table);
             all.topic_put_tps += stats.topic_put_tps;
         }
         Ok(all)
+    }
+
+    pub(super) async fn topic_stats_on(&self, broker: &BrokerData, topic: &str) -> Result<TopicStatsTable, Error> {
+        let header = GetTopicStatsInfo { topic: topic.into() };
+        read_body(&self.read(broker, &Command::request(request::GET_TOPIC_STATS_INFO).with_ext(&header)).await?)
     }
 }
 

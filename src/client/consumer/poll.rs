@@ -280,6 +280,13 @@ impl PullConsumer {
         self.owned().into_iter().map(position).collect()
     }
 
+    /// Whether it has every queue of its share. Until then [`PullConsumer::positions`] lacks some, or all.
+    pub(crate) async fn has_share(&self) -> bool {
+        let (done, answer) = oneshot::channel();
+        self.core.tell(RebalanceMessage::HasShare { done });
+        answer.await.unwrap_or(false)
+    }
+
     /// Fetches no more of these queues until [`PullConsumer::resume`].
     pub fn pause(&self, queues: &[MessageQueue]) {
         self.set_paused(queues, true);

@@ -49,6 +49,8 @@ pub(super) enum RebalanceMessage {
     Seek { queue: MessageQueue, offset: i64, done: oneshot::Sender<bool> },
     /// Other queues are assigned by hand, or topics subscribed to: take them up.
     Assign { done: oneshot::Sender<()> },
+    /// Say whether the last rebalance took every queue of this consumer's share.
+    HasShare { done: oneshot::Sender<bool> },
     /// Give back all queues, waiting for calls of the listener that run.
     Stop { grace: Duration, done: oneshot::Sender<()> },
 }
@@ -59,6 +61,8 @@ pub(super) struct RebalanceActor;
 pub(super) struct State {
     pub core: Arc<Core>,
     began: Duration,
+    /// The last rebalance left nothing to try again.
+    complete: bool,
     /// Where queues that were taken away go on, for as long as they are this consumer's.
     pub seeks: BTreeMap<MessageQueue, Sought>,
 }
@@ -72,7 +76,7 @@ impl Actor for RebalanceActor {
         myself.send_interval(PERIOD, || RebalanceMessage::Tick);
         myself.send_interval(COMMIT_PERIOD, || RebalanceMessage::Commit);
         let began = core.now();
-        Ok(State { core, began, seeks: BTreeMap::new() })
+        Ok(State { core, began, complete: false, seeks: BTreeMap::new() })
     }
 
     async fn handle(
@@ -112,6 +116,9 @@ impl Actor for RebalanceActor {
                 state.rebalance().await;
                 let _ = done.send(());
             }
+            RebalanceMessage::HasShare { done } => {
+                let _ = done.send(state.complete);
+            }
             RebalanceMessage::Stop { grace, done } => {
                 state.stop(grace).await;
                 let _ = done.send(());
@@ -149,6 +156,7 @@ impl State {
                 }
             }
         }
+        self.complete = complete;
         if !complete {
             self.core.rebalance_after(AGAIN_AFTER);
         }

@@ -26,11 +26,15 @@ impl Clock for SystemClock {
     }
 
     fn local_offset_seconds(&self) -> i32 {
-        let now = (self.now().0 / 1000) as libc::time_t;
+        self.local_offset_seconds_at(self.now())
+    }
+
+    fn local_offset_seconds_at(&self, time: Millis) -> i32 {
+        let seconds = time.0.div_euclid(1000) as libc::time_t;
         // SAFETY: localtime_r writes into the `tm` we own and keeps no reference; an all-zero `tm` is a valid value.
         unsafe {
             let mut local: libc::tm = std::mem::zeroed();
-            if libc::localtime_r(&now, &mut local).is_null() {
+            if libc::localtime_r(&seconds, &mut local).is_null() {
                 return 0;
             }
             local.tm_gmtoff as i32

@@ -52,6 +52,7 @@ fn mqadmins_names_and_options_work() {
     let printed = done(&["printMsgByQueue", "-t", "Orders", "-a", "broker-a", "-i", &queue, "-p", "true"]);
     assert!(printed.contains("one"), "{printed}");
     done(&["consumeMessage", "-t", "Orders", "-g", "billing", "-c", "2"]);
+    server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "2"]);
     assert!(done(&["consumerProgress"]).contains("billing"));
     assert!(done(&["consumerProgress", "-g", "billing", "-t", "Orders"]).contains("COMMITTED"));
     assert!(done(&["consumerConnection", "-g", "billing"]).contains("nobody is connected"));

@@ -1,36 +1,37 @@
 //! `metaq send`: messages from the command line, from standard input, from a file.
 
-use std::path::{Path, PathBuf};
+mod input;
+
+use std::cell::Cell;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::{Args, ValueEnum};
-use futures::stream::{self, StreamExt};
+use futures::StreamExt;
 use serde_json::json;
-use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::io::BufReader;
 
+use self::input::{lines, read_file, Line, BODY_MAX};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::{say, tell};
 use super::fail::Failure;
-use super::show::{count, duration_of, JsonArg, Progress, When};
+use super::show::{count, duration_of, seconds, span, JsonArg, Progress, When};
 use super::tail::named;
 use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError, Sent};
-use crate::env::OpenMode;
 use crate::proto::message::DelayLevels;
 
 /// Sends under way at once when lines come from standard input.
 const IN_FLIGHT: usize = 64;
 /// Results of so many messages are listed one by one.
 const LISTED_MAX: u64 = 10;
-/// The longest line, and the longest file: what brokers take is less.
-const BODY_MAX: u64 = 128 * 1024 * 1024;
 
 /// Send messages
 ///
 /// With bodies on the command line, each is a message. Without, each line of
-/// standard input is one; empty lines are left out. With `-f` the whole file is
-/// one.
+/// standard input is one, without its LF or CRLF and a byte order mark; empty
+/// lines are left out. With `-f` the whole file is one, byte for byte.
 ///
 ///   metaq send Orders 'a book' 'a pen' --tag paid
 ///   metaq send Orders -k order-17 --ordered 'a book'    by key: in order
@@ -56,7 +57,7 @@ pub struct SendArgs {
     /// Tag, by which subscriptions can choose
     #[arg(short = 't', long)]
     pub tag: Option<String>,
-    /// Key, by which messages can be found; as often as needed
+    /// Key, by which messages can be found; as often as needed. A space separates keys
     #[arg(short = 'k', long = "key", value_name = "KEY")]
     pub keys: Vec<String>,
     /// Property of your own, as often as needed
@@ -66,8 +67,8 @@ pub struct SendArgs {
     /// one of those goes as that level, which a broker's crash may repeat; any other time, and `--at`, comes once
     #[arg(long, value_name = "DELAY")]
     pub delay: Option<String>,
-    /// Deliver at a time: `18:30`, `2026-12-24 18:00`, milliseconds since 1970
-    #[arg(long, value_name = "TIME", conflicts_with = "delay")]
+    /// Deliver at a time: `18:30`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
+    #[arg(long, value_name = "TIME", conflicts_with = "delay", value_parser = delivery_time)]
     pub at: Option<When>,
     /// Send in order to the queue of the (first) key
     #[arg(long)]
@@ -79,8 +80,8 @@ pub struct SendArgs {
     #[arg(long, value_name = "SEPARATOR", conflicts_with_all = ["bodies", "file"])]
     pub split: Option<String>,
     /// How long a send may take with all its attempts
-    #[arg(long, value_name = "SECONDS", default_value_t = 5)]
-    pub timeout: u64,
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = seconds)]
+    pub timeout: Duration,
     /// How bodies of 4096 bytes and more are compressed
     #[arg(long, value_name = "HOW", default_value = "zlib")]
     pub compress: Compress,
@@ -89,6 +90,17 @@ pub struct SendArgs {
     /// Print nothing about messages that were sent
     #[arg(short = 'q', long)]
     pub quiet: bool,
+    /// Write a trace of each send, for `metaq message trace`
+    #[arg(long)]
+    pub trace: bool,
+}
+
+/// Elsewhere `5m` means 5 minutes ago, which nobody means here.
+fn delivery_time(text: &str) -> Result<When, String> {
+    match duration_of(text) {
+        Some(1..) => Err(format!("`{text}` is ambiguous; write `--delay {text}` to deliver after that long")),
+        _ => text.parse(),
+    }
 }
 
 /// What may be said of compression.
@@ -118,14 +130,17 @@ pub fn run(args: SendArgs) -> Result<ExitCode> {
 async fn send(cluster: Cluster, args: SendArgs) -> Result<ExitCode> {
     let mut template = template(&args)?;
     if let Some(at) = args.at {
-        let at = at.resolve(cluster.now(), cluster.screen.zone);
+        let at = cluster.time(at)?;
         if at < cluster.now() {
             tell!("warning: that time has passed, so messages are delivered at once; `--delay 10m` counts from now");
         }
         template = template.deliver_at(at);
     }
-    let timeout = Duration::from_secs(args.timeout.max(1));
-    let producer = cluster.client.producer("metaq-send").timeout(timeout);
+    if args.trace {
+        cluster.client.trace()?;
+    }
+    let timeout = if args.timeout.is_zero() { Duration::from_secs(1) } else { args.timeout };
+    let producer = cluster.client.producer("metaq-send").timeout(timeout).body_max(BODY_MAX);
     let producer = match args.compress {
         Compress::Zlib => producer.compress_with(CompressionType::Zlib),
         Compress::Lz4 => producer.compress_with(CompressionType::Lz4),
@@ -137,7 +152,8 @@ async fn send(cluster: Cluster, args: SendArgs) -> Result<ExitCode> {
         Some(name) => named(&cluster, &args.topic, producer.queues(&args.topic).await?, name)?.into_iter().next(),
         None => None,
     };
-    let sender = Sender { producer, template, queue, args: &args };
+    let sender = Sender { producer, template, queue, args: &args, warned: Cell::new(false) };
+    args.keys.iter().for_each(|key| sender.warn_of_spaces(key));
     let mut told = Told { cluster: &cluster, args: &args, sent: 0, progress: None };
     let outcome = sender.send_all(&cluster, &mut told).await;
     let sent = told.sent;
@@ -192,6 +208,8 @@ fn delayed(message: Message, text: &str) -> Result<Message> {
                 "warning: {level} is taken for a level, and brokers usually have {}; `{level}s` are seconds",
                 levels.max()
             );
+        } else if let Some(delay) = levels.delay_ms(level.into()) {
+            tell!("note: {level} is a delay level, by default {}; `--delay {level}s` counts seconds", span(delay));
         }
         return Ok(message.delay_level(level));
     }
@@ -212,9 +230,17 @@ struct Sender<'a> {
     /// Where all go, if that was said.
     queue: Option<MessageQueue>,
     args: &'a SendArgs,
+    /// A key with a space was warned of.
+    warned: Cell<bool>,
 }
 
 impl Sender<'_> {
+    fn warn_of_spaces(&self, key: &str) {
+        if key.contains(' ') && !self.warned.replace(true) {
+            tell!("warning: a space separates keys: the message is found by each word of `{key}`, not by the whole");
+        }
+    }
+
     async fn send_all(&self, cluster: &Cluster, told: &mut Told<'_>) -> Result<()> {
         if let Some(file) = &self.args.file {
             let message = self.message(read_file(cluster, file).await?, None);
@@ -251,14 +277,19 @@ impl Sender<'_> {
         Outgoing { message, key }
     }
 
-    fn line(&self, line: Vec<u8>) -> Result<Outgoing> {
+    fn line(&self, Line { number, text: line }: Line) -> Result<Outgoing> {
         let Some(separator) = &self.args.split else { return Ok(self.message(line, None)) };
         let at = memchr::memmem::find(&line, separator.as_bytes()).filter(|at| *at > 0);
         let key = at.and_then(|at| std::str::from_utf8(&line[..at]).ok());
         let (Some(at), Some(key)) = (at, key) else {
-            let text = String::from_utf8_lossy(&line).into_owned();
-            return Err(Failure::usage(format!("the line `{text}` has no key before a `{separator}`")).into());
+            let text: String = String::from_utf8_lossy(&line).chars().take(80).collect();
+            let what = format!("the line `{text}` has no key before a `{separator}` (line {number})");
+            return Err(Failure::usage(what).hint("a key is UTF-8 text and not empty").into());
         };
+        if at + separator.len() == line.len() {
+            return Err(Failure::usage(format!("line {number} has no body after its key `{key}`")).into());
+        }
+        self.warn_of_spaces(key);
         Ok(self.message(line[at + separator.len()..].to_vec(), Some(key.to_owned())))
     }
 
@@ -314,43 +345,6 @@ fn durability(durability: Durability) -> &'static str {
         Durability::NotReplicated => "stored, not replicated in time",
         Durability::NoReplica => "stored, no replica there",
     }
-}
-
-/// Lines that are not empty, without their ends.
-fn lines(input: impl AsyncBufRead + Unpin) -> impl stream::Stream<Item = Result<Vec<u8>>> {
-    stream::try_unfold(input, |mut input| async move {
-        loop {
-            let mut line = Vec::new();
-            let read = (&mut input).take(BODY_MAX).read_until(b'\n', &mut line).await;
-            if read.context("standard input cannot be read")? == 0 {
-                return Ok(None);
-            }
-            if line.last() == Some(&b'\n') {
-                line.pop();
-            }
-            if !line.is_empty() {
-                return Ok(Some((line, input)));
-            }
-        }
-    })
-}
-
-async fn read_file(cluster: &Cluster, path: &Path) -> Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    if path == Path::new("-") {
-        tokio::io::stdin().take(BODY_MAX).read_to_end(&mut bytes).await.context("standard input cannot be read")?;
-        return Ok(bytes);
-    }
-    let unreadable = || format!("{} cannot be read", path.display());
-    let file = cluster.env.disk.open(path, OpenMode::Read).with_context(unreadable)?;
-    bytes.resize(file.len().with_context(unreadable)?.min(BODY_MAX) as usize, 0);
-    if bytes.is_empty() {
-        let failure = Failure::refused(format!("{} is empty, or a pipe", path.display()));
-        return Err(failure.hint("`-f -` reads a pipe from standard input").into());
-    }
-    let read = file.read_at(0, &mut bytes).with_context(unreadable)?;
-    bytes.truncate(read);
-    Ok(bytes)
 }
 
 /// With the name of the topic that was probably meant.

@@ -1,0 +1,63 @@
+//! One of our own command lines, built word by word.
+
+use super::options::Brokers;
+
+/// A command line: options first, so that names may look like options.
+pub struct Words {
+    options: Vec<String>,
+    names: Vec<String>,
+}
+
+impl Words {
+    pub fn new(command: &str) -> Words {
+        Words { options: command.split(' ').map(str::to_owned).collect(), names: Vec::new() }
+    }
+
+    pub fn name(mut self, name: String) -> Words {
+        self.names.push(name);
+        self
+    }
+
+    pub fn flag(mut self, flag: &str, is_set: bool) -> Words {
+        self.options.extend(is_set.then(|| flag.to_owned()));
+        self
+    }
+
+    pub fn option(mut self, option: &str, value: Option<impl ToString>) -> Words {
+        match value.map(|value| value.to_string()) {
+            Some(value) if value.starts_with('-') => self.options.push(format!("{option}={value}")),
+            Some(value) => self.options.extend([option.to_owned(), value]),
+            None => {}
+        }
+        self
+    }
+
+    pub fn cluster(self, cluster: Option<String>) -> Words {
+        self.option("--cluster", cluster.as_deref().map(str::trim))
+    }
+
+    pub fn brokers(self, brokers: Brokers) -> Words {
+        self.cluster(brokers.cluster).option("--broker", brokers.broker.as_deref().map(str::trim))
+    }
+
+    pub fn finish(self) -> Vec<String> {
+        let Words { mut options, names } = self;
+        if names.iter().any(|name| name.starts_with('-')) {
+            options.push("--".to_owned());
+        }
+        options.extend(names);
+        options
+    }
+}
+
+pub fn quoted(words: &[String]) -> String {
+    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=@".contains(letter);
+    let quote = |word: &String| {
+        if !word.is_empty() && word.chars().all(plain) {
+            word.clone()
+        } else {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        }
+    };
+    words.iter().map(quote).collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,54 @@
+//! Reads durations: `500ms`, `1h30m`, `1.5h`, `2 days`.
+
+use std::time::Duration;
+
+/// The longest timeout, a century. Longer ones are cut to it, so that adding one to a clock cannot overflow.
+const TIMEOUT_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
+
+/// The milliseconds of one or more numbers with units. Months and years have no fixed length and are no units.
+pub fn duration_of(text: &str) -> Option<i64> {
+    let (mut rest, mut total) = (text.trim(), None);
+    while !rest.is_empty() {
+        let (number, after) = rest.split_at(rest.find(|letter: char| !letter.is_ascii_digit() && letter != '.')?);
+        let after = after.trim_start();
+        let (unit, after) = after.split_at(after.find(|letter: char| !letter.is_alphabetic()).unwrap_or(after.len()));
+        total = Some(scaled(number, unit_ms(unit)?)?.checked_add(total.unwrap_or(0))?);
+        rest = after.trim_start();
+    }
+    total
+}
+
+/// Parses a timeout or a length of time. A number without a unit counts seconds.
+pub fn seconds(text: &str) -> Result<Duration, String> {
+    let duration = match text.trim().parse::<f64>() {
+        Ok(seconds) if seconds >= 0.0 => Some(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)),
+        _ => duration_of(text).map(|millis| Duration::from_millis(millis.unsigned_abs())),
+    };
+    let wrong = || format!("`{text}` is no duration; write seconds, or `500ms`, `30s`, `5m`, `1h30m`, `7d`");
+    duration.map(|duration| duration.min(TIMEOUT_MAX)).ok_or_else(wrong)
+}
+
+/// [`seconds`] as a number.
+pub fn seconds_f64(text: &str) -> Result<f64, String> {
+    seconds(text).map(|duration| duration.as_secs_f64())
+}
+
+fn unit_ms(unit: &str) -> Option<i64> {
+    Some(match unit {
+        "ms" | "millisecond" | "milliseconds" => 1,
+        "s" | "sec" | "secs" | "second" | "seconds" => 1000,
+        "m" | "min" | "mins" | "minute" | "minutes" => 60_000,
+        "h" | "hr" | "hour" | "hours" => 3_600_000,
+        "d" | "day" | "days" => 86_400_000,
+        "w" | "week" | "weeks" => 7 * 86_400_000,
+        _ => return None,
+    })
+}
+
+/// A decimal number times `unit`, rounded down.
+fn scaled(number: &str, unit: i64) -> Option<i64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits: i128 = format!("{whole}{fraction}").parse().ok()?;
+    let scale = 10_i128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
+    i64::try_from(digits.checked_mul(unit.into())? / scale).ok()
+}

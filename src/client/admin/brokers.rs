@@ -1,0 +1,118 @@
+//! Which broker process is asked: changes go to masters; reads go to a slave while the master is gone.
+
+use std::collections::BTreeSet;
+use std::sync::MutexGuard;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::rules::route::MASTER_ID;
+use crate::proto::body::BrokerData;
+use crate::proto::remoting::Command;
+
+/// The names of the brokers whose master was missed so far.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MissedMasters {
+    /// A slave answered instead.
+    pub read_from_slave: BTreeSet<String>,
+    /// A change was not made there.
+    pub unchanged: BTreeSet<String>,
+}
+
+impl Admin {
+    pub(crate) fn missed_masters(&self) -> MutexGuard<'_, MissedMasters> {
+        self.missed.lock().expect("no holder panics")
+    }
+
+    /// All brokers, with or without a master; at least one.
+    pub(crate) async fn brokers(&self) -> Result<Vec<BrokerData>, Error> {
+        let brokers: Vec<_> = self.clusters().await?.broker_addr_table.into_values().collect();
+        if brokers.is_empty() {
+            return Err(Error::NoBroker { broker: "any".into() });
+        }
+        Ok(brokers)
+    }
+
+    /// The brokers that have a topic, with or without a master.
+    pub(super) async fn brokers_of(&self, topic: &str) -> Result<Vec<BrokerData>, Error> {
+        Ok(self.client.fetch_route(topic).await?.broker_datas)
+    }
+
+    /// Reads from a broker's master or, if it is not registered or cannot be connected to, from its first slave that can.
+    /// A master that is only slow is not passed over, because its slaves may be behind.
+    pub(crate) async fn read_with<'a, T, F>(
+        &self,
+        broker: &'a BrokerData,
+        read: impl Fn(&'a str) -> F,
+    ) -> Result<T, Error>
+    where
+        F: std::future::Future<Output = Result<T, Error>>,
+    {
+        if let Some(slave) = self.client.scope.named_slave(broker) {
+            return read(slave).await;
+        }
+        let mut first_error = None;
+        for (id, address) in &broker.broker_addrs {
+            match read(address).await {
+                Err(error @ Error::Unreachable { .. }) => first_error = first_error.or(Some(error)),
+                answer => {
+                    if *id != MASTER_ID {
+                        self.missed_masters().read_from_slave.insert(broker.broker_name.clone());
+                    }
+                    return answer;
+                }
+            }
+        }
+        Err(first_error.unwrap_or_else(|| Error::NoBroker { broker: broker.broker_name.clone() }))
+    }
+
+    /// [`Admin::read_with`] for one request.
+    pub(super) async fn read(&self, broker: &BrokerData, command: &Command) -> Result<Command, Error> {
+        self.read_with(broker, |address| self.ask(address, command.clone())).await
+    }
+
+    /// The addresses of all masters; at least one. Brokers without a master are left out.
+    pub(super) async fn masters(&self) -> Result<Vec<String>, Error> {
+        let brokers = self.brokers().await?;
+        let mut masters = Vec::new();
+        for broker in &brokers {
+            match self.master(broker) {
+                Err(Error::NoBroker { broker }) => drop(self.missed_masters().unchanged.insert(broker)),
+                master => masters.push(master?),
+            }
+        }
+        if masters.is_empty() {
+            return Err(Error::NoBroker { broker: brokers[0].broker_name.clone() });
+        }
+        Ok(masters)
+    }
+
+    /// The masters of a topic for a change, which must leave none out; with `only`, that broker's.
+    pub(crate) async fn all_masters_of(&self, topic: &str, only: Option<&str>) -> Result<Vec<String>, Error> {
+        let mut brokers = self.brokers_of(topic).await?;
+        brokers.retain(|broker| only.is_none_or(|only| only == broker.broker_name));
+        if let (Some(only), []) = (only, &brokers[..]) {
+            return Err(Error::NoBroker { broker: only.to_owned() });
+        }
+        brokers.iter().map(|broker| self.master(broker)).collect()
+    }
+
+    /// The address of a broker's master, for a change; `None` if it has none and is left out.
+    pub(crate) async fn master_if_any(&self, name: &str) -> Result<Option<String>, Error> {
+        let broker = self.clusters().await?.broker_addr_table.remove(name);
+        match broker.map(|broker| self.master(&broker)) {
+            None | Some(Err(Error::NoBroker { .. })) => {
+                self.missed_masters().unchanged.insert(name.to_owned());
+                Ok(None)
+            }
+            Some(master) => master.map(Some),
+        }
+    }
+
+    fn master(&self, broker: &BrokerData) -> Result<String, Error> {
+        let name = &broker.broker_name;
+        if let Some(slave) = self.client.scope.named_slave(broker) {
+            return Err(Error::Invalid(format!("{slave} is a slave of `{name}`; only its master takes changes")));
+        }
+        broker.broker_addrs.get(&MASTER_ID).cloned().ok_or_else(|| Error::NoBroker { broker: name.clone() })
+    }
+}

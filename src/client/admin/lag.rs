@@ -1,0 +1,69 @@
+//! How many messages wait for a group.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::client::MessageQueue;
+use crate::proto::body::{ConsumeStats, OffsetWrapper};
+use crate::proto::remoting::requests::GetConsumeStats;
+use crate::proto::remoting::{request, response, Command};
+
+/// How far a group is, queue by queue.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct GroupLag {
+    /// End of the queue and the group's offsets. Where retention has deleted messages that the group had not consumed,
+    /// `consumer_offset` is the queue's first message, at which the group goes on.
+    pub queues: BTreeMap<MessageQueue, OffsetWrapper>,
+    /// Messages a second that the group consumes.
+    pub consume_tps: f64,
+}
+
+impl GroupLag {
+    /// Messages that wait.
+    pub fn total(&self) -> i64 {
+        self.queues.values().map(|queue| (queue.broker_offset - queue.consumer_offset).max(0)).sum()
+    }
+}
+
+/// By queue, the messages that retention deleted before a group consumed them.
+pub(crate) type Expired = BTreeMap<MessageQueue, i64>;
+
+impl Admin {
+    /// How far a group is in one topic, or in all topics it consumes. Its retry topic counts as one.
+    ///
+    /// # Errors
+    /// As [`Admin::groups`].
+    pub async fn lag(&self, group: &str, topic: Option<&str>) -> Result<GroupLag, Error> {
+        Ok(self.lag_and_expired(group, topic).await?.0)
+    }
+
+    pub(crate) async fn lag_and_expired(&self, group: &str, topic: Option<&str>) -> Result<(GroupLag, Expired), Error> {
+        let header = GetConsumeStats { consumer_group: group.into(), topic: topic.map(Into::into), topic_list: None };
+        let command = Command::request(request::GET_CONSUME_STATS).with_ext(&header);
+        let (mut lag, mut expired) = (GroupLag::default(), Expired::new());
+        for broker in self.brokers().await? {
+            let mut stats: ConsumeStats = read_body(&self.read(&broker, &command).await?)?;
+            // The response does not say where queues begin.
+            let behind = stats.offset_table.iter().filter(|(_, at)| at.consumer_offset < at.broker_offset);
+            for topic in behind.map(|(queue, _)| queue.topic.clone()).collect::<BTreeSet<_>>() {
+                let ends = match self.topic_stats_on(&broker, &topic).await {
+                    Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => continue,
+                    ends => ends?.offset_table,
+                };
+                for (queue, ends) in ends {
+                    let Some(at) = stats.offset_table.get_mut(&queue) else { continue };
+                    let first = ends.min_offset.min(at.broker_offset);
+                    if first > at.consumer_offset.max(0) {
+                        expired.insert(queue, first - at.consumer_offset.max(0));
+                        (at.consumer_offset, at.pull_offset) = (first, at.pull_offset.max(first));
+                    }
+                }
+            }
+            lag.queues.extend(stats.offset_table);
+            lag.consume_tps += stats.consume_tps;
+        }
+        Ok((lag, expired))
+    }
+}

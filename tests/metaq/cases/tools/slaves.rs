@@ -1,0 +1,42 @@
+//! Commands while a master is gone.
+
+use super::Site;
+
+#[test]
+fn opn_15_commands_that_only_read_ask_the_slave() {
+    let site = Site::start();
+    let (master, _other) = (site.broker("C", "a", 0, &[]), site.broker("C", "b", 0, &[]));
+    site.done("topic create T -q 1");
+    site.done("topic create %DLQ%g -q 1 -b a");
+    site.done("send %DLQ%g dead");
+    site.done("send T 0 1 2 3 -b a");
+    let id = site.json("send T 4 -k last -b a")["offsetId"].as_str().unwrap().to_owned();
+    site.done("group create g -b a");
+    site.done("group reset g T --to 2 -b a --yes");
+    let slave = site.broker("C", "a", 1, &[]);
+    site.until(&format!("group lag g -b {} --format {{lag}}", slave.address), |ran| ran.out == "3\n");
+    site.until(&format!("message find T -k last -b {}", slave.address), |ran| ran.code == Some(0));
+    site.fails(&format!("mqadmin deleteSubGroup -g g -b {}", slave.address), 2, "is a slave of `a`");
+    master.kill(&site);
+
+    assert_eq!(site.rows("group lag g", "{broker}:{lag}"), "a:3");
+    assert!(site.done("group lag g").err.contains("the master of a is gone; a slave answered"));
+    assert_eq!(site.rows("group list", "{group}:{lag}"), "g:3");
+    assert_eq!(site.json("group show g")["lag"], 3);
+    assert_eq!(site.rows("topic list", "{topic}:{brokers}"), "T:2");
+    assert_eq!(site.json("topic show T")["messages"], 5);
+    assert_eq!(site.rows("topic stats T", "{messages}"), "5");
+    assert_eq!(site.rows("offset search T --time 1h", "{since}"), "5|0");
+    assert_eq!(site.rows("tail T", "{body}"), "0|1|2|3|4");
+    assert_eq!(site.rows("message find T -k last", "{body}"), "4");
+    assert_eq!(site.json(&format!("message show {id}"))["body"], "4");
+    assert_eq!(site.rows("dlq list", "{group}:{messages}"), "g:1");
+    assert_eq!(site.rows("dlq show g", "{body}"), "dead");
+    assert_eq!(site.rows("cluster config a -k brokerId", "{value}"), "1");
+    site.done("txn list");
+    site.done("group producers p T");
+
+    assert!(site.done("topic update T --perm r").err.contains("a has no master and was not changed"));
+    site.fails("group clone g copy --yes", 3, "broker `a`");
+    site.fails("group reset g T --to 0 --yes", 3, "broker `a`");
+}
