@@ -57,8 +57,8 @@ pub const EXIT_BUG: u8 = 70;
 ///   metaq audit run --topic T --history DIR     see that it loses nothing
 ///
 /// Commands find the cluster by -n HOST:PORT, else NAMESRV_ADDR, else
-/// 127.0.0.1:9876. Whatever shows something takes --json; whatever destroys
-/// something asks, and takes --yes.
+/// 127.0.0.1:9876; --cluster NAME chooses one of several there. Whatever shows
+/// something takes --json; whatever destroys something asks, and takes --yes.
 ///
 /// Exit codes: 0 done, 1 refused or not found, 2 wrong command line, 3 unreachable
 /// or timed out, 70 a bug.
