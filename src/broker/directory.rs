@@ -85,6 +85,11 @@ impl<V> Cache<V> {
         }
         self.recent.as_ref().map(|(_, entry)| entry)
     }
+
+    /// Entries that it has memory for.
+    pub(crate) fn capacity(&self) -> usize {
+        self.entries.capacity()
+    }
 }
 
 #[cfg(test)]

@@ -5,8 +5,10 @@
 //! what is written to the log within bounds.
 
 mod clock;
+mod descriptors;
 mod disk;
 mod faults;
+mod file_cache;
 mod log_limit;
 mod marks;
 mod net;
@@ -17,8 +19,10 @@ mod rng;
 use std::sync::Arc;
 
 pub use clock::{Clock, Millis};
+pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub use faults::{BuggifySite, Canaries, Canary, Faults};
+pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
 pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
@@ -37,12 +41,24 @@ pub struct Env {
     /// Random numbers of this node.
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
+    descriptors: Arc<Descriptors>,
 }
 
 impl Env {
-    /// An environment without injected faults.
+    /// An environment without injected faults and without a limit of open files.
     pub fn new(clock: Arc<dyn Clock>, net: Arc<dyn Net>, disk: Arc<dyn Disk>, rng: Arc<dyn Rng>) -> Self {
-        Env { clock, net, disk, rng, faults: None }
+        Env { clock, net, disk, rng, faults: None, descriptors: Descriptors::new(|| usize::MAX) }
+    }
+
+    /// The same environment with a limit of open files of its own, shared by all servers that start with it or a clone.
+    /// A program that embeds a server and needs many files itself passes what it can spare.
+    pub fn with_open_files_max(mut self, files: usize) -> Self {
+        self.descriptors = Descriptors::new(move || files);
+        self
+    }
+
+    pub(crate) fn descriptors(&self) -> &Arc<Descriptors> {
+        &self.descriptors
     }
 
     /// The same environment with a source of injected faults; only builds with the feature `sim` ask it.

@@ -2,6 +2,7 @@
 
 pub mod body;
 pub mod filter;
+pub(crate) mod foreign;
 pub mod ha;
 pub mod message;
 pub mod pages;

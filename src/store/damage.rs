@@ -89,8 +89,9 @@ impl Store {
             return Ok(false);
         }
         let failed = StoreError::io("write a damaged record again");
-        segment.file().write_at(at.0 - segment.base(), bytes).map_err(failed)?;
-        segment.file().sync().await.map_err(StoreError::io("sync a record that was written again"))?;
+        let file = segment.file().map_err(StoreError::io("open the segment of a damaged record"))?;
+        file.write_at(at.0 - segment.base(), bytes).map_err(failed)?;
+        file.sync().await.map_err(StoreError::io("sync a record that was written again"))?;
         if at >= self.deleted_at(&record.topic()).await {
             self.enter_again(&record).map_err(StoreError::io("put a record that was written again into its queue"))?;
         }

@@ -128,6 +128,8 @@ impl Store {
         };
         let oldest = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= deletable.min(pinned));
         let Some(oldest) = oldest else { return Ok(()) };
+        // Readers finish in the open file. One that cannot be opened is removed all the same.
+        let _ = oldest.pin();
         match self.env.disk.remove_file(oldest.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             removed => removed.map_err(StoreError::io("delete an expired segment"))?,

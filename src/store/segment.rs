@@ -1,11 +1,14 @@
 //! One file of the commit log.
 
+mod file;
+
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use self::file::SegmentFile;
 use super::paths;
 use crate::env::{Canary, Env, File, Mapping, OpenMode};
 
@@ -16,8 +19,7 @@ const REWRITE_CHUNK: u64 = 1 << 20;
 pub(crate) struct Segment {
     base: u64,
     size: u64,
-    path: PathBuf,
-    file: Arc<dyn File>,
+    file: SegmentFile,
     /// Made when it is first needed: old segments are read from the file.
     mapping: OnceLock<Arc<dyn Mapping>>,
     /// Whether the disk has taken the space of the whole file; a mapped page without space would kill the process.
@@ -27,12 +29,11 @@ pub(crate) struct Segment {
 impl Segment {
     /// An existing file, whose length the caller has checked. Whether its space is taken is not known.
     pub(crate) fn open(env: &Env, directory: &Path, base: u64, size: u64) -> io::Result<Segment> {
-        let path = directory.join(paths::file_name(base));
-        let file = env.disk.open(&path, OpenMode::Write)?;
-        Ok(Segment { base, size, path, file, mapping: OnceLock::new(), allocated: AtomicBool::new(false) })
+        let file = SegmentFile::open(env, directory.join(paths::file_name(base)))?;
+        Ok(Segment { base, size, file, mapping: OnceLock::new(), allocated: AtomicBool::new(false) })
     }
 
-    /// Makes a segment of zeros. When this returns, file, length and name survive a power cut, and later writes
+    /// Makes a pinned segment of zeros. When this returns, file, length and name survive a power cut, and later writes
     /// cannot fail for want of space.
     pub(crate) async fn create(env: Env, directory: PathBuf, base: u64, size: u64) -> io::Result<Segment> {
         let path = directory.join(paths::file_name(base));
@@ -47,7 +48,8 @@ impl Segment {
         if !env.canary(Canary::NoDirectorySync) {
             env.disk.sync_dir(&directory).await?;
         }
-        Ok(Segment { base, size, path, file, mapping: OnceLock::new(), allocated: AtomicBool::new(true) })
+        let file = SegmentFile::created(&env, path, file);
+        Ok(Segment { base, size, file, mapping: OnceLock::new(), allocated: AtomicBool::new(true) })
     }
 
     /// Position in the log of its first byte.
@@ -61,11 +63,22 @@ impl Segment {
     }
 
     pub(crate) fn path(&self) -> &Path {
-        &self.path
+        self.file.path()
     }
 
-    pub(crate) fn file(&self) -> &Arc<dyn File> {
-        &self.file
+    /// The open file. Fails only if the segment is not pinned and cannot be reopened.
+    pub(crate) fn file(&self) -> io::Result<Arc<dyn File>> {
+        self.file.get()
+    }
+
+    /// Keeps the file open: before the log is written here, and before the file is removed under its readers.
+    pub(crate) fn pin(&self) -> io::Result<()> {
+        self.file.pin()
+    }
+
+    /// Lets the file be closed while it is not in use. The segment is full and synced.
+    pub(crate) fn unpin(&self) {
+        self.file.unpin();
     }
 
     /// The whole file in memory.
@@ -73,7 +86,7 @@ impl Segment {
         if let Some(mapping) = self.mapping.get() {
             return Ok(mapping);
         }
-        let mapping = self.file.map(self.size)?;
+        let mapping = self.file()?.map(self.size)?;
         Ok(self.mapping.get_or_init(|| mapping))
     }
 
@@ -92,7 +105,7 @@ impl Segment {
 
     /// Takes the space of the whole file.
     pub(crate) async fn allocate(&self) -> io::Result<()> {
-        self.file.allocate(self.size).await?;
+        self.file()?.allocate(self.size).await?;
         self.allocated.store(true, Ordering::Relaxed);
         Ok(())
     }
@@ -100,14 +113,15 @@ impl Segment {
     /// Zeroes everything from the position `end` on: bytes behind the end of the log may look like records. The
     /// segment must not be mapped yet.
     pub(crate) async fn clear_from(&self, end: u64) -> io::Result<()> {
-        self.file.set_len(end.saturating_sub(self.base))?;
+        let file = self.file()?;
+        file.set_len(end.saturating_sub(self.base))?;
         // On a full disk the space comes later, or sends are refused; the store can be read either way.
         if self.allocate().await.is_err() {
             // It keeps what it got, which is all there was.
-            self.file.set_len(end.saturating_sub(self.base))?;
-            self.file.set_len(self.size)?;
+            file.set_len(end.saturating_sub(self.base))?;
+            file.set_len(self.size)?;
         }
-        self.file.sync().await
+        file.sync().await
     }
 
     /// Writes what is there once more, between two positions in the log: the next sync brings it to the device whatever
@@ -118,7 +132,7 @@ impl Segment {
         while at < to {
             bytes.resize((to - at).min(REWRITE_CHUNK) as usize, 0);
             self.read_file(at, &mut bytes)?;
-            self.file.write_at(at - self.base, &bytes)?;
+            self.file()?.write_at(at - self.base, &bytes)?;
             at += bytes.len() as u64;
         }
         Ok(())
@@ -126,7 +140,7 @@ impl Segment {
 
     /// Reads from the file. Fewer bytes than asked for are an error.
     pub(crate) fn read_file(&self, at: u64, into: &mut [u8]) -> io::Result<()> {
-        match self.file.read_at(at - self.base, into)? {
+        match self.file()?.read_at(at - self.base, into)? {
             read if read == into.len() => Ok(()),
             _ => Err(io::ErrorKind::UnexpectedEof.into()),
         }

@@ -10,7 +10,7 @@ use super::handlers;
 use super::pull::Puller;
 use super::send::Sends;
 use super::shared::Shared;
-use crate::actors::net::{Answer, ConnectionHandle, Output, Service};
+use crate::actors::net::{Answer, Charge, ConnectionHandle, Gauge, Output, Service};
 use crate::broker::admin::statistics::{GroupCounters, Statistics, TopicCounters};
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
@@ -24,6 +24,8 @@ use crate::store::{ConsumeQueue, StoreError};
 /// Serves the connections of one broker.
 pub struct BrokerService {
     shared: Arc<Shared>,
+    /// The lookup caches of all connections.
+    cached: Arc<Gauge>,
 }
 
 /// One connection and the handles it has looked up.
@@ -56,6 +58,8 @@ pub struct QueueCache {
     topics: HashMap<Arc<str>, TopicHandles>,
     /// The topic used last: most connections use one for long, and need not look it up each time.
     recent: Option<(Arc<str>, TopicHandles)>,
+    /// For all lookup caches of the connection.
+    charge: Option<Charge>,
 }
 
 /// What a connection remembers of one topic.
@@ -118,6 +122,8 @@ impl QueueCache {
 #[derive(Default)]
 pub struct ConsumedCache {
     topics: HashMap<Arc<str>, HashMap<Arc<str>, Arc<GroupCounters>>>,
+    /// Counters over all topics.
+    len: usize,
 }
 
 impl ConsumedCache {
@@ -126,12 +132,36 @@ impl ConsumedCache {
         if let Some(counters) = self.topics.get(topic).and_then(|groups| groups.get(group)) {
             return Arc::clone(counters);
         }
-        if self.topics.len() >= CACHED_TOPICS_MAX {
-            self.topics.clear();
+        if self.len >= CACHED_TOPICS_MAX {
+            *self = ConsumedCache::default();
         }
+        self.len += 1;
         let counters = statistics.group(topic, group);
         self.topics.entry(Arc::clone(topic)).or_default().insert(Arc::clone(group), Arc::clone(&counters));
         counters
+    }
+}
+
+/// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
+const CACHED_BYTES_MAX: usize = 64 << 20;
+/// Enough for a client of a few topics.
+const CACHED_BYTES_ALWAYS: usize = 4 << 10;
+
+impl BrokerConnection {
+    /// Counts its lookup caches in `all`, or empties them if that is full. An empty cache costs only lookups.
+    fn bound_caches(&mut self, all: &Arc<Gauge>) {
+        /// A name and its handles, about.
+        const ENTRY_BYTES: usize = 192;
+        /// A compiled expression for each byte of its text, about.
+        const EXPRESSION_BYTES: usize = 16;
+        let entries =
+            self.topics.capacity() + self.groups.capacity() + self.queues.topics.capacity() + self.consumed.len;
+        let bytes = entries * ENTRY_BYTES + self.expressions.text_bytes() * EXPRESSION_BYTES;
+        if bytes > CACHED_BYTES_ALWAYS && all.is_full() {
+            (self.topics, self.groups, self.queues, self.consumed, self.expressions) = Default::default();
+        } else {
+            self.queues.charge.get_or_insert_with(|| all.charge(0)).set(bytes.saturating_sub(CACHED_BYTES_ALWAYS));
+        }
     }
 }
 
@@ -171,7 +201,7 @@ const REQUEST_BYTES: usize = 1024;
 impl BrokerService {
     /// Serves with this state.
     pub fn new(shared: Arc<Shared>) -> Self {
-        BrokerService { shared }
+        BrokerService { shared, cached: Gauge::new(CACHED_BYTES_MAX) }
     }
 }
 
@@ -180,6 +210,24 @@ impl Service for BrokerService {
 
     /// Other clients decide what is pushed to this one. More than its own answers can take.
     const UNREAD_BYTES_MAX: usize = 32 << 20;
+
+    /// Producers go on, and consumers keep their queues, while pulls wait.
+    fn has_short_response(&self, code: i32) -> bool {
+        matches!(
+            code,
+            request::SEND_MESSAGE
+                | request::SEND_MESSAGE_V2
+                | request::SEND_BATCH_MESSAGE
+                | request::END_TRANSACTION
+                | request::CONSUMER_SEND_MSG_BACK
+                | request::HEART_BEAT
+                | request::UNREGISTER_CLIENT
+                | request::QUERY_CONSUMER_OFFSET
+                | request::UPDATE_CONSUMER_OFFSET
+                | request::LOCK_BATCH_MQ
+                | request::UNLOCK_BATCH_MQ
+        )
+    }
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {
         self.shared.connections().insert(handle.id(), handle.clone());
@@ -240,6 +288,7 @@ impl Service for BrokerService {
 
     fn submit(&self, connection: &mut Self::Connection, output: &mut Output) {
         connection.sends.submit(&self.shared, output);
+        connection.bound_caches(&self.cached);
     }
 
     fn answer(&self, connection: &mut Self::Connection, cx: &mut Context<'_>, output: &mut Output) -> bool {

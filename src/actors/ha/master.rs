@@ -12,7 +12,8 @@ use tokio::sync::oneshot;
 
 use super::session::{End, Session};
 use super::HaState;
-use crate::env::{Listener, LogLimit, Millis, Pass, Stream};
+use crate::actors::net::within_open_files;
+use crate::env::{Listener, LogLimit, Millis, Pass, SocketUse, Stream};
 use crate::ha::link::Link;
 
 /// Connections at one time; more are closed as they come. Slaves are few, and whoever is none is gone in seconds.
@@ -109,6 +110,7 @@ impl HaMasterHandle {
         supervisor: &ActorRef<M>,
     ) -> anyhow::Result<HaMasterHandle> {
         let address = listener.local_addr()?;
+        let listener = within_open_files(ha.env(), listener, SocketUse::Replication);
         let arguments = HaMasterArguments { ha, listener, options };
         let (actor, _) = Actor::spawn_linked(None, HaMaster, arguments, supervisor.get_cell()).await?;
         Ok(HaMasterHandle { actor, address })
@@ -242,6 +244,7 @@ impl State {
             out: Vec::new(),
             written: 0,
             seen: 0,
+            beginning: Vec::new(),
         };
         let myself = myself.clone();
         ractor::concurrency::spawn(async move {

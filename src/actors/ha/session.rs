@@ -12,7 +12,7 @@ use super::HaState;
 use crate::env::{Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
-use crate::proto::PhysicalOffset;
+use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
 
 /// What is gathered for one write to the socket.
@@ -29,6 +29,8 @@ pub(super) enum End {
     Link(#[from] LinkError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error("{0}")]
+    Foreign(&'static str),
     #[error("position {at} is not in the log any more")]
     Expired { at: u64 },
     #[error("this broker serves no slaves any more")]
@@ -56,6 +58,8 @@ pub(super) struct Session {
     pub out: Vec<u8>,
     pub written: usize,
     pub seen: u64,
+    /// The first bytes that the peer sent.
+    pub beginning: Vec<u8>,
 }
 
 impl Session {
@@ -63,7 +67,7 @@ impl Session {
     pub(super) async fn run(mut self) -> End {
         let end = match self.serve().await {
             Ok(()) => End::Stopped,
-            Err(end) => end,
+            Err(end) => foreign::refusal(&self.beginning).map_or(end, End::Foreign),
         };
         if let Some(slave) = self.slave {
             self.ha.quorum().closed(slave, self.number);
@@ -128,6 +132,8 @@ impl Session {
         match self.stream.poll_read(cx, &mut bytes) {
             Poll::Ready(Ok(0)) => return Poll::Ready(Err(End::Closed)),
             Poll::Ready(Ok(read)) => {
+                let lacks = foreign::BEGINNING_LEN - self.beginning.len();
+                self.beginning.extend_from_slice(&bytes[..lacks.min(read)]);
                 let (now, epochs) = (self.now(), self.ha.epochs());
                 let mut answer = Vec::new();
                 if let Err(error) = self.link.on_bytes(&bytes[..read], now, &self.ha, &epochs, &mut answer) {

@@ -9,12 +9,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use self::files::Files;
-use super::net::{Answer, ConnectionHandle, ListenerHandle, ListenerOptions, Output, Service};
+use super::net::{
+    Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions, Output, Service,
+};
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Canary, ConnectionId, Env, Millis};
@@ -28,6 +30,10 @@ const REQUEST_BYTES_MAX: usize = 256 << 20;
 const REQUEST_BYTES_PER_CONNECTION_MAX: usize = 64 << 20;
 /// What a request under way costs besides its frame, about.
 const REQUEST_BYTES: usize = 256;
+/// The most bytes of responses that peers have not read.
+const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
+/// The longest response that is kept while they are used up.
+const SHORT_RESPONSE_BYTES: usize = 1024;
 /// How long connections get to take their last answers.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 
@@ -48,8 +54,7 @@ impl NameServerHandle {
         let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
-        let service = Arc::new(NameServerService { actor: actor.clone(), flow: ByteBudget::new(REQUEST_BYTES_MAX) });
-        let listener = match ListenerHandle::start(env, address, service, ListenerOptions::default()).await {
+        let listener = match listen(env, address, actor.clone()).await {
             Ok(listener) => listener,
             Err(error) => {
                 actor.stop(None);
@@ -69,6 +74,15 @@ impl NameServerHandle {
         self.listener.drain(DRAIN_LIMIT).await;
         self.actor.stop(None);
     }
+}
+
+async fn listen(env: &Env, address: SocketAddr, actor: ActorRef<NameServerMessage>) -> Result<ListenerHandle> {
+    let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
+    let budget =
+        Budget::new(&env.clock, BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() });
+    let (flow, unwritten) = (ByteBudget::new(REQUEST_BYTES_MAX), Arc::clone(budget.unwritten()));
+    let service = Arc::new(NameServerService { actor, flow, unwritten });
+    ListenerHandle::serve_within(env, listener, service, ListenerOptions::default(), budget).await
 }
 
 /// Time-outs of brokers are measured in monotonic time: a corrected wall clock expires nobody.
@@ -103,7 +117,7 @@ pub struct Request {
     serialization: Serialization,
     header: Vec<u8>,
     body: Vec<u8>,
-    reply: oneshot::Sender<Response>,
+    reply: Reply,
     /// Its bytes count for as long as they are held, also when its connection is gone.
     _permit: Permit,
 }
@@ -114,7 +128,29 @@ pub struct Saved {
     /// The kv config that counts from now on.
     kv: Option<KvConfig>,
     answer: Response,
-    reply: oneshot::Sender<Response>,
+    reply: Reply,
+}
+
+/// The way back to a session. The actor computes responses whether or not the peer reads them, so they count as unwritten
+/// from here on.
+struct Reply {
+    session: oneshot::Sender<(Response, Charge)>,
+    unwritten: Arc<Gauge>,
+}
+
+impl Reply {
+    fn send(self, mut response: Response) {
+        let bytes = |response: &Response| {
+            let fields: usize = response.ext.iter().map(|(_, value)| value.len()).sum();
+            fields + response.remark.as_ref().map_or(0, String::len) + response.body.len()
+        };
+        if bytes(&response) > SHORT_RESPONSE_BYTES && self.unwritten.is_full() {
+            response = Response::error(response::SYSTEM_BUSY, "too many responses are unread; try again later");
+        }
+        let charge = self.unwritten.charge(bytes(&response));
+        // The connection may be gone.
+        let _ = self.session.send((response, charge));
+    }
 }
 
 struct NameServerActor;
@@ -166,13 +202,13 @@ impl Actor for NameServerActor {
             NameServerMessage::Request(request) => {
                 let answer = state.answer(&request, &mut effects);
                 state.tell_peers(&mut effects);
-                let _ = request.reply.send(answer);
+                request.reply.send(answer);
             }
             NameServerMessage::Saved(saved) => {
                 let Saved { files, kv, answer, reply } = *saved;
                 kv.into_iter().for_each(|kv| state.rules.kv_saved(kv));
                 state.files = Some(files);
-                let _ = reply.send(answer);
+                reply.send(answer);
             }
             NameServerMessage::Closed { connection } => {
                 state.connections.remove(&connection);
@@ -250,6 +286,7 @@ fn min_broker_changed(change: &MinBrokerChange) -> Command {
 struct NameServerService {
     actor: ActorRef<NameServerMessage>,
     flow: ByteBudget,
+    unwritten: Arc<Gauge>,
 }
 
 /// One connection, and the bytes of its requests under way.
@@ -285,13 +322,14 @@ impl Service for NameServerService {
                 return Ok(());
             }
         };
-        let (reply, answered) = oneshot::channel();
+        let (session, answered) = oneshot::channel();
+        let reply = Reply { session, unwritten: Arc::clone(&self.unwritten) };
         let (header, body) = (frame.header.to_vec(), frame.body.to_vec());
         let request =
             Request { connection: connection.id, code: head.code, serialization, header, body, reply, _permit: permit };
         let _ = self.actor.cast(NameServerMessage::Request(request));
         output.later(Box::pin(async move {
-            let response = answered.await.ok().filter(|_| !oneway)?;
+            let (response, _charge) = answered.await.ok().filter(|_| !oneway)?;
             Some(Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer)
         }));
         Ok(())

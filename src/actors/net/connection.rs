@@ -21,6 +21,8 @@ pub(super) enum Outbound {
     OneWay(Request),
     /// Somebody does.
     Call(Request, Call),
+    /// Only gives the session a turn.
+    Wake,
     /// End the connection once everything before is written.
     Close,
 }
@@ -119,6 +121,12 @@ impl ConnectionHandle {
         self.closed.store(true, Ordering::Release);
         // A full queue means that the peer does not read: the session then notices `closed` when it next wakes.
         let _ = self.outbound.try_send(Outbound::Close);
+    }
+
+    /// Has the session look at its budget.
+    pub(super) fn wake(&self) {
+        // A session with a full queue has a turn coming.
+        let _ = self.outbound.try_send(Outbound::Wake);
     }
 
     pub(super) fn close_requested(&self) -> bool {

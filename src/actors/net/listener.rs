@@ -10,10 +10,9 @@ use anyhow::Context;
 use ractor::concurrency::JoinHandle;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
-use super::room::Room;
 use super::session::{End, Malformed, Session};
-use super::{ConnectionHandle, Service};
-use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, Stream};
+use super::{within_open_files, Budget, BudgetOptions, ConnectionHandle, Service};
+use crate::env::{ConnectionId, Env, Listener, LogLimit, Millis, Pass, SocketUse, Stream};
 
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
@@ -38,7 +37,7 @@ pub struct ListenerOptions {
     /// Connections without a byte in either direction for this long are closed (RocketMQ:
     /// `serverChannelMaxIdleTimeSeconds`, 120 s).
     pub idle_max: Duration,
-    /// Bytes of frames above 64 KiB that are coming in; more are not read until others are complete.
+    /// Bytes of incomplete frames over all connections. Above half of it, frames of more than 2 KiB are read in turn.
     pub large_frame_bytes_max: usize,
 }
 
@@ -111,8 +110,21 @@ impl ListenerHandle {
         service: Arc<S>,
         options: ListenerOptions,
     ) -> anyhow::Result<Self> {
+        let bounds = BudgetOptions { frame_bytes_max: options.large_frame_bytes_max, ..BudgetOptions::default() };
+        Self::serve_within(env, listener, service, options, Budget::new(&env.clock, bounds)).await
+    }
+
+    /// [`ListenerHandle::serve`] within a budget that other listeners may share; `connections_max` counts theirs too.
+    pub(crate) async fn serve_within<S: Service>(
+        env: &Env,
+        listener: Box<dyn Listener>,
+        service: Arc<S>,
+        options: ListenerOptions,
+        budget: Arc<Budget>,
+    ) -> anyhow::Result<Self> {
         let address = listener.local_addr()?;
-        let arguments = Arguments { env: env.clone(), listener, service, options };
+        let listener = within_open_files(env, listener, SocketUse::Client);
+        let arguments = Arguments { env: env.clone(), listener, service, options, budget };
         let (actor, _) = Actor::spawn(None, ListenerActor::<S>::default(), arguments).await?;
         Ok(ListenerHandle { actor, address })
     }
@@ -144,6 +156,7 @@ pub struct Arguments<S> {
     listener: Box<dyn Listener>,
     service: Arc<S>,
     options: ListenerOptions,
+    budget: Arc<Budget>,
 }
 
 #[doc(hidden)]
@@ -155,7 +168,7 @@ pub struct State<S> {
     sessions: BTreeMap<ConnectionId, Watched>,
     draining: Vec<RpcReplyPort<()>>,
     said: LogLimit<&'static str>,
-    room: Room,
+    budget: Arc<Budget>,
 }
 
 struct Watched {
@@ -173,7 +186,7 @@ impl<S: Service> Actor for ListenerActor<S> {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, listener, service, options } = arguments;
+        let Arguments { env, listener, service, options, budget } = arguments;
         let accepting = ractor::concurrency::spawn(accept(env.clone(), listener, myself.clone()));
         myself.send_interval(SWEEP_EVERY.min(options.idle_max / 4), || ListenerMessage::Sweep);
         Ok(State {
@@ -184,7 +197,7 @@ impl<S: Service> Actor for ListenerActor<S> {
             sessions: BTreeMap::new(),
             draining: Vec::new(),
             said: LogLimit::new(SAY_EVERY),
-            room: Room::new(options.large_frame_bytes_max),
+            budget,
         })
     }
 
@@ -235,9 +248,9 @@ impl<S: Service> Actor for ListenerActor<S> {
 
 impl<S: Service> State<S> {
     fn accepted(&mut self, myself: &ActorRef<ListenerMessage>, stream: Box<dyn Stream>, peer: SocketAddr) {
-        if self.accepting.is_none() || self.sessions.len() >= self.options.connections_max {
+        if self.accepting.is_none() || self.budget.sessions() >= self.options.connections_max {
             if let Some(Pass { held_back }) = self.said.pass("refused", now(&self.env)) {
-                let connections = self.sessions.len();
+                let connections = self.budget.sessions();
                 tracing::warn!(%peer, connections, held_back, "refused a connection: too many, or shutting down");
             }
             return;
@@ -252,15 +265,20 @@ impl<S: Service> State<S> {
             outbound,
             clock: Arc::clone(&self.env.clock),
             last_active: Arc::clone(&last_active),
-            room: self.room.for_connection(),
+            budget: self.budget.for_session(),
         };
         self.sessions.insert(id, Watched { handle, last_active });
-        let myself = myself.clone();
+        let (myself, budget) = (myself.clone(), Arc::clone(&self.budget));
         ractor::concurrency::spawn(async move {
             let end = session.run().await;
             tracing::debug!(%peer, %end, "connection ended");
             let malformed = match end {
                 End::Malformed(malformed) => Some(malformed),
+                End::Stalled(stalled) => {
+                    crate::sometimes!("a stalled connection was closed");
+                    budget.log_closed(peer, stalled);
+                    None
+                }
                 _ => None,
             };
             // The listener may be gone already: then nobody needs to know.
@@ -274,6 +292,9 @@ impl<S: Service> State<S> {
             let idle = Duration::from_millis(now.saturating_sub(session.last_active.load(Ordering::Relaxed)));
             if idle > self.options.idle_max {
                 session.handle.close();
+            } else if self.budget.is_short() {
+                // A session that holds only the start of a frame has no timer running.
+                session.handle.wake();
             }
         }
     }

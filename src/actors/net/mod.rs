@@ -1,15 +1,21 @@
 //! Connections: a listener actor accepts, one plain task per connection moves bytes, a [`Service`] decides.
 
+mod admission;
+mod budget;
 mod calls;
 mod client;
 mod connection;
+mod gauge;
 mod listener;
 mod output;
 mod room;
 mod session;
 
+pub(crate) use admission::within_open_files;
+pub(crate) use budget::{Budget, BudgetOptions};
 pub use client::{connect, NoRequests};
 pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
+pub(crate) use gauge::{Charge, Gauge};
 pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
 pub use output::{Answer, Output};
 pub use session::Malformed;
@@ -26,6 +32,12 @@ pub trait Service: Send + Sync + 'static {
 
     /// Bytes that a peer has not taken above which it gets no more requests: [`CallError::Busy`].
     const UNREAD_BYTES_MAX: usize = usize::MAX;
+
+    /// Whether the response to a request of this code is always short. Other requests wait while the server's budget for
+    /// unwritten responses is used up.
+    fn has_short_response(&self, _code: i32) -> bool {
+        false
+    }
 
     /// A connection was accepted.
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;

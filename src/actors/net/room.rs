@@ -1,5 +1,8 @@
-//! Room for large frames while they come in: all connections together hold a bounded number of bytes of frames whose
-//! rest is still on its way.
+//! Bounds the bytes of incomplete frames over all connections of a server.
+//!
+//! The first half of the bound counts bytes that have arrived, so an announced length alone takes nothing from others. Once
+//! that half is used, a frame grows only after it has reserved its whole length in the second half. Such a frame needs
+//! nothing more to complete, so frames cannot deadlock.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -8,23 +11,28 @@ use futures::future::BoxFuture;
 use futures::FutureExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::gauge::{Charge, Gauge};
 use crate::proto::remoting::frame;
 
-/// What a connection may hold of a frame without asking for room: nearly all frames are smaller.
-const SMALL_BYTES: usize = 64 * 1024;
-/// What room is counted in.
+/// What a frame may always grow by without a reservation. Heartbeats, pulls and small sends are shorter.
+const SMALL_BYTES: usize = 2 * 1024;
+/// What reservations are counted in.
 const UNIT_BYTES: usize = 1024;
 
 /// Room that connections share.
 #[derive(Clone)]
 pub(super) struct Room {
-    free: Arc<Semaphore>,
+    arrived: Arc<Gauge>,
+    reservable: Arc<Semaphore>,
     units: u32,
 }
 
 /// One connection's part of it.
 pub(super) struct FrameRoom {
     room: Room,
+    arrived: Charge,
+    /// How much of the current frame was there when room became short.
+    short_since: Option<usize>,
     claim: Claim,
 }
 
@@ -38,41 +46,65 @@ enum Claim {
 }
 
 impl Room {
-    /// Room for `bytes` of large frames. A frame that is larger alone takes all of it.
+    /// Room for `bytes`. A frame that is larger than the second half reserves all of it.
     pub fn new(bytes: usize) -> Room {
-        let units = u32::try_from(bytes / UNIT_BYTES).unwrap_or(u32::MAX >> 4).clamp(1, u32::MAX >> 4);
-        Room { free: Arc::new(Semaphore::new(units as usize)), units }
+        let units = u32::try_from(bytes / 2 / UNIT_BYTES).unwrap_or(u32::MAX).clamp(1, u32::MAX >> 4);
+        Room { arrived: Gauge::new(bytes / 2), reservable: Arc::new(Semaphore::new(units as usize)), units }
     }
 
     /// For one more connection.
     pub fn for_connection(&self) -> FrameRoom {
-        FrameRoom { room: self.clone(), claim: Claim::None }
+        FrameRoom { room: self.clone(), arrived: self.arrived.charge(0), short_since: None, claim: Claim::None }
+    }
+
+    /// Whether frames need a reservation to grow.
+    pub fn is_short(&self) -> bool {
+        self.arrived.is_full()
     }
 }
 
 impl FrameRoom {
-    /// Whether the connection may read on, given the beginning of a frame that it holds. If not, it is woken once there
-    /// is room for the whole frame; in the order in which they asked, and whoever has room needs no more to complete.
-    pub fn may_read(&mut self, partial: &[u8], cx: &mut Context<'_>) -> bool {
-        if partial.len() <= SMALL_BYTES {
-            self.claim = Claim::None;
-            return true;
+    /// How many bytes the connection may read, given the beginning of a frame that it holds. With `None` it is woken once it
+    /// may go on; reservations are granted in the order in which they were asked for.
+    pub fn allowance(&mut self, partial: &[u8], cx: &mut Context<'_>) -> Option<usize> {
+        if !self.room.is_short() {
+            self.next_frame();
+            return Some(usize::MAX);
         }
+        if partial.len() < *self.short_since.get_or_insert(partial.len()) + SMALL_BYTES {
+            return Some(SMALL_BYTES);
+        }
+        // What is no frame is closed by whoever looks at it next.
+        let len = frame::announced_len(partial).ok().flatten().unwrap_or(partial.len());
         if matches!(self.claim, Claim::None) {
-            // What is no frame is closed by whoever looks at it next.
-            let len = frame::announced_len(partial).ok().flatten().unwrap_or(partial.len());
             let units = u32::try_from(len.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.room.units);
-            let asked = Arc::clone(&self.room.free).acquire_many_owned(units);
+            let asked = Arc::clone(&self.room.reservable).acquire_many_owned(units);
             // Nobody closes the semaphore.
             self.claim = Claim::Waiting(Box::pin(asked.map(Result::ok)));
         }
         if let Claim::Waiting(asked) = &mut self.claim {
             match asked.poll_unpin(cx) {
                 Poll::Ready(room) => self.claim = Claim::Granted { _room: room },
-                Poll::Pending => return false,
+                Poll::Pending if self.arrived.poll_full(cx) => return None,
+                Poll::Pending => return self.allowance(partial, cx),
             }
         }
-        true
+        Some(len.saturating_sub(partial.len()).max(1))
+    }
+
+    /// The frame is complete. Its reservation does not cover the next one.
+    pub fn next_frame(&mut self) {
+        (self.claim, self.short_since) = (Claim::None, None);
+    }
+
+    /// The connection keeps `bytes` until its next turn.
+    pub fn hold(&mut self, bytes: usize) {
+        self.arrived.set(bytes);
+    }
+
+    /// Whether the connection is not read for lack of room.
+    pub fn is_waiting(&self) -> bool {
+        matches!(self.claim, Claim::Waiting(_))
     }
 }
 
@@ -80,28 +112,37 @@ impl FrameRoom {
 mod tests {
     use super::*;
 
-    fn beginning(frame_len: u32) -> Vec<u8> {
-        let mut bytes = frame_len.to_be_bytes().to_vec();
-        bytes.resize(SMALL_BYTES + 1, 0);
-        bytes
+    const MIB: usize = 1 << 20;
+
+    /// Offers the connection up to `bytes` of a frame of `len`; returns how many it holds then.
+    fn feed(room: &mut FrameRoom, len: usize, bytes: usize) -> usize {
+        let mut partial = (len as u32 - 4).to_be_bytes().to_vec();
+        let mut cx = Context::from_waker(std::task::Waker::noop());
+        while let Some(allowed) = room.allowance(&partial, &mut cx).filter(|_| partial.len() < bytes) {
+            partial.resize(partial.len().saturating_add(allowed).min(bytes), 0);
+        }
+        room.hold(partial.len());
+        partial.len()
     }
 
     #[test]
-    fn large_frames_wait_for_each_other_and_small_ones_for_nobody() {
-        let room = Room::new(10 << 20);
-        let (mut a, mut b, mut c) = (room.for_connection(), room.for_connection(), room.for_connection());
-        let mut cx = Context::from_waker(std::task::Waker::noop());
-        let large = beginning(6 << 20);
-        assert!(a.may_read(&large, &mut cx) && a.may_read(&large, &mut cx), "asked for once");
-        assert!(!b.may_read(&large, &mut cx));
-        assert!(!c.may_read(&beginning(1 << 20), &mut cx), "in the order in which they asked");
-        assert!(room.for_connection().may_read(&large[..SMALL_BYTES], &mut cx));
-        assert!(a.may_read(&[], &mut cx), "its frame is complete");
-        assert!(b.may_read(&large, &mut cx) && c.may_read(&beginning(1 << 20), &mut cx));
-        drop((b, c));
-        assert!(a.may_read(&beginning((16 << 20) - 4), &mut cx), "larger than all room, alone");
-        assert!(!room.for_connection().may_read(&large, &mut cx));
+    fn op_12_only_bytes_that_arrived_count_until_room_is_short() {
+        let room = Room::new(20 * MIB);
+        let mut stalled: Vec<_> = (0..33).map(|_| room.for_connection()).collect();
+        assert!(stalled.iter_mut().all(|each| feed(each, 16 * MIB, 70_000) == 70_000));
+        assert_eq!(feed(&mut room.for_connection(), 200_000, 200_000), 200_000);
+
+        let [mut a, mut b, mut c, mut d] = [(); 4].map(|()| room.for_connection());
+        feed(&mut a, 16 * MIB, 9 * MIB);
+        assert!(room.is_short());
+        assert_eq!(feed(&mut b, 6 * MIB, MIB), MIB, "it has a reservation");
+        assert_eq!(feed(&mut c, 6 * MIB, MIB), 4 + SMALL_BYTES, "no room for a second one");
+        assert_eq!(feed(&mut d, MIB, MIB), 4 + SMALL_BYTES, "in the order in which they asked");
+        assert_eq!(feed(&mut room.for_connection(), 1_000, 1_000), 1_000, "small frames never wait");
+        b.next_frame();
+        assert_eq!(feed(&mut c, 6 * MIB, 100_000), 100_000);
+        assert_eq!(feed(&mut b, 6 * MIB, MIB), 4 + SMALL_BYTES, "the next frame needs its own reservation");
         drop(a);
-        assert!(room.for_connection().may_read(&large, &mut cx));
+        assert_eq!(feed(&mut b, 6 * MIB, MIB), MIB, "room is no longer short");
     }
 }

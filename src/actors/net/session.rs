@@ -13,11 +13,12 @@ use std::time::Duration;
 use futures::stream::StreamExt;
 use tokio::sync::mpsc;
 
+use super::budget::{SessionBudget, Stalled, UNWRITTEN_BYTES_MAX};
 use super::calls::Calls;
 use super::connection::Outbound;
-use super::room::FrameRoom;
-use super::{CallError, ConnectionHandle, Output, Service};
+use super::{CallError, ConnectionHandle, Output, Request, Service};
 use crate::env::{BoxFuture, Clock, Stream};
+use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
 
@@ -28,8 +29,8 @@ const READ_BYTES: usize = 64 * 1024;
 /// wakes the client, so less costs CPU; with 256 KiB the two wait for each other in turn again.
 const READ_BYTES_OF_LARGE: usize = 144 * 1024;
 const LARGE_FRAME: usize = 8 * 1024;
-/// Unwritten bytes above which a session stops reading requests: the peer does not take its answers.
-const UNWRITTEN_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// The longest body that is pushed to a peer while the server's budget for unwritten responses is used up.
+const SHORT_BODY_BYTES: usize = 4 * 1024;
 /// Requests waiting for their answers above which a session stops reading more; parked pulls count too.
 const WAITING_MAX: usize = 64 * 1024;
 /// Rounds of reading and writing before other tasks get their turn.
@@ -62,6 +63,9 @@ pub(super) enum End {
     /// The peer sent what cannot be answered.
     #[error("malformed input: {0}")]
     Malformed(Malformed),
+    /// The peer holds memory that other connections need.
+    #[error("{0}")]
+    Stalled(Stalled),
 }
 
 /// What of a peer's input cannot be answered.
@@ -74,12 +78,6 @@ pub struct Malformed {
     pub what: String,
 }
 
-impl From<FrameError> for End {
-    fn from(error: FrameError) -> End {
-        End::Malformed(Malformed { kind: error.kind(), what: error.to_string() })
-    }
-}
-
 pub(super) struct Session<S: Service> {
     pub stream: Box<dyn Stream>,
     pub service: Arc<S>,
@@ -88,8 +86,8 @@ pub(super) struct Session<S: Service> {
     pub clock: Arc<dyn Clock>,
     /// Monotonic milliseconds of the last byte read or written; the listener closes idle sessions by it.
     pub last_active: Arc<AtomicU64>,
-    /// For frames that come in many pieces.
-    pub room: FrameRoom,
+    /// Its part of the server's memory for incomplete frames and unwritten responses.
+    pub budget: SessionBudget,
 }
 
 impl<S: Service> Session<S> {
@@ -107,6 +105,8 @@ impl<S: Service> Session<S> {
             written: 0,
             partial: Vec::new(),
             backlog: false,
+            delayed: false,
+            has_framed: false,
             large: false,
             calls: Calls::new(),
             next_opaque: 1,
@@ -131,6 +131,10 @@ struct Running<S: Service> {
     partial: Vec<u8>,
     /// `partial` may hold complete frames.
     backlog: bool,
+    /// The first of them waits for the server's budget.
+    delayed: bool,
+    /// The peer has sent a frame, so it speaks this protocol.
+    has_framed: bool,
     /// The last frame had more than [`LARGE_FRAME`] bytes.
     large: bool,
     /// Requests to the peer that wait for their answers.
@@ -162,7 +166,26 @@ impl<S: Service> Running<S> {
                 SPARE_OUTPUT.set(buffer);
             }
         }
-        end
+        match end {
+            Poll::Pending => {
+                self.hold(cx).map_or_else(|stalled| Poll::Ready(End::Stalled(stalled)), |()| Poll::Pending)
+            }
+            ended => ended,
+        }
+    }
+
+    /// Charges the server's budget with what this session keeps until its next turn.
+    fn hold(&mut self, cx: &mut Context<'_>) -> Result<(), Stalled> {
+        let (unwritten, budget) = (self.unwritten(), &mut self.session.budget);
+        if self.output.bytes.capacity() > 2 * unwritten && budget.is_short_of_output() {
+            self.output.bytes = self.output.bytes[std::mem::take(&mut self.written)..].to_vec();
+        }
+        budget.hold_output(self.output.bytes.capacity(), unwritten, cx)?;
+        budget.hold_input(&self.partial, self.delayed, cx)
+    }
+
+    fn unwritten(&self) -> usize {
+        self.output.bytes.len() - self.written
     }
 
     fn rounds(&mut self, cx: &mut Context<'_>) -> Poll<End> {
@@ -174,13 +197,13 @@ impl<S: Service> Running<S> {
                 Ok(wrote) => progress |= wrote,
                 Err(end) => return Poll::Ready(end),
             }
-            let unwritten = self.output.bytes.len() - self.written;
+            let unwritten = self.unwritten();
             if self.closing || self.session.handle.close_requested() {
                 let is_done = unwritten == 0 && self.output.pending.is_empty() && self.output.outstanding == 0;
                 if is_done || unwritten > 0 && self.has_lingered(cx) {
                     return Poll::Ready(End::Requested);
                 }
-            } else if unwritten < UNWRITTEN_BYTES_MAX && self.output.waiting() < WAITING_MAX {
+            } else if self.takes_requests(cx) {
                 let read = if self.backlog { self.read_on() } else { self.read(cx) };
                 match read {
                     Ok(read) => progress |= read,
@@ -201,6 +224,18 @@ impl<S: Service> Running<S> {
         Poll::Pending
     }
 
+    fn takes_requests(&mut self, cx: &mut Context<'_>) -> bool {
+        self.delayed = self.delayed && self.session.budget.poll_full(cx);
+        !self.delayed && self.unwritten() < self.session.budget.unwritten_max() && self.output.waiting() < WAITING_MAX
+    }
+
+    /// Whether a request to the peer would add to responses that it, or the other peers, do not read.
+    fn is_too_much(&self, request: &Request) -> bool {
+        let budget = &self.session.budget;
+        let unread_max = if budget.is_short_of_output() { budget.unwritten_max() } else { S::UNREAD_BYTES_MAX };
+        self.unwritten() > unread_max || budget.is_full() && request.body().len() > SHORT_BODY_BYTES
+    }
+
     /// Whether [`LINGER`] has passed since this was first asked.
     fn has_lingered(&mut self, cx: &mut Context<'_>) -> bool {
         self.linger.get_or_insert_with(|| self.session.clock.sleep(LINGER)).as_mut().poll(cx).is_ready()
@@ -214,12 +249,13 @@ impl<S: Service> Running<S> {
             let (mut request, call) = match outbound {
                 Outbound::OneWay(request) => (request, None),
                 Outbound::Call(request, call) => (request, Some(call)),
+                Outbound::Wake => continue,
                 Outbound::Close => {
                     self.closing = true;
                     continue;
                 }
             };
-            if self.output.bytes.len() - self.written > S::UNREAD_BYTES_MAX {
+            if self.is_too_much(&request) {
                 if let Some(call) = call {
                     let _ = call.reply.send(Err(CallError::Busy));
                 }
@@ -243,8 +279,11 @@ impl<S: Service> Running<S> {
     fn take_answers(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progress = self.session.service.answer(&mut self.state, cx, &mut self.output);
         let Running { output: Output { bytes, pending, held, .. }, written, .. } = self;
-        for answers in [pending, held] {
-            while bytes.len() - *written < UNWRITTEN_BYTES_MAX {
+        let budget = &mut self.session.budget;
+        // One message can wake thousands of long polls, which the budget has not seen yet.
+        let held = (!held.is_empty() && !budget.poll_full(cx)).then_some(held);
+        for answers in std::iter::once(pending).chain(held) {
+            while bytes.len() - *written < budget.unwritten_max() {
                 let Poll::Ready(Some(answer)) = answers.poll_next_unpin(cx) else { break };
                 progress = true;
                 if let Some(answer) = answer {
@@ -262,6 +301,7 @@ impl<S: Service> Running<S> {
                 Poll::Ready(Ok(0)) => return Err(End::Broken(std::io::ErrorKind::WriteZero.into())),
                 Poll::Ready(Ok(bytes)) => {
                     self.written += bytes;
+                    self.session.budget.on_written(bytes);
                     progress = true;
                 }
                 Poll::Ready(Err(error)) => return Err(End::Broken(error)),
@@ -282,17 +322,16 @@ impl<S: Service> Running<S> {
     }
 
     fn read(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        if !self.session.room.may_read(&self.partial, cx) {
-            return Ok(false);
-        }
+        let Some(allowed) = self.session.budget.room.allowance(&self.partial, cx) else { return Ok(false) };
         READ_BUFFER.with_borrow_mut(|buffer| {
             let wanted = if self.large || self.partial.len() > LARGE_FRAME { READ_BYTES_OF_LARGE } else { READ_BYTES };
-            let read = match self.session.stream.poll_read(cx, &mut buffer[..wanted]) {
+            let read = match self.session.stream.poll_read(cx, &mut buffer[..wanted.min(allowed)]) {
                 Poll::Ready(Ok(0)) => return Err(End::Closed),
                 Poll::Ready(Ok(read)) => read,
                 Poll::Ready(Err(error)) => return Err(End::Broken(error)),
                 Poll::Pending => return Ok(false),
             };
+            self.session.budget.on_read(read);
             let mut used = self.complete(&buffer[..read])?;
             if self.partial.is_empty() {
                 used += self.requests(&buffer[used..read])?;
@@ -310,7 +349,7 @@ impl<S: Service> Running<S> {
         const LENGTH_LEN: usize = 4;
         let mut used = 0;
         while !self.partial.is_empty() && used < bytes.len() {
-            let announced = frame::announced_len(&self.partial)?;
+            let announced = frame::announced_len(&self.partial).map_err(|error| self.no_frame(error))?;
             let lacks = announced.unwrap_or(LENGTH_LEN).saturating_sub(self.partial.len());
             let taken = lacks.min(bytes.len() - used);
             self.partial.extend_from_slice(&bytes[used..used + taken]);
@@ -321,6 +360,7 @@ impl<S: Service> Running<S> {
                     self.partial = whole;
                     break;
                 }
+                self.session.budget.on_frame_done();
             }
         }
         Ok(used)
@@ -330,7 +370,11 @@ impl<S: Service> Running<S> {
     fn read_on(&mut self) -> Result<bool, End> {
         let mut partial = std::mem::take(&mut self.partial);
         let used = self.requests(&partial)?;
-        partial.drain(..used);
+        if used > 0 {
+            // A copy, since the buffer may have held a large frame.
+            partial = partial[used..].to_vec();
+            self.session.budget.on_frame_done();
+        }
         self.partial = partial;
         self.session.service.submit(&mut self.state, &mut self.output);
         Ok(true)
@@ -342,26 +386,48 @@ impl<S: Service> Running<S> {
         // It has room for many fields: one serves all frames of a read.
         let mut head = Head::default();
         loop {
-            self.backlog = self.output.bytes.len() - self.written >= UNWRITTEN_BYTES_MAX;
+            self.backlog = self.unwritten() >= self.session.budget.unwritten_max();
             if self.backlog {
                 return Ok(used);
             }
             match frame::next(&bytes[used..]) {
                 Ok(Some(frame)) => {
-                    used += frame.len;
                     self.frame(&mut head, &frame)?;
+                    if self.delayed {
+                        self.backlog = true;
+                        return Ok(used);
+                    }
+                    used += frame.len;
                 }
                 Ok(None) => return Ok(used),
-                Err(error) => return Err(error.into()),
+                Err(error) => return Err(self.no_frame(error)),
             }
         }
     }
 
+    /// Names the peer's protocol if its first bytes are those of a well-known one.
+    fn no_frame(&self, error: FrameError) -> End {
+        let protocol = match error {
+            FrameError::TooLong(beginning) if !self.has_framed => foreign::refusal(&beginning.to_be_bytes()),
+            _ => None,
+        };
+        match protocol {
+            Some(refusal) => malformed(refusal, refusal.to_owned()),
+            None => malformed(error.kind(), error.to_string()),
+        }
+    }
+
+    /// Hands one frame over, or sets `delayed` and leaves it for later.
     fn frame<'a>(&mut self, head: &mut Head<'a>, frame: &RawFrame<'a>) -> Result<(), End> {
         head.read(frame.serialization, frame.header)
             .map_err(|error| malformed("a header that cannot be read", format!("header cannot be read: {error}")))?;
         (self.serialization, self.large) = (frame.serialization, frame.len > LARGE_FRAME);
+        self.has_framed = true;
         if !head.is_response() {
+            if self.session.budget.is_full() && !self.session.service.has_short_response(head.code) {
+                self.delayed = true;
+                return Ok(());
+            }
             return self
                 .session
                 .service

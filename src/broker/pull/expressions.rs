@@ -43,6 +43,11 @@ impl Expressions {
         }
         Ok(filter)
     }
+
+    /// Bytes of the expressions that are kept, as text.
+    pub(crate) fn text_bytes(&self) -> usize {
+        self.kept.iter().map(|kept| kept.text.len()).sum()
+    }
 }
 
 #[cfg(test)]

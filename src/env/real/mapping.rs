@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use memmap2::{Advice, MmapOptions, MmapRaw};
 
@@ -16,14 +16,15 @@ const PAGE: usize = 4096;
 /// A shared, writable mapping of the first bytes of a file.
 pub(super) struct SharedMapping {
     raw: Arc<MmapRaw>,
-    file: Arc<File>,
+    /// A mapping needs no descriptor, and does not keep one open.
+    file: Weak<File>,
 }
 
 impl SharedMapping {
     pub(super) fn new(file: &Arc<File>, len: u64) -> io::Result<Self> {
         let len = usize::try_from(len).map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
         let raw = Arc::new(MmapOptions::new().len(len).map_raw(&**file)?);
-        Ok(SharedMapping { raw, file: Arc::clone(file) })
+        Ok(SharedMapping { raw, file: Arc::downgrade(file) })
     }
 
     /// Address of `at`, after checking that `len` bytes from it are mapped.
@@ -72,9 +73,10 @@ impl Mapping for SharedMapping {
     fn write_back(&self, at: usize, len: usize) {
         self.range(at, len);
         unmap(&self.raw, at, len);
+        let Some(file) = self.file.upgrade() else { return };
         // SAFETY: the descriptor is open for the whole call; no memory is passed. Without a flag that waits the call takes no
         // error away from the next sync.
-        let _ = unsafe { libc::sync_file_range(self.file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
+        let _ = unsafe { libc::sync_file_range(file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
     }
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {

@@ -11,16 +11,29 @@ pub mod poll;
 pub mod process;
 mod rng;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
-use super::Env;
+use super::{Descriptors, Env};
 
 /// The environment of this process.
 pub fn env() -> Env {
-    Env::new(
+    // The limit belongs to the process, so all its servers share one budget.
+    static DESCRIPTORS: LazyLock<Arc<Descriptors>> = LazyLock::new(|| Descriptors::new(open_files_max));
+    let env = Env::new(
         Arc::new(clock::SystemClock::default()),
         Arc::new(net::TcpNet),
         Arc::new(disk::FileDisk),
         Arc::new(rng::SystemRng::default()),
-    )
+    );
+    Env { descriptors: Arc::clone(&DESCRIPTORS), ..env }
+}
+
+/// The soft limit of open files.
+fn open_files_max() -> usize {
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: the kernel fills the structure, which outlives the call.
+    match unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) } {
+        0 => usize::try_from(limit.rlim_cur).unwrap_or(usize::MAX),
+        _ => usize::MAX,
+    }
 }

@@ -1,6 +1,6 @@
 //! The files of all consume queues: written with positioned writes, sparse, and open only while they are in use.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
-use crate::env::{BoxFuture, Disk, File, OpenMode};
+use crate::env::{BoxFuture, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
 use crate::store::error::is_out_of_descriptors;
 use crate::store::error::Unreadable;
 use crate::store::paths;
@@ -20,24 +20,11 @@ pub(crate) struct QueueFiles {
     disk: Arc<dyn Disk>,
     root: PathBuf,
     file_size: u64,
-    open: Mutex<OpenFiles>,
+    /// Keyed by a queue's serial number and the first byte of the file.
+    open: QueueDescriptors,
     unsynced: Mutex<Unsynced>,
     /// A sync has failed: what the kernel still has of the files it may take for clean.
     sync_failed: AtomicBool,
-}
-
-/// Files that are synced at once.
-const SYNCS_AT_ONCE: usize = 32;
-
-/// A queue's serial number and the first byte of one of its files.
-type FileKey = (u32, u64);
-
-/// The open files, the least recently used one first in `by_use`.
-struct OpenFiles {
-    max: usize,
-    uses: u64,
-    files: HashMap<FileKey, (Arc<dyn File>, u64)>,
-    by_use: BTreeMap<u64, FileKey>,
 }
 
 /// What was written since the last sync.
@@ -49,15 +36,19 @@ pub(crate) struct Unsynced {
 
 impl QueueFiles {
     pub(crate) fn new(disk: Arc<dyn Disk>, root: PathBuf, file_size: u64, open_max: usize) -> QueueFiles {
-        let open = OpenFiles { max: open_max.max(1), uses: 0, files: HashMap::new(), by_use: BTreeMap::new() };
         QueueFiles {
             disk,
             root,
             file_size,
-            open: Mutex::new(open),
+            open: Descriptors::new(|| usize::MAX).add_store(open_max),
             unsynced: Mutex::default(),
             sync_failed: AtomicBool::new(false),
         }
+    }
+
+    /// Keeps its open files within the process's limit from now on.
+    pub(crate) fn share_descriptors(&mut self, env: &Env) {
+        self.open = env.descriptors().add_store(self.open.wanted);
     }
 
     pub(crate) fn file_size(&self) -> u64 {
@@ -173,7 +164,7 @@ impl QueueFiles {
     /// Removes one file of a queue.
     pub(crate) fn remove(&self, queue: &ConsumeQueue, base: u64) -> io::Result<()> {
         let key = (queue.serial(), base);
-        self.opened().forget(key);
+        self.open.files.forget(key);
         let mut unsynced = self.unsynced();
         unsynced.files.remove(&key);
         let directory = self.directory(queue);
@@ -185,9 +176,7 @@ impl QueueFiles {
     /// Forgets a deleted topic's queue, so that nothing writes to its files through an open handle.
     pub(crate) fn forget(&self, queue: &ConsumeQueue) {
         let range = (queue.serial(), 0)..=(queue.serial(), u64::MAX);
-        let mut open = self.opened();
-        let keys: BTreeSet<FileKey> = open.files.keys().copied().filter(|key| range.contains(key)).collect();
-        keys.into_iter().for_each(|key| open.forget(key));
+        self.open.files.forget_family(queue.serial());
         self.unsynced().files.retain(|key, _| !range.contains(key));
     }
 
@@ -213,9 +202,10 @@ impl QueueFiles {
             return Err(io::Error::other("an earlier sync of consume queues failed"));
         }
         let (mut syncs, mut result) = (FuturesUnordered::new(), Ok(()));
+        let syncs_max = self.open.syncs_max();
         // Syncs that wait together share the journal's commits: thousands of files one after the other take seconds.
         for ((_, base), (topic, id)) in &taken.files {
-            if syncs.len() >= SYNCS_AT_ONCE {
+            if syncs.len() >= syncs_max {
                 result = result.and(syncs.next().await.unwrap_or(Ok(())));
             }
             syncs.push(self.sync_file(paths::queue_dir(&self.root, topic, *id).join(paths::file_name(*base))));
@@ -290,7 +280,7 @@ impl QueueFiles {
     /// Brings a file of another length to that of all, as a crash may have left it.
     pub(crate) fn complete(&self, queue: &ConsumeQueue, base: u64) -> io::Result<()> {
         // Its length is looked at when it is opened, and a reader may have done that.
-        self.opened().forget((queue.serial(), base));
+        self.open.files.forget((queue.serial(), base));
         self.open(queue, base, true).map(|_| ())
     }
 
@@ -300,7 +290,7 @@ impl QueueFiles {
 
     fn open(&self, queue: &ConsumeQueue, base: u64, create: bool) -> io::Result<Arc<dyn File>> {
         let key = (queue.serial(), base);
-        if let Some(file) = self.opened().get(key) {
+        if let Some(file) = self.open.files.get(key) {
             return Ok(file);
         }
         let directory = self.directory(queue);
@@ -317,7 +307,7 @@ impl QueueFiles {
             file.set_len(self.file_size)?;
             self.note_unsynced(queue, base);
         }
-        self.opened().put(key, Arc::clone(&file));
+        self.open.files.put(key, Arc::clone(&file));
         Ok(file)
     }
 
@@ -335,10 +325,6 @@ impl QueueFiles {
         unsynced.directories.insert(self.root.clone());
     }
 
-    fn opened(&self) -> MutexGuard<'_, OpenFiles> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn unsynced(&self) -> MutexGuard<'_, Unsynced> {
         self.unsynced.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -348,32 +334,4 @@ impl QueueFiles {
 fn foreign(path: &Path, what: String, size: u64) -> io::Error {
     let path = path.display();
     io::Error::other(format!("{path} {what}, but the configured file size is {size} (mappedFileSizeConsumeQueue)"))
-}
-
-impl OpenFiles {
-    fn get(&mut self, key: FileKey) -> Option<Arc<dyn File>> {
-        let (file, used) = self.files.get_mut(&key)?;
-        self.by_use.remove(used);
-        self.uses += 1;
-        *used = self.uses;
-        self.by_use.insert(self.uses, key);
-        Some(Arc::clone(file))
-    }
-
-    fn put(&mut self, key: FileKey, file: Arc<dyn File>) {
-        self.forget(key);
-        while self.files.len() >= self.max {
-            let Some((_, oldest)) = self.by_use.pop_first() else { break };
-            self.files.remove(&oldest);
-        }
-        self.uses += 1;
-        self.files.insert(key, (file, self.uses));
-        self.by_use.insert(self.uses, key);
-    }
-
-    fn forget(&mut self, key: FileKey) {
-        if let Some((_, used)) = self.files.remove(&key) {
-            self.by_use.remove(&used);
-        }
-    }
 }

@@ -80,9 +80,31 @@ pub(super) struct State {
     /// Oldest first.
     pub(super) finished: Vec<Arc<FinishedFile>>,
     pub(super) current: Option<CurrentFile>,
-    /// Finished files not known to be synced, each with the store time of its last entry.
-    unsynced: Vec<(Arc<dyn File>, Millis)>,
+    /// Finished files not known to be synced.
+    unsynced: Vec<Unsynced>,
     waiting_since: Option<Millis>,
+}
+
+/// A finished file that waits for its fsync.
+struct Unsynced {
+    name: String,
+    /// `None` behind the first [`Unsynced::OPEN_MAX`]: small files can fill faster than they are synced.
+    file: Option<Arc<dyn File>>,
+    /// The store time of its last entry.
+    end: Millis,
+}
+
+impl Unsynced {
+    const OPEN_MAX: usize = 4;
+
+    async fn sync(&self, disk: &dyn Disk, directory: &std::path::Path) -> io::Result<()> {
+        match self.file.clone().map_or_else(|| disk.open(&directory.join(&self.name), OpenMode::Write), Ok) {
+            Ok(file) => file.sync().await,
+            // It has expired meanwhile.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
 }
 
 /// The index of a store. One builder puts records in log order; any number of sessions query. No lock is held across
@@ -170,8 +192,8 @@ impl IndexService {
                 return Ok(None);
             }
             let sync_all = async {
-                for (file, _) in &finished {
-                    file.sync().await?;
+                for file in &finished {
+                    file.sync(&*disk, &directory).await?;
                 }
                 disk.sync_dir(&directory).await
             };
@@ -179,7 +201,7 @@ impl IndexService {
                 failed.store(true, Ordering::Relaxed);
                 IndexError::Io { step: "sync a finished file", directory: directory.clone(), error }
             })?;
-            Ok(finished.iter().map(|(_, end)| *end).max())
+            Ok(finished.iter().map(|file| file.end).max())
         })
     }
 
@@ -319,7 +341,8 @@ impl IndexService {
     fn next_file<'a>(&self, state: &'a mut State, now: Millis) -> Result<&'a mut IndexFile, IndexError> {
         self.write_current(state)?;
         if let Some(CurrentFile { name, file }) = state.current.take() {
-            state.unsynced.push((file.file().clone(), file.header().end_timestamp));
+            let open = (state.unsynced.len() < Unsynced::OPEN_MAX).then(|| file.file().clone());
+            state.unsynced.push(Unsynced { name: name.clone(), file: open, end: file.header().end_timestamp });
             state.finished.push(Arc::new(FinishedFile { name, header: *file.header() }));
         }
         let current = self.make_file(state, now).map_err(|error| self.failed("make a file", error))?;

@@ -67,6 +67,7 @@ struct Recovered {
 
 impl Recovery<'_> {
     async fn run(&mut self, table: Option<QueueTable>) -> Result<Recovered, OpenError> {
+        self.files.share_descriptors(self.env);
         let queue_dir = paths::consume_queue_dir(&self.options.root);
         let io = || OpenError::io("read or write queues below", &queue_dir);
         let (log_min, log_limit) = self.log_range();
@@ -303,6 +304,7 @@ impl Recovery<'_> {
         segments::remove_behind(self.env, self.options, &mut self.segments, end.at, repairs).await?;
         let last = self.segments.last().filter(|last| end.at < last.end()).cloned();
         if let Some(last) = &last {
+            last.pin().map_err(OpenError::io("open", last.path()))?;
             // After our own clean exit nothing but zeros is there.
             let ours = table.is_some_and(|table| table.log_end == end.at);
             if self.exit == Exit::Clean && ours && !end.dirty {
@@ -321,7 +323,8 @@ impl Recovery<'_> {
                 rewritten.map_err(OpenError::io("write again the end of", segment.path()))?;
             }
             for segment in self.segments.iter().filter(|segment| segment.end() > plan.verify_from) {
-                segment.file().sync().await.map_err(OpenError::io("sync", segment.path()))?;
+                let file = segment.file().map_err(OpenError::io("open", segment.path()))?;
+                file.sync().await.map_err(OpenError::io("sync", segment.path()))?;
             }
         }
         Ok(())

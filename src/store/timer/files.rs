@@ -15,8 +15,8 @@ pub const FILE_SIZE: u64 = 95_000 * UNIT_SIZE as u64;
 const BLOCK: u64 = 93 * UNIT_SIZE as u64;
 /// The same for a walk over all units.
 const WALK_BLOCK: u64 = 9_500 * UNIT_SIZE as u64;
-/// Files kept open.
-const OPEN_MAX: usize = 64;
+/// Files kept open. They count against the store's reserve of descriptors.
+const OPEN_MAX: usize = 8;
 
 /// The timer log of a store. It survives the end of the process once written, and a power cut once synced.
 pub struct TimerLog {

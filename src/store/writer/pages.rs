@@ -59,10 +59,10 @@ impl Pages {
             })
         };
         if let Some((from, len)) = missing(&mut self.made) {
-            segment.file().make_pages(from, len)?;
+            segment.file()?.make_pages(from, len)?;
         }
         let Some(Ok(mapping)) = (piece == PIECE_OF_SMALL).then(|| segment.mapping()) else {
-            return segment.file().write_at(at - base, bytes);
+            return segment.file()?.write_at(at - base, bytes);
         };
         if let Some((from, len)) = missing(&mut self.mapped) {
             mapping.prefault(from as usize, len as usize);

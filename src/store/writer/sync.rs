@@ -38,7 +38,7 @@ impl LogWriter {
         let mapped = self.store.options.flush == FlushMode::Async;
         let store_time = self.last_store_time;
         Some(Box::pin(async move {
-            let result = sync_all(&dirty, mapped.then_some(flushed..up_to)).await;
+            let result = sync_all(&dirty, up_to, mapped.then_some(flushed..up_to)).await;
             SyncDone { up_to, store_time, result }
         }))
     }
@@ -72,7 +72,10 @@ impl LogWriter {
     /// Whether so much is unsynced that a sync should not wait for its time: the device would idle now and be overrun then.
     pub fn wants_sync(&self) -> bool {
         const UNSYNCED_BYTES: u64 = 64 << 20;
-        self.position.saturating_sub(self.store.log.flushed()) >= UNSYNCED_BYTES
+        /// Each of them holds a file descriptor.
+        const UNSYNCED_SEGMENTS: u64 = 16;
+        let unsynced_max = UNSYNCED_BYTES.min(self.store.options.segment_size.saturating_mul(UNSYNCED_SEGMENTS));
+        self.position.saturating_sub(self.store.log.flushed()) >= unsynced_max
     }
 
     /// Whether a sync is running.
@@ -81,13 +84,16 @@ impl LogWriter {
     }
 }
 
-/// Syncs the segments. `mapped` is what was written through their mappings.
-async fn sync_all(dirty: &[Arc<Segment>], mapped: Option<Range<u64>>) -> io::Result<()> {
+/// Syncs the segments, which are written up to `up_to`. `mapped` is what was written through their mappings.
+async fn sync_all(dirty: &[Arc<Segment>], up_to: u64, mapped: Option<Range<u64>>) -> io::Result<()> {
     for segment in dirty {
         if let Some(written) = &mapped {
             segment.release(written).await;
         }
-        segment.file().sync().await?;
+        segment.file()?.sync().await?;
+        if segment.end() <= up_to {
+            segment.unpin();
+        }
     }
     Ok(())
 }

@@ -85,6 +85,8 @@ impl LogWriter {
         let (disk, directory) = (Arc::clone(&self.store.env.disk), self.store.options.commit_log_dir.clone());
         // Oldest first, as they expire: a crash in between leaves no gap.
         while let Some(oldest) = self.store.log.segments().first().cloned() {
+            // Readers finish in the open file. One that cannot be opened is removed all the same.
+            let _ = oldest.pin();
             disk.remove_file(oldest.path()).map_err(StoreError::io("remove an expired segment"))?;
             disk.sync_dir(&directory).await.map_err(StoreError::io("sync the commit log's directory"))?;
             self.store.log.change_segments(|segments| drop(segments.pop_first()));
@@ -238,13 +240,14 @@ impl LogWriter {
         let segments = self.store.log.segments();
         self.active = segments.last().filter(|last| last.base() <= end && end < last.end()).cloned();
         if let Some(active) = &self.active {
+            active.pin()?;
             let mut at = end;
             while at < was.min(active.end()) {
                 let len = (was.min(active.end()) - at).min(ZEROS_LEN);
-                active.file().write_at(at - active.base(), &vec![0; len as usize])?;
+                active.file()?.write_at(at - active.base(), &vec![0; len as usize])?;
                 at += len;
             }
-            active.file().sync().await?;
+            active.file()?.sync().await?;
         }
         Ok(())
     }

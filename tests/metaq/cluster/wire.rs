@@ -201,14 +201,14 @@ async fn res_1_who_has_left_leaves_nothing_behind() {
     assert_eq!(present(), (0, 0));
 }
 
-/// Connections that begin large frames and do not go on hold a bounded number of bytes: others with large frames wait for
+/// Connections that send most of a large frame and do not go on hold a bounded number of bytes: others with large frames wait for
 /// room, everybody else goes on.
 #[tokio::test]
 async fn large_frames_that_do_not_come_hold_bounded_memory() {
     let broker = Broker::start("inFlightBytesPerBroker=8000000\n").await;
     let bystander = broker.client().await;
     let mut stuck = Raw::connect(&broker).await;
-    stuck.write(&[&[0, 0x70, 0, 0, 0, 0, 0, 100][..], &vec![b' '; 200_000]].concat()).await.unwrap();
+    stuck.write(&[&[0, 0x70, 0, 0, 0, 0, 0, 100][..], &vec![b' '; 7_000_000]].concat()).await.unwrap();
     for n in 0..50 {
         assert_eq!(bystander.send("Orders", "a", &[]).await.queue_offset, n, "small frames need no room");
     }

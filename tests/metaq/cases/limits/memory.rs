@@ -1,0 +1,73 @@
+//! Peers that do not read their responses, or do not complete their frames.
+
+use metaq::proto::remoting::requests::PutKvConfig;
+use metaq::proto::remoting::{request, response, Command};
+use tempfile::TempDir;
+
+use super::support::{encoded, eventually, Peer, Server};
+use crate::cluster::support::send_command;
+
+const MIB: u64 = 1 << 20;
+
+fn send(bytes: usize) -> Command {
+    send_command("Orders", &"x".repeat(bytes), &[])
+}
+
+/// The most that the server's memory grows above `before` until `done`.
+fn growth_until(server: &Server, before: u64, mut done: impl FnMut() -> bool) -> u64 {
+    let mut most = 0;
+    eventually("the end of the measurement", || {
+        most = most.max(server.memory());
+        done()
+    });
+    most.saturating_sub(before)
+}
+
+#[test]
+fn op_11_a_nameserver_keeps_a_bounded_amount_of_unread_responses() {
+    let data = TempDir::new().unwrap();
+    let server = Server::start(data.path(), 1024, &[]);
+    let entry = PutKvConfig { namespace: Some("n".into()), key: Some("k".into()), value: "v".repeat(60_000).into() };
+    Peer::connect(server.nameserver).get(&Command::request(request::PUT_KV_CONFIG).with_ext(&entry));
+    let get = Command::request(request::GET_KV_CONFIG).with_ext(&PutKvConfig { value: "".into(), ..entry });
+    let before = server.memory();
+    // 48 MB of responses each.
+    let mut slow: Vec<Peer> = (0..6).map(|_| Peer::connect(server.nameserver)).collect();
+    slow.iter_mut().for_each(|peer| peer.write(&encoded(&get).repeat(800)));
+
+    let growth = growth_until(&server, before, || server.log().contains("closed a stalled connection"));
+    assert!(growth < 128 * MIB, "{growth} bytes");
+    drop(slow);
+    eventually("a response", || Peer::connect(server.nameserver).ask(&get).unwrap().code == response::SUCCESS);
+}
+
+/// A connection that has announced a frame of 16 MiB and sent `bytes` of it.
+fn stalled(server: &Server, bytes: usize) -> Peer {
+    let mut beginning = ((16_u32 << 20) - 4).to_be_bytes().to_vec();
+    beginning.resize(bytes, 0);
+    let mut peer = Peer::connect(server.broker);
+    peer.write(&beginning);
+    peer
+}
+
+#[test]
+fn op_12_announced_frames_take_no_room_from_others() {
+    let data = TempDir::new().unwrap();
+    let server = Server::start(data.path(), 1024, &[]);
+    let _stalled: Vec<Peer> = (0..33).map(|_| stalled(&server, 70_000)).collect();
+    let mut producer = Peer::connect(server.broker);
+    for _ in 0..3 {
+        producer.get(&send(200_000));
+    }
+}
+
+#[test]
+fn op_12_stalled_frames_lose_their_connections_when_room_is_short() {
+    let data = TempDir::new().unwrap();
+    let server = Server::start(data.path(), 1024, &["inFlightBytesPerBroker=524288"]);
+    let _stalled: Vec<Peer> = (0..8).map(|_| stalled(&server, 70_000)).collect();
+    server.wait_for("incomplete frames use over half of their budget");
+    // On a loaded machine this test can be too slow itself.
+    eventually("a large send", || Peer::connect(server.broker).ask(&send(200_000)).is_ok_and(|sent| sent.code == 0));
+    server.wait_for("closed a stalled connection: the peer does not complete its frame");
+}

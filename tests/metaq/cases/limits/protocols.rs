@@ -1,0 +1,40 @@
+//! Peers that speak another protocol.
+
+use tempfile::TempDir;
+
+use super::support::{eventually, Peer, Server};
+
+/// Each connection is closed, and the line about it has `name`.
+fn assert_named(beginnings: &[(&[u8], &str)]) {
+    let data = TempDir::new().unwrap();
+    let server = Server::start(data.path(), 1024, &[]);
+    for port in [server.nameserver, server.broker, server.broker_port(-2), server.broker_port(1)] {
+        for (beginning, name) in beginnings {
+            let mut peer = Peer::connect(port);
+            let address = format!("peer={} ", peer.0.local_addr().unwrap());
+            peer.write(&beginning[..2]);
+            peer.write(&beginning[2..]);
+            assert!(peer.is_closed(), "{name} on {port}");
+            let is_named = |line: &str| line.contains(&address) && line.contains(name);
+            eventually(&format!("{name} on {port}"), || server.log().lines().any(is_named));
+        }
+    }
+    assert!(!server.log().contains("exceeds the limit"));
+}
+
+#[test]
+fn opn_19_proxy_headers_and_tls_are_named_on_every_port() {
+    assert_named(&[
+        (b"PROXY TCP4 127.0.0.1 127.0.0.1 40000 10911\r\n", "PROXY protocol v1"),
+        (b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "PROXY protocol v2"),
+        (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS"),
+    ]);
+}
+
+#[test]
+fn op_16_http_and_grpc_are_named_on_every_port() {
+    assert_named(&[
+        (b"GET /metrics HTTP/1.1\r\n\r\n", "an HTTP request"),
+        (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP/2 or gRPC"),
+    ]);
+}
