@@ -10,7 +10,7 @@ use metaq::env::Disk;
 
 use super::retried::waiting;
 use super::slaves::{ask, COPIED};
-use crate::checkers::{all_delivered, messages_intact, offsets_dense, Violation};
+use crate::checkers::{all_delivered, delayed_kept, messages_intact, offsets_dense, Violation};
 use crate::client::Producer;
 use crate::cluster::{Cluster, GROUP, STOP_LIMIT, TOPIC};
 use crate::disk::DriveSettings;
@@ -43,6 +43,18 @@ pub const TOO_SMALL: Scenario = Scenario {
         }
     },
     play: |world, plan| play(world, plan).boxed_local(),
+};
+
+/// OPN-11: young files go, but not what was accepted to outlive them.
+pub const LONG_LEVEL: Scenario = Scenario {
+    name: "disk_too_small_long_level",
+    story: "forced cleaning takes the files in which messages wait in a level of 100 hours; they come all the same",
+    draft: |d| {
+        d.set("cleanFileForciblyEnable", true).set("messageDelayLevel", "1s 5s 10s 100h");
+        d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
+        d.producers(1..=1, 700..=900, &[400]).sizes(200..=2_000);
+    },
+    play: |world, plan| long_level(world, plan).boxed_local(),
 };
 
 const GOES_ON: &str = "a broker makes room for itself";
@@ -108,4 +120,24 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         only_oldest_expire(&events)?;
     }
     all_delivered(&events, &[GROUP])
+}
+
+async fn long_level(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    let broker = cluster.brokers[0];
+    world.disk(broker).set_capacity(600 << 10);
+    all_take_messages(&cluster, &[0], ROOM_WITHIN, GOES_ON).await?;
+    let mut producer = Producer::new(world.clone(), cluster.admin, &cluster.nameserver_addresses(), TOPIC);
+    for _ in 0..world.random("waiting").between(1, 20) {
+        producer.send(&Send { message: world.next_message(), delay_level: 4, ..Send::default() }).await;
+    }
+    Workload::start(&cluster, &plan).finished().await;
+    if world.env(broker).disk.exists(&Path::new("/data/store/commitlog").join("0".repeat(20))) {
+        return Err(Violation::new(GOES_ON, "the file in which messages wait is still there"));
+    }
+    world.disk(broker).set_capacity(DriveSettings::SSD.capacity);
+    world.shift_clock(broker, 101 * 3_600_000);
+    world.sleep(Bounds::of(&plan).delivered).await;
+    cluster.find_all().await;
+    world.history().shown_to(delayed_kept)
 }

@@ -140,6 +140,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::TimerGivesUp, "timers_full_disk", &["timed messages are kept"]),
     row(Canary::RetentionTakesTimers, "timers_retention", &["timed messages are kept"]),
     row(Canary::RetentionTakesDelayed, "delays_retention", &["delayed messages are kept and on time"]),
+    row(Canary::RetentionTakesDelayed, "disk_too_small_long_level", &["delayed messages are kept and on time"]),
     row(Canary::DueIntoRemovedQueue, "queues_removed", &["due messages go to queues that are read"]),
     row(Canary::LockNotExclusive, "locks", &[HOLDER]),
     row(Canary::LockNotRenewed, "locks", &[HOLDER]),

@@ -227,6 +227,7 @@ pub const ALL: &[Scenario] = &[
     disks::FAILED_SYNC,
     disks::FULL,
     small_disk::TOO_SMALL,
+    small_disk::LONG_LEVEL,
     data_lost::DERIVED,
     data_lost::SLAVE_DISK,
     slave_disks::COUNTED,

@@ -103,7 +103,7 @@ fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
     match (key, value) {
         ("cleanup.policy", "COMPACTION") => Some("there is no compaction, retention deletes messages by age"),
         ("queue.type", "BatchCQ") => Some("every queue is a SimpleCQ, which also takes batches"),
-        ("message.type", "PRIORITY") => Some("messages are not delivered by priority"),
+        ("message.type", "PRIORITY") | ("priority.factor", _) => Some("messages are not delivered by priority"),
         ("message.type", "LITE") => Some("there are no lite topics"),
         (DEDUPLICATION_WINDOW, _) if value.parse().is_ok_and(|ms: i64| ms > WINDOW_MS_MAX) => {
             Some("the longest window is 604800000 ms (one week)")

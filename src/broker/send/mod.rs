@@ -300,6 +300,16 @@ impl SendRules {
     }
 }
 
+/// Refuses a half message that asks to stay open for longer than the log keeps it, which is `reserved_hours`.
+pub(crate) fn check_immunity(properties: &str, reserved_hours: u64) -> Result<(), BrokerError> {
+    match properties::find_number::<u64>(properties, properties::CHECK_IMMUNITY_TIME_IN_SECONDS) {
+        Some(seconds) if seconds > reserved_hours.saturating_mul(3_600) => {
+            Err(BrokerError::Unstorable { what: "CHECK_IMMUNITY_TIME_IN_SECONDS is longer than fileReservedTime" })
+        }
+        _ => Ok(()),
+    }
+}
+
 fn wait_until<'a>(plan: &mut SendPlan<'a>, topic: &'a str, queue_id: i32, due: DueSecond, recalls: bool) {
     plan.target = Target::Timed { due, recalls };
     plan.delay = Some(Delay {

@@ -10,7 +10,7 @@ use crate::actors::broker::service::{QueueCache, QueueHandles, ReplyTo};
 use crate::actors::broker::shared::{Settings, Shared};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::flow::Permit;
-use crate::broker::send::{RetryFacts, SendPlan, SendRequest, Target};
+use crate::broker::send::{check_immunity, RetryFacts, SendPlan, SendRequest, Target};
 use crate::broker::timer::DueSecond;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
@@ -151,6 +151,7 @@ impl SendBatch {
         let QueueHandles { queue, counters } =
             queues.get(shared, target, queue_id as u32).map_err(|error| store_failure(&error))?;
         if plan.target == Target::Half {
+            check_immunity(request.properties, settings.config.file_reserved_time)?;
             shared.half_messages.check_room(queue.max(), settings.config.half_messages_max)?;
         }
         let record = NewRecord {

@@ -19,6 +19,9 @@ async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
     }
     assert!(broker.handle().shared().topic_directory.get("Orders").is_none());
     client.get(put_topic("Orders", (1, 1), "+reserve.time=-1,+cleanup.policy=DELETE,+queue.type=SimpleCQ")).await;
+    let group = json!({"groupName": "cg", "attributes": {"+priority.factor": "50"}}).to_string();
+    let refused = client.ask(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group)).await;
+    assert!(refused.remark.unwrap().contains("priority.factor=50 is not supported"));
 }
 
 #[tokio::test]

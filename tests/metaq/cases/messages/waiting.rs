@@ -136,6 +136,17 @@ async fn opn_11_reserve_time_keeps_a_topics_messages_for_its_hours() {
 }
 
 #[tokio::test]
+async fn opn_11_a_transaction_cannot_ask_to_stay_open_for_longer_than_the_log_is_kept() {
+    let broker = Broker::start("fileReservedTime=1\n").await;
+    let client = broker.client().await;
+    let half = |seconds| to_queue(0, "a", &[&HALF[..], &[("CHECK_IMMUNITY_TIME_IN_SECONDS", seconds)]].concat());
+    let refused = client.ask(half("3601")).await;
+    assert_eq!(refused.code, 13);
+    assert!(refused.remark.unwrap().contains("CHECK_IMMUNITY_TIME_IN_SECONDS is longer than fileReservedTime"));
+    client.get(half("3600")).await;
+}
+
+#[tokio::test]
 async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, "messageDelayLevel=1h\n").await;
