@@ -22,8 +22,8 @@ impl SettingsFile {
         SettingsFile { disk, path }
     }
 
-    /// The text of a settings file. UTF-8 and UTF-16 with a byte order mark are recognised; other
-    /// bytes are read as Java reads them, as Latin-1.
+    /// The text of a settings file or pipe. UTF-8 and UTF-16 with a byte order mark are recognised; other bytes
+    /// are read as Java reads them, as Latin-1.
     ///
     /// # Errors
     /// If it is not there, cannot be read, or is longer than [`BYTES_MAX`].
@@ -32,14 +32,12 @@ impl SettingsFile {
     }
 
     fn read_with_encoding(disk: &dyn Disk, path: &Path) -> io::Result<(String, Encoding)> {
-        let file = disk.open(path, OpenMode::Read)?;
-        let len = file.len()?;
-        if len > BYTES_MAX as u64 {
+        let bytes = disk.read_to_end(path, BYTES_MAX + 1)?;
+        if bytes.len() > BYTES_MAX {
+            let len = disk.metadata(path).map(|metadata| metadata.len).ok().filter(|len| *len > BYTES_MAX as u64);
+            let len = len.map_or_else(|| "too many".to_owned(), |len| len.to_string());
             return Err(io::Error::other(format!("it has {len} bytes, at most {BYTES_MAX} are possible")));
         }
-        let mut bytes = vec![0; len as usize];
-        let read = file.read_at(0, &mut bytes)?;
-        bytes.truncate(read);
         Encoding::decode(&bytes).map_err(io::Error::other)
     }
 
@@ -73,6 +71,10 @@ impl SettingsFile {
 
     /// A link stays one, and what it leads to keeps its permissions.
     async fn try_save(&self, changes: &[(String, String)]) -> io::Result<()> {
+        // Opening a pipe would wait for a writer, and a rename would replace the device.
+        if self.disk.is_special(&self.path) {
+            return Err(io::Error::other("it is a pipe or a device"));
+        }
         let path = self.disk.resolve(&self.path)?;
         let directory = match path.parent() {
             Some(directory) if !directory.as_os_str().is_empty() => directory,

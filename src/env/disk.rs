@@ -115,6 +115,20 @@ pub trait Disk: Send + Sync + 'static {
         Ok(())
     }
 
+    /// The bytes of a small file, `bytes_max` at most. A pipe, which has no length, is read until its writer closes it.
+    fn read_to_end(&self, path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+        let file = self.open(path, OpenMode::Read)?;
+        let mut bytes = vec![0; file.len()?.min(bytes_max as u64) as usize];
+        let read = file.read_at(0, &mut bytes)?;
+        bytes.truncate(read);
+        Ok(bytes)
+    }
+
+    /// True if the path leads to a pipe, a socket or a device.
+    fn is_special(&self, _path: &Path) -> bool {
+        false
+    }
+
     /// True if a file or directory of this name exists.
     fn exists(&self, path: &Path) -> bool {
         self.metadata(path).is_ok()

@@ -39,12 +39,11 @@ pub(in crate::cli) fn holds_store(root: &Path, commit_log: &str) -> bool {
     real::env().disk.exists(&root.join("config")) || has_entries(&log)
 }
 
-/// Prints the `data` line of a broker.
+/// Prints the `data` line of a broker, and a note if its store is new.
 pub(in crate::cli) fn announce_store(root: &Path, is_new: bool) {
-    let root = absolute(root);
-    say!("data        {}", root.display());
+    say!("data        {}", absolute(root).display());
     if is_new {
-        tell!("note: the store {} is new; to open an existing one, name it with --data", root.display());
+        say!("note        this store is new; to open an existing one, name it with --data");
     }
 }
 

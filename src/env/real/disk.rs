@@ -100,6 +100,17 @@ impl Disk for FileDisk {
         }
     }
 
+    fn read_to_end(&self, path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+        use std::io::Read;
+        let mut bytes = Vec::new();
+        fs::File::open(path)?.take(bytes_max as u64).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+
+    fn is_special(&self, path: &Path) -> bool {
+        fs::metadata(path).is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
+    }
+
     fn copy_permissions(&self, from: &Path, to: &Path) -> io::Result<()> {
         let (from, now) = (fs::metadata(from)?, fs::metadata(to)?);
         if (from.uid(), from.gid()) != (now.uid(), now.gid()) {

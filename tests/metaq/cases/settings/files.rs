@@ -1,5 +1,8 @@
 //! How settings files are read, and which values are refused or warned of.
 
+use std::io::Write;
+use std::process::{Command, Stdio};
+
 use metaq::actors::settings_file::SettingsFile;
 use metaq::env::real;
 use tempfile::TempDir;
@@ -52,6 +55,26 @@ async fn op_4_a_saved_change_keeps_the_encoding_and_the_line_ends() {
         file.save(&[("traceOn".to_owned(), "false".to_owned())]).await.unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), after);
     }
+}
+
+#[test]
+fn op_4_a_pipe_is_read_to_its_end() {
+    let mut command = metaq(&["broker", "-p", "-c", "/dev/stdin"]);
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    // More than a pipe holds at once.
+    let content = format!("{}flushDiskType=SYNC_FLUSH\n", "# comment\n".repeat(20_000));
+    child.stdin.take().unwrap().write_all(content.as_bytes()).unwrap();
+    let shown = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    assert!(shown.contains("flushDiskType=SYNC_FLUSH\n"), "{shown}");
+}
+
+#[tokio::test]
+async fn op_4_a_pipe_is_never_written() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("broker.conf");
+    assert!(Command::new("mkfifo").arg(&path).status().unwrap().success());
+    let saved = SettingsFile::new(real::env().disk, path).save(&[("a".to_owned(), "b".to_owned())]).await;
+    assert!(saved.unwrap_err().contains("it is a pipe"));
 }
 
 #[test]

@@ -154,3 +154,21 @@ async fn opn_4_bind_address_narrows_a_wildcard_and_loses_to_a_flag_with_a_warnin
         assert!(shown.err.contains("--listen overrides bindAddress=127.0.0.1"), "{shown:?}");
     }
 }
+
+#[test]
+fn opn_5_every_default_is_apaches_or_documented() {
+    let page = include_str!("../../../../docs/configuration.md");
+    let (_, differences) = page.split_once("### Defaults that differ").unwrap();
+    // These depend on the machine or on `-c`.
+    let computed = ["brokerName", "brokerIP1", "brokerConfigPath", "configStorePath"];
+    for (server, all) in [("broker", BROKER), ("nameserver", NAMESRV)] {
+        let working = TempDir::new().unwrap();
+        let mut command = metaq(&[server, "-p"]);
+        command.env("HOME", "/home/rocketmq").current_dir(working.path());
+        let (ours, apaches) = (ran(command), printed(server, all, &[]));
+        for (key, default) in ours.out.lines().filter_map(|line| line.split_once('=')) {
+            let listed = computed.contains(&key) || differences.contains(&format!("\n| `{key}` |"));
+            assert!(listed || value(&apaches, key) == default, "{key}={default}");
+        }
+    }
+}
