@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::fd::AsRawFd;
 use std::sync::{Arc, Weak};
 
@@ -74,21 +75,13 @@ impl Mapping for SharedMapping {
         self.range(at, len);
         unmap(&self.raw, at, len);
         let Some(file) = self.file.upgrade() else { return };
-        // SAFETY: the descriptor is open for the whole call; no memory is passed. Without a flag that waits the call takes no
-        // error away from the next sync.
-        let _ = unsafe { libc::sync_file_range(file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
+        start_writing(&file, at, len);
     }
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         self.range(at, len);
         let raw = Arc::clone(&self.raw);
-        Box::pin(blocking(move || {
-            // Where the file system has huge pages they cost a tenth of the processor time, else reading ahead still halves
-            // it. From the beginning on, since each range with advice of its own counts against `vm.max_map_count`.
-            let _ = raw.advise_range(Advice::HugePage, 0, at + len);
-            let _ = raw.advise_range(Advice::Sequential, 0, at + len);
-            raw.advise_range(Advice::PopulateRead, at, len)
-        }))
+        Box::pin(blocking(move || load(&raw, at, len)))
     }
 
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
@@ -98,6 +91,33 @@ impl Mapping for SharedMapping {
             let _ = tokio::task::spawn_blocking(move || unmap(&raw, at, len)).await;
         })
     }
+}
+
+#[cfg(target_os = "linux")]
+fn start_writing(file: &File, at: usize, len: usize) {
+    // SAFETY: the descriptor is open for the whole call; no memory is passed. Without a flag that waits the call takes no
+    // error away from the next sync.
+    let _ = unsafe { libc::sync_file_range(file.as_raw_fd(), at as _, len as _, libc::SYNC_FILE_RANGE_WRITE) };
+}
+
+/// The next sync does all the work.
+#[cfg(not(target_os = "linux"))]
+fn start_writing(_: &File, _: usize, _: usize) {}
+
+#[cfg(target_os = "linux")]
+fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
+    // Where the file system has huge pages they cost a tenth of the processor time, else reading ahead still halves
+    // it. From the beginning on, since each range with advice of its own counts against `vm.max_map_count`.
+    let _ = raw.advise_range(Advice::HugePage, 0, at + len);
+    let _ = raw.advise_range(Advice::Sequential, 0, at + len);
+    raw.advise_range(Advice::PopulateRead, at, len)
+}
+
+/// Asks for the range, but cannot tell whether it can be read.
+#[cfg(not(target_os = "linux"))]
+fn load(raw: &MmapRaw, at: usize, len: usize) -> io::Result<()> {
+    raw.advise_range(Advice::WillNeed, at, len)?;
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 /// Takes the whole pages of a range out of the process's page table. The mapping is shared, so what was written is the
@@ -113,9 +133,13 @@ fn unmap(raw: &MmapRaw, at: usize, len: usize) {
 
 /// Maps pages of the file that are in memory for writing, by a system call where the kernel has one for it (5.14); else
 /// the writer faults once for each.
+#[cfg(target_os = "linux")]
 fn populate(raw: &MmapRaw, from: usize, to: usize) {
     const MADV_POPULATE_WRITE: libc::c_int = 23;
     let first = from / PAGE * PAGE;
     // SAFETY: the range is mapped (checked by the caller) for as long as `raw` lives, and this advice changes no byte.
     let _ = unsafe { libc::madvise(raw.as_mut_ptr().add(first).cast(), to - first, MADV_POPULATE_WRITE) };
 }
+
+#[cfg(not(target_os = "linux"))]
+fn populate(_: &MmapRaw, _: usize, _: usize) {}

@@ -9,6 +9,9 @@
 //! the zeros have another use: the first sync of a page has the file system write down that its space is in use, and it does so
 //! for a whole piece.
 //!
+//! A copy-on-write file system gets only `pwrite`. Zeros would use up the space that was taken, and a write through the mapping
+//! that finds no space is a SIGBUS.
+//!
 //! What was written through the mapping is handed to the device piece by piece, so that a sync has little left to do. The writer
 //! does all this itself, for some 100 µs at a time: where cores are few another thread would keep it waiting for milliseconds.
 
@@ -39,12 +42,20 @@ pub(super) struct Pages {
     made: u64,
     /// They are mapped for writing as well.
     mapped: u64,
+    /// What the log's file system is; asked at the first write.
+    copy_on_write: Option<bool>,
 }
 
 impl Pages {
     /// Writes at position `at`, where the log ends. While a sync runs the device gets nothing else: it may be too slow for more.
     fn write(&mut self, segment: &Segment, at: u64, bytes: &[u8], flush: FlushMode, syncing: bool) -> io::Result<()> {
         let (base, end) = (segment.base(), at + bytes.len() as u64);
+        if self.copy_on_write.is_none() {
+            self.copy_on_write = Some(segment.file()?.is_copy_on_write());
+        }
+        if self.copy_on_write == Some(true) {
+            return segment.file()?.write_at(at - base, bytes);
+        }
         let piece = match flush {
             FlushMode::Sync => PIECE_OF_SYNCED,
             FlushMode::Async if bytes.len() > SMALL => PIECE_OF_LARGE,
