@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Arc;
 
 use anyhow::{bail, Context, Result};
 use clap::{Args, Subcommand};
@@ -13,6 +12,8 @@ use super::{store_parked, EXIT_REFUSED};
 use crate::env::{real, Disk};
 use crate::proto::message::DelayLevels;
 use crate::store::check::{check_store, CheckOptions, CheckReport, Severity};
+use crate::store::recovery::unserved;
+use crate::store::OpenError;
 
 /// Arguments of `metaq store`.
 #[derive(Debug, Args)]
@@ -42,7 +43,8 @@ enum StoreCommand {
     ///                     broker: it compares every entry with the log
     ///   in index          move the folder away and start the broker: it makes another
     ///
-    /// Whatever keeps a broker from starting it says itself, with the file's name.
+    /// A folder with data of Apache RocketMQ that metaq cannot serve is REFUSED, also
+    /// with exit code 1. Whatever else keeps a broker from starting it says itself.
     #[command(verbatim_doc_comment)]
     Check(CheckArgs),
     Parked(store_parked::ParkedArgs),
@@ -81,31 +83,39 @@ pub fn run(args: StoreArgs) -> Result<ExitCode> {
 fn check(args: CheckArgs) -> Result<ExitCode> {
     let disk = real::env().disk;
     let directory = args.directory.as_path();
-    let log_directory = args.commit_log.clone().unwrap_or_else(|| directory.join("commitlog"));
+    let log_directory = args.commit_log.unwrap_or_else(|| directory.join("commitlog"));
     if !disk.exists(&log_directory) && !disk.exists(&directory.join("consumequeue")) {
         bail!("there is no store in {}: neither `commitlog` nor `consumequeue`", directory.display());
     }
     let _lock = lock(&*disk, directory)?;
 
-    let delay_levels = match &args.delay_levels {
-        Some(levels) => DelayLevels::parse(levels).with_context(|| format!("`--delay-levels {levels}`"))?,
+    let delay_levels = match args.delay_levels.as_deref() {
+        Some(levels) => DelayLevels::parse(levels).with_context(|| format!("the delay levels `{levels}`"))?,
         None => DelayLevels::default(),
     };
+    let refused = match unserved::check(&disk, directory, &log_directory) {
+        Ok(()) => None,
+        Err(refused @ OpenError::Unserved { .. }) => Some(refused),
+        Err(error) => return Err(error.into()),
+    };
     let options = CheckOptions {
-        commit_log_directory: args.commit_log,
+        commit_log_directory: Some(log_directory),
         property_crc: args.property_crc,
         findings_max: args.max,
         ..CheckOptions::new(delay_levels)
     };
-    let disk: Arc<dyn Disk> = disk;
     let report = check_store(&disk, directory, &options)
         .with_context(|| format!("the store in {} cannot be read", directory.display()))?;
     if args.json {
-        say!("{}", to_json(&report));
+        say!("{}", to_json(&report, refused.as_ref()));
     } else {
         print(&report, directory);
+        if let Some(refused) = &refused {
+            say!("REFUSED   {refused}");
+            refused.hint().inspect(|hint| tell!("hint: {hint}"));
+        }
     }
-    Ok(if report.is_sound() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) })
+    Ok(if report.is_sound() && refused.is_none() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) })
 }
 
 /// Keeps a broker from starting meanwhile. A folder that cannot be written to, or that never was a broker's, needs none.
@@ -152,10 +162,16 @@ fn print(report: &CheckReport, directory: &Path) {
     };
     match report.count(Severity::Damage) {
         0 => say!("ok        no damage{repairs}"),
+        delays if delays == report.other_delays => {
+            say!("UNSURE    {} with other delay levels, no other damage{repairs}", count(delays, "entry", "entries"));
+        }
         damages => {
             say!("DAMAGED   {}{repairs}", count(damages, "damage", "damages"));
-            tell!("{WHAT_NOW}");
+            WHAT_NOW.lines().for_each(|line| tell!("{line}"));
         }
+    }
+    if report.other_delays > 0 {
+        tell!("hint: give the broker's messageDelayLevel by --delay-levels LEVELS");
     }
 }
 
@@ -172,7 +188,7 @@ fn count(number: u64, one: &str, many: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { many })
 }
 
-fn to_json(report: &CheckReport) -> serde_json::Value {
+fn to_json(report: &CheckReport, refused: Option<&OpenError>) -> serde_json::Value {
     let findings = report.findings.iter().map(|finding| {
         json!({
             "severity": match finding.severity {
@@ -200,6 +216,8 @@ fn to_json(report: &CheckReport) -> serde_json::Value {
         "notes": report.count(Severity::Note),
         "repairable": report.count(Severity::Repairable),
         "damage": report.count(Severity::Damage),
+        "otherDelayLevels": report.other_delays,
+        "refused": refused.map(ToString::to_string),
         "findings": findings.collect::<Vec<_>>(),
     })
 }

@@ -30,6 +30,22 @@ pub enum OpenError {
         /// The store's root.
         root: PathBuf,
     },
+    /// Another broker writes a folder of this store, such as that of the commit log.
+    #[error("{} is in use by another broker", .directory.display())]
+    FolderLocked {
+        /// The folder.
+        directory: PathBuf,
+    },
+    /// The folder holds data of Apache RocketMQ that metaq cannot serve.
+    #[error("{} holds {what}, which metaq cannot serve", .path.display())]
+    Unserved {
+        /// Where the data is.
+        path: PathBuf,
+        /// What it is.
+        what: String,
+        /// What an operator can do.
+        way_out: &'static str,
+    },
     /// An option that no store can be opened with.
     #[error("{what}")]
     Options {
@@ -57,6 +73,16 @@ pub enum OpenError {
     LogMissing {
         /// Where it was looked for.
         directory: PathBuf,
+    },
+    /// The store was closed with a longer log than its files hold.
+    #[error("the commit log reached position {needed}, but the files in {} end at {limit}", .directory.display())]
+    LogIncomplete {
+        /// Where the files are.
+        directory: PathBuf,
+        /// Where the last one ends.
+        limit: u64,
+        /// Where the last record ended.
+        needed: u64,
     },
     /// The device cannot give back what was written.
     #[error("cannot read {} at byte {at}: {error}", .path.display())]
@@ -94,9 +120,17 @@ impl OpenError {
         let queue = |path: &Path| path.components().any(|part| part.as_os_str() == "consumequeue");
         match self {
             OpenError::Locked { .. } => Some("stop that broker, or choose another folder with --data DIR"),
+            OpenError::FolderLocked { .. } => {
+                Some("stop that broker, or give each broker its own storePathRootDir and storePathCommitLog")
+            }
+            OpenError::Unserved { way_out, .. } => Some(way_out),
             OpenError::LogMissing { .. } => Some(
-                "see whether storePathCommitLog is right and its disk is mounted; to go on without the messages, remove \
-                 the files queueTable and queueTable.bak from the store's folder",
+                "see whether storePathCommitLog is right and its disk is mounted; to go on without the messages, start \
+                 on a new folder with copies of only config/topics.json and config/subscriptionGroup.json",
+            ),
+            OpenError::LogIncomplete { .. } => Some(
+                "put all files of the commit log into this folder; if they are lost, make an empty file `abort` in the \
+                 store's folder: the next start recovers what is left and lowers the offsets of groups",
             ),
             OpenError::Unreadable { path, .. } if queue(path) => {
                 Some("move the file's folder away and start again: the queue is built again from the log")

@@ -31,6 +31,11 @@ pub fn is_directory_name(topic: &str) -> bool {
     !topic.is_empty() && topic.len() <= 255 && topic != "." && topic != ".." && !topic.contains(['/', '\0'])
 }
 
+/// The directory of the config files.
+pub fn config_dir(root: &Path) -> PathBuf {
+    root.join("config")
+}
+
 /// The index files' directory.
 pub fn index_dir(root: &Path) -> PathBuf {
     root.join("index")

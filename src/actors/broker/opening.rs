@@ -26,7 +26,8 @@ use crate::proto::message::system::TRANS_CONSUMER_GROUP;
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::{self, Windows};
 use crate::store::epoch::EpochFile;
-use crate::store::{self, paths, Deduplication, Opened, Store, StoreError};
+use crate::store::recovery::{self, LogOwner};
+use crate::store::{paths, Deduplication, Opened, Store, StoreError};
 
 /// The config files, each with what it holds.
 pub(super) struct Tables {
@@ -40,8 +41,10 @@ pub(super) struct Tables {
 
 /// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
 pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAddr) -> Result<(Tables, Opened)> {
+    let owner = if is_slave(config) { LogOwner::Slave } else { LogOwner::Master };
+    let admitted = recovery::admit(env, store_options(config, env), owner).await?;
     let mut tables = Tables::load(env, config)?;
-    let mut opened = store::open(env, store_options(config, env)).await?;
+    let mut opened = admitted.clone().open(env).await?;
     let mended = mend_at_start(env, config, advertised, &opened).await;
     if is_slave(config) {
         remove_timer_log(env, opened.store.root()).await?;
@@ -49,7 +52,7 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
     let parked = is_slave(config) && park_surplus(env, config, &mut tables, &mut opened).await?;
     if mended || parked {
         drop(opened);
-        opened = store::open(env, store_options(config, env)).await?;
+        opened = admitted.open(env).await?;
     }
     let Opened { store, writer, report, .. } = &mut opened;
     for repair in &report.repairs {
@@ -81,7 +84,6 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
 impl Tables {
     fn load(env: &Env, config: &BrokerConfig) -> Result<Tables> {
         let root = Path::new(&config.store_path_root_dir);
-        env.disk.create_dir_all(root).with_context(|| format!("cannot make the store's folder {}", root.display()))?;
         let topics = TopicsFile::open(env, root)?;
         let groups = Saved::open::<SubscriptionGroupWrapper>(env, root)?;
         let (offsets, delays) = (Saved::open(env, root)?, Saved::open(env, root)?);

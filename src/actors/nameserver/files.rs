@@ -9,6 +9,7 @@ use crate::actors::settings_file::SettingsFile;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Disk, Env};
 use crate::nameserver::{Effect, KvConfig};
+use crate::proto::body::config_files::from_file;
 use crate::store::config_file::{sync_names, ConfigFile, Loaded};
 
 /// The most bytes of the kv config.
@@ -27,10 +28,9 @@ impl Files {
         let (disk, path) = (Arc::clone(&env.disk), data.join(&settings.kv_config_path));
         let kv_directory = path.parent().unwrap_or(data).to_owned();
         disk.create_dir_all(&kv_directory).with_context(|| format!("cannot make {}", kv_directory.display()))?;
-        let parse = |bytes: &[u8]| -> Result<KvConfig> { Ok(KvConfig::parse(std::str::from_utf8(bytes)?)?) };
-        let (kv, loaded) = ConfigFile::open(Arc::clone(&disk), path, KV_CONFIG_BYTES_MAX, parse)?;
-        if let Loaded::Backup { .. } = &loaded {
-            tracing::warn!("kvConfig.json cannot be read, its backup is used");
+        let (kv, loaded) = ConfigFile::open(Arc::clone(&disk), path, KV_CONFIG_BYTES_MAX, from_file::<KvConfig>)?;
+        if let Loaded::Backup { main, .. } = &loaded {
+            tracing::warn!(path = %kv.path().display(), reason = main, "the file cannot be read, its backup is used");
         }
         let loaded = loaded.into_value();
         if loaded.is_some() {

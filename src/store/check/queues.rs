@@ -15,13 +15,15 @@ use super::entry::{decode_ext, BatchPart, Entry, BATCH_SIZE, EXT_HEAD_SIZE, SIMP
 use super::family::{Family, Windows};
 use super::report::{CheckReport, Severity};
 use crate::env::Disk;
-use crate::proto::message::{names, properties, sys_flag, DelayLevels, RecordView};
+use crate::proto::message::{names, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
 
 /// A queue and how far the log has come in it.
 struct Queue {
     files: Family,
     unit: u64,
+    /// Whether it is a delay level's: its tags codes are times of delivery.
+    is_delayed: bool,
     /// Files of `consumequeue_ext` that hold its tags codes.
     ext: Option<Family>,
     /// The first entry that a record met.
@@ -152,6 +154,7 @@ impl QueueChecker {
                 self.queues.push(Queue {
                     files,
                     unit,
+                    is_delayed: topic.name == system::SCHEDULE_TOPIC,
                     ext,
                     first: None,
                     next: 0,
@@ -249,6 +252,7 @@ impl QueueChecker {
         state.first.get_or_insert(number);
         state.next = state.next.max(number + 1);
         report.queue_entries += 1;
+        let is_delayed = self.queues[queue].is_delayed;
         let mut damage = |field: u64, what: String| {
             let (file, byte) = self.queues[queue].place(number);
             report.damage(&file, byte + field, what);
@@ -261,6 +265,11 @@ impl QueueChecker {
         }
         match self.tags_code(queue, &found, stored)? {
             Some(code) if code == wanted.tags_code => {}
+            Some(code) if is_delayed => {
+                let (is, should) = (code.saturating_sub(stored), wanted.tags_code.saturating_sub(stored));
+                damage(12, format!("entry {number} has a delay of {is} ms, its delay level {should} ms"));
+                report.other_delays += 1;
+            }
             Some(code) => damage(12, format!("entry {number} has tags code {code}, its record {}", wanted.tags_code)),
             None => damage(12, format!("entry {number} points to no unit in consumequeue_ext")),
         }

@@ -68,6 +68,8 @@ pub struct CheckReport {
     /// Findings by severity, those left out included: notes, repairable, damage.
     counts: [u64; 3],
     findings_max: usize,
+    /// So many of the damages are entries of delayed messages with another time than the delay levels give.
+    pub(crate) other_delays: u64,
 }
 
 /// A summary, one line per area; the findings are for the caller to list.

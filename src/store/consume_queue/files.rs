@@ -257,18 +257,9 @@ impl QueueFiles {
         Ok(entries.iter().filter(|entry| !entry.is_dir).filter_map(|entry| paths::file_base(&entry.name)).collect())
     }
 
-    /// Looks whether the files are of the configured size, going by their names and the first one's length. That may be
-    /// shorter: names and lengths survive a power cut each on its own.
+    /// See [`check_file_sizes`].
     pub(crate) fn check_sizes(&self, queue: &ConsumeQueue, bases: &[u64]) -> io::Result<()> {
-        let Some(first) = bases.first() else { return Ok(()) };
-        let path = self.directory(queue).join(paths::file_name(*first));
-        let len = self.disk.metadata(&path)?.len;
-        let size = self.file_size;
-        match bases.iter().find(|base| !base.is_multiple_of(size)) {
-            None if len <= size => Ok(()),
-            None => Err(foreign(&path, format!("has {len} bytes"), size)),
-            Some(base) => Err(foreign(&path.with_file_name(paths::file_name(*base)), "begins elsewhere".into(), size)),
-        }
+        check_file_sizes(&*self.disk, &self.directory(queue), bases, self.file_size)
     }
 
     /// Whether a file has the length of all.
@@ -331,6 +322,19 @@ impl QueueFiles {
 }
 
 /// The error for a queue of another file size.
+/// Looks whether a queue's files are of the configured size, going by their names and the first one's length. That may be
+/// shorter: names and lengths survive a power cut each on its own.
+pub(crate) fn check_file_sizes(disk: &dyn Disk, directory: &Path, bases: &[u64], size: u64) -> io::Result<()> {
+    let Some(first) = bases.first() else { return Ok(()) };
+    let path = directory.join(paths::file_name(*first));
+    let len = disk.metadata(&path)?.len;
+    match bases.iter().find(|base| !base.is_multiple_of(size)) {
+        None if len <= size => Ok(()),
+        None => Err(foreign(&path, format!("has {len} bytes"), size)),
+        Some(base) => Err(foreign(&path.with_file_name(paths::file_name(*base)), "begins elsewhere".into(), size)),
+    }
+}
+
 fn foreign(path: &Path, what: String, size: u64) -> io::Error {
     let path = path.display();
     io::Error::other(format!("{path} {what}, but the configured file size is {size} (mappedFileSizeConsumeQueue)"))

@@ -24,7 +24,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub use entry::{QueueEntry, CQ_UNIT_SIZE};
-pub(crate) use files::QueueFiles;
+pub(crate) use files::{check_file_sizes, QueueFiles};
 use tail::Tail;
 use waiters::Waiters;
 pub use waiters::{Waiter, WaiterId};

@@ -3,7 +3,9 @@
 //! The log is the truth. Its end is where records stop; everything else derives from it. `plan` decides what is read,
 //! `queues` compares consume queues with what was read. A crash during recovery repeats it with the same result.
 
+mod admission;
 mod index_gap;
+mod locks;
 mod log_end;
 mod open;
 mod plan;
@@ -11,10 +13,13 @@ mod queues;
 mod report;
 mod scan;
 mod segments;
+pub(crate) mod unserved;
 
 use std::io;
 use std::sync::Arc;
 
+pub(crate) use admission::LogOwner;
+pub(crate) use open::admit;
 pub(super) use open::forget_queue_table;
 pub use open::{open, Opened};
 pub use plan::Exit;

@@ -6,15 +6,17 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64};
 use std::sync::{Arc, Mutex};
 
+use super::admission::{self, LogOwner};
+use super::locks::Locks;
 use super::plan::Exit;
 use super::report::RecoveryReport;
 use super::{segments, Recovered, Recovery};
-use crate::env::{BuggifySite, Canary, Env, FileLock, OpenMode};
+use crate::env::{BuggifySite, Canary, Env, OpenMode};
 use crate::proto::message::record::BLANK_SIZE;
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::CheckpointFile;
 use crate::store::commit_log::CommitLog;
-use crate::store::config_file::ConfigFile;
+use crate::store::config_file::{needs_no_sync, ConfigFile};
 use crate::store::consume_queue::{QueueFiles, CQ_UNIT_SIZE};
 use crate::store::damage::Damage;
 use crate::store::deleted_topics::{DeletedTopics, Ends};
@@ -44,11 +46,39 @@ pub struct Opened {
 
 /// Opens the store at `options.root`, made if it is missing, and recovers it from whatever state it was left in.
 ///
-/// When this returns, everything readable has survived a sync, and queues and log agree.
+/// When this returns, everything readable has survived a sync, and queues and log agree. A folder that is in use, or that
+/// cannot be served whole, is refused and left as it was.
 pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError> {
+    admit(env, options, LogOwner::Master).await?.open(env).await
+}
+
+/// A store whose folders exist, are locked, and can be served whole.
+#[derive(Clone)]
+pub(crate) struct Admitted {
+    options: StoreOptions,
+    locks: Locks,
+}
+
+impl Admitted {
+    /// The second half of [`open`].
+    pub(crate) async fn open(self, env: &Env) -> Result<Opened, OpenError> {
+        recover(env, self.options, self.locks).await
+    }
+}
+
+/// The first half of [`open`]. A broker reads its config files between the two, when nobody else can write them.
+pub(crate) async fn admit(env: &Env, options: StoreOptions, owner: LogOwner) -> Result<Admitted, OpenError> {
     check_options(&options)?;
+    let mut locks = Locks::default();
+    locks.take_existing(&*env.disk, &options)?;
+    admission::check(&env.disk, &options, owner)?;
     make_directories(env, &options).await?;
-    let lock = lock(env, &options.root)?;
+    locks.take_root(&*env.disk, &options.root)?;
+    locks.take_existing(&*env.disk, &options)?;
+    Ok(Admitted { options, locks })
+}
+
+async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<Opened, OpenError> {
     let exit = mark_open(env, &options.root).await?;
 
     let path = paths::checkpoint(&options.root);
@@ -58,10 +88,6 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
     let mut deleted_topics = DeletedTopics::open(env, &options.root)?;
     let mut repairs = Vec::new();
     let segments = segments::load(env, &options, &mut repairs).await?;
-    // A log without a file ends where its first will begin: at 0, or where a slave's master begins.
-    if segments.len() == 0 && table.as_ref().is_some_and(|table| !table.log_end.is_multiple_of(options.segment_size)) {
-        return Err(OpenError::LogMissing { directory: options.commit_log_dir });
-    }
     let files_max = if env.buggify(BuggifySite::FewOpenQueueFiles) { 2 } else { options.open_queue_files_max };
     let files = QueueFiles::new(Arc::clone(&env.disk), options.root.clone(), options.queue_file_size, files_max);
     let queues = Queues::new(usize::MAX);
@@ -105,6 +131,8 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         repairs,
     };
     let table_end = recovered.table.map_or(0, |table| table.log_end);
+    // The folders that this start has made.
+    locks.take_existing(&*env.disk, &options)?;
     let store = Arc::new(Store {
         env: env.clone(),
         log: CommitLog::new(options.memory_window, segments, log_end),
@@ -129,7 +157,7 @@ pub async fn open(env: &Env, options: StoreOptions) -> Result<Opened, OpenError>
         preload: Mutex::default(),
         state: WriteState::default(),
         counters: Counters::default(),
-        lock: Mutex::new(Some(lock)),
+        lock: Mutex::new(Some(Box::new(locks))),
     });
     let state_files = StateFiles { checkpoint: checkpoint_file, queue_table };
     let writer = LogWriter::new(Arc::clone(&store), state_files, checkpoint, last_record, recovered.unwritten);
@@ -176,27 +204,11 @@ async fn make_directories(env: &Env, options: &StoreOptions) -> Result<(), OpenE
     }
     for parent in parents {
         match env.disk.sync_dir(&parent).await {
-            // What we may not even list, we did not make.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+            Err(error) if needs_no_sync(&error) => {}
             synced => synced.map_err(OpenError::io("sync", &parent))?,
         }
     }
     Ok(())
-}
-
-fn lock(env: &Env, root: &Path) -> Result<Box<dyn FileLock>, OpenError> {
-    let path = paths::lock(root);
-    // RocketMQ's content. Before the lock is taken: closing any handle of a file gives its locks up.
-    let file = env.disk.open(&path, OpenMode::CreateOrOpen).map_err(OpenError::io("open", &path))?;
-    if file.is_empty().map_err(OpenError::io("look at", &path))? {
-        file.write_at(0, b"lock").map_err(OpenError::io("write", &path))?;
-    }
-    drop(file);
-    match env.disk.lock(&path) {
-        Ok(lock) => Ok(lock),
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(OpenError::Locked { root: root.to_owned() }),
-        Err(error) => Err(OpenError::io("lock", &path)(error)),
-    }
 }
 
 /// Makes the marker that an unclean exit leaves, before anything changes. Tells whether one was there.

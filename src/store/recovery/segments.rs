@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::report::Repair;
+use super::unserved::list;
 use crate::env::{Disk, Env, OpenMode};
 use crate::store::commit_log::Segments;
 use crate::store::error::OpenError;
@@ -11,31 +12,58 @@ use crate::store::options::StoreOptions;
 use crate::store::paths;
 use crate::store::segment::Segment;
 
-/// Opens all segments. A last file without content goes, one of another length is brought to the right one: a crash
-/// came between making and sizing it. Anything else that does not belong into the directory is an error, as it is for
-/// RocketMQ: guessing could lose messages.
+/// Where the segments begin, without empty files at the end. Reads only. Anything that does not belong into the directory
+/// is an error, as it is for RocketMQ: guessing could lose messages. The last segment may be too short.
+pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>, OpenError> {
+    let (directory, size) = (&options.commit_log_dir, options.segment_size);
+    let path = |base: u64| directory.join(paths::file_name(base));
+    let mut files = Vec::new();
+    for base in file_bases(disk, directory)? {
+        files.push((base, disk.metadata(&path(base)).map_err(OpenError::io("look at", &path(base)))?.len));
+    }
+    while files.pop_if(|(_, len)| *len == 0).is_some() {}
+    let mut expected = files.first().map_or(0, |(base, _)| *base);
+    for (index, &(base, len)) in files.iter().enumerate() {
+        if base != expected || !base.is_multiple_of(size) {
+            return Err(misplaced(directory, base, expected, size));
+        }
+        if len > size || len < size && index + 1 < files.len() {
+            check_len(disk, options, base)?;
+        }
+        expected = base.saturating_add(size);
+    }
+    Ok(files.into_iter().map(|(base, _)| base).collect())
+}
+
+/// Refuses the segment at `base` unless it has the configured length.
+pub(super) fn check_len(disk: &dyn Disk, options: &StoreOptions, base: u64) -> Result<(), OpenError> {
+    let (path, size) = (options.commit_log_dir.join(paths::file_name(base)), options.segment_size);
+    match disk.metadata(&path).map_err(OpenError::io("look at", &path))?.len {
+        len if len == size => Ok(()),
+        len => {
+            let what = format!("has {len} bytes, not the configured {size} (mappedFileSizeCommitLog)");
+            Err(OpenError::Foreign { path, what })
+        }
+    }
+}
+
+/// Opens all segments. A last file without content goes, a short one is brought to the right length: a crash came
+/// between making and sizing it.
 pub(super) async fn load(env: &Env, options: &StoreOptions, repairs: &mut Vec<Repair>) -> Result<Segments, OpenError> {
     let directory = &options.commit_log_dir;
-    let mut bases = file_bases(&*env.disk, directory)?;
-    while let Some(last) = bases.last() {
-        let path = directory.join(paths::file_name(*last));
-        let metadata = env.disk.metadata(&path).map_err(OpenError::io("look at", &path))?;
-        if metadata.len > 0 {
-            break;
-        }
+    let bases = survey(&*env.disk, options)?;
+    for empty in file_bases(&*env.disk, directory)?.into_iter().skip(bases.len()).rev() {
+        let path = directory.join(paths::file_name(empty));
         env.disk.remove_file(&path).map_err(OpenError::io("remove", &path))?;
         env.disk.sync_dir(directory).await.map_err(OpenError::io("sync", directory))?;
         repairs.push(Repair::EmptySegmentRemoved { path });
-        bases.pop();
+    }
+    if let Some(last) = bases.last() {
+        size(&*env.disk, &directory.join(paths::file_name(*last)), options.segment_size, repairs)?;
     }
     let mut segments = Segments::default();
-    for (index, &base) in bases.iter().enumerate() {
-        let expected = segments.last().map_or(base, |last: &Arc<Segment>| last.end());
-        if base != expected || !base.is_multiple_of(options.segment_size) {
-            return Err(misplaced(directory, base, expected, options.segment_size));
-        }
+    for base in bases {
         let path = directory.join(paths::file_name(base));
-        size(&*env.disk, &path, options.segment_size, index + 1 == bases.len(), repairs)?;
         let segment = Segment::open(env, directory, base, options.segment_size);
         segments.push(Arc::new(segment.map_err(OpenError::io("open", &path))?));
     }
@@ -63,7 +91,7 @@ pub(super) async fn remove_behind(
 }
 
 fn file_bases(disk: &dyn Disk, directory: &Path) -> Result<Vec<u64>, OpenError> {
-    let entries = disk.read_dir(directory).map_err(OpenError::io("list", directory))?;
+    let entries = list(disk, directory)?;
     let files = entries.iter().filter(|entry| !entry.is_dir);
     let base = |name: &String| {
         let foreign = || OpenError::Foreign {
@@ -85,15 +113,11 @@ fn misplaced(directory: &Path, base: u64, expected: u64, size: u64) -> OpenError
     }
 }
 
-/// Checks the length of a file and corrects that of the last one.
-fn size(disk: &dyn Disk, path: &Path, size: u64, last: bool, repairs: &mut Vec<Repair>) -> Result<(), OpenError> {
+/// Corrects the length of the last file.
+fn size(disk: &dyn Disk, path: &Path, size: u64, repairs: &mut Vec<Repair>) -> Result<(), OpenError> {
     let was = disk.metadata(path).map_err(OpenError::io("look at", path))?.len;
     if was == size {
         return Ok(());
-    }
-    if !last || was > size {
-        let what = format!("has {was} bytes, not the configured {size} (mappedFileSizeCommitLog)");
-        return Err(OpenError::Foreign { path: path.to_owned(), what });
     }
     let file = disk.open(path, OpenMode::Write).map_err(OpenError::io("open", path))?;
     file.set_len(size).map_err(OpenError::io("size", path))?;

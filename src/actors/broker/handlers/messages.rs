@@ -5,7 +5,7 @@ use crate::actors::broker::errors::{refusal, store_failure};
 use crate::broker::BrokerError;
 use crate::env::Millis;
 use crate::proto::remoting::requests::{QueryMessage, QueryMessageResponse, ViewMessageById};
-use crate::proto::remoting::Response;
+use crate::proto::remoting::{response, Response};
 use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;
 use crate::store::StoreError;
@@ -17,6 +17,11 @@ const UNIQUE_KEY_RECORDS_MAX: usize = 32;
 pub fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryMessage::decode(&ext)?;
+    // From 5.4.0 on: K for keys, U for unique keys, T for tags.
+    if ext.str("indexType").is_some_and(|kind| kind == "T") {
+        let remark = "a query by tag (indexType=T) is not supported: metaq indexes keys and unique keys only";
+        return Ok(Response::error(response::REQUEST_CODE_NOT_SUPPORTED, remark));
+    }
     let query = KeyQuery {
         topic: &header.topic,
         key: &header.key,

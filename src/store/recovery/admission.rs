@@ -1,0 +1,123 @@
+//! Whether a folder can be served whole. This is decided before the folder's first change, so that a refused start leaves
+//! it as it was, for metaq and for Apache RocketMQ.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::segments;
+use super::unserved::{self, last_used_by_metaq, list};
+use crate::env::{Disk, Millis, OpenMode};
+use crate::proto::body::config_files::ConfigFile as Content;
+use crate::proto::body::ConsumerOffsetSerializeWrapper as Offsets;
+use crate::store::checkpoint::Checkpoint;
+use crate::store::config_file::ConfigFile;
+use crate::store::consume_queue::{check_file_sizes, QueueEntry, CQ_UNIT_SIZE};
+use crate::store::error::OpenError;
+use crate::store::options::StoreOptions;
+use crate::store::paths;
+use crate::store::queue_table::{QueueTable, TABLE_LEN_MAX};
+
+/// The most bytes of `consumerOffset.json`.
+const OFFSETS_LEN_MAX: u64 = 256 << 20;
+
+/// Whose log it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LogOwner {
+    /// This broker's: what it lacks is lost.
+    Master,
+    /// A master's. A slave gets again what it lacks, and its offsets may be ahead of its log.
+    Slave,
+}
+
+/// Refuses a folder that cannot be served whole. Reads only.
+pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwner) -> Result<(), OpenError> {
+    let (root, directory) = (&options.root, &options.commit_log_dir);
+    unserved::check(disk, root, directory)?;
+    let log_limit = segments::survey(&**disk, options)?.last().map(|base| base + options.segment_size);
+    let is_ours = last_used_by_metaq(&**disk, root).is_some();
+    let is_closed = !disk.exists(&paths::abort(root));
+    // With a table the usual start needs no look at each queue.
+    let has_table = disk.exists(&paths::queue_table(root));
+    let queues_max = if has_table && log_limit.is_some() { 1 } else { usize::MAX };
+    let queues_end = queues_end(&**disk, options, queues_max)?;
+    let table_end = || load(disk, &paths::queue_table(root), TABLE_LEN_MAX, QueueTable::decode).map(|t| t.log_end);
+
+    let Some(limit) = log_limit else {
+        let table_end = table_end().unwrap_or(0);
+        // A log without a file ends where its first will begin: at 0, or where a slave's master begins.
+        let had_log = !table_end.is_multiple_of(options.segment_size)
+            // A slave removes its queues and its log when both have expired on the master, and may crash meanwhile.
+            || queues_end > table_end && !(is_ours && owner == LogOwner::Slave)
+            || !is_ours && (has_synced_a_record(&**disk, root) || owner == LogOwner::Master && has_offsets(disk, root));
+        return if had_log { Err(OpenError::LogMissing { directory: directory.clone() }) } else { Ok(()) };
+    };
+    // Recovery would make it longer, and Apache RocketMQ could not open it any more.
+    if is_closed && !is_ours {
+        segments::check_len(&**disk, options, limit - options.segment_size)?;
+    }
+    // After a crash queues may be ahead of the log.
+    if is_closed && owner == LogOwner::Master {
+        let needed = queues_end.max(table_end().unwrap_or(0));
+        if needed > limit {
+            return Err(OpenError::LogIncomplete { directory: directory.clone(), limit, needed });
+        }
+    }
+    Ok(())
+}
+
+/// What a file or its backup holds. Whoever needs the file reports that it cannot be read.
+fn load<T, E: std::fmt::Display>(
+    disk: &Arc<dyn Disk>,
+    path: &Path,
+    len_max: u64,
+    parse: fn(&[u8]) -> Result<T, E>,
+) -> Option<T> {
+    ConfigFile::open(Arc::clone(disk), path.to_owned(), len_max, parse).ok()?.1.into_value()
+}
+
+fn has_synced_a_record(disk: &dyn Disk, root: &Path) -> bool {
+    Checkpoint::load(disk, &paths::checkpoint(root)).is_ok_and(|checkpoint| checkpoint.physic_msg_timestamp > Millis(0))
+}
+
+fn has_offsets(disk: &Arc<dyn Disk>, root: &Path) -> bool {
+    let offsets = load(disk, &paths::config_dir(root).join(Offsets::NAME), OFFSETS_LEN_MAX, Offsets::parse);
+    offsets.is_some_and(|offsets| offsets.offset_table.values().flat_map(|of| of.values()).any(|offset| *offset > 0))
+}
+
+/// Where the newest record ends that the first `queues_max` queues point to. Their files have to be of the configured size.
+fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Result<u64, OpenError> {
+    let queues = paths::consume_queue_dir(&options.root);
+    let (mut end, mut seen) = (0, 0);
+    for topic in list(disk, &queues)?.iter().filter(|entry| entry.is_dir) {
+        let topic = queues.join(&topic.name);
+        for queue in list(disk, &topic)?.iter().filter(|entry| entry.is_dir && entry.name.parse::<i32>().is_ok()) {
+            let queue = topic.join(&queue.name);
+            let files = list(disk, &queue)?.into_iter().filter(|entry| !entry.is_dir);
+            let bases: Vec<u64> = files.filter_map(|entry| paths::file_base(&entry.name)).collect();
+            check_file_sizes(disk, &queue, &bases, options.queue_file_size)
+                .map_err(OpenError::io("read or write queues below", &queues))?;
+            let last = bases.iter().rev().find_map(|base| last_entry(disk, &queue.join(paths::file_name(*base))));
+            end = end.max(last.map_or(0, |entry| entry.end().0));
+            seen += usize::from(last.is_some());
+            if seen >= queues_max {
+                return Ok(end);
+            }
+        }
+    }
+    Ok(end)
+}
+
+/// The last entry of a queue's file. Recovery reports a file that cannot be read.
+fn last_entry(disk: &dyn Disk, path: &Path) -> Option<QueueEntry> {
+    let file = disk.open(path, OpenMode::Read).ok()?;
+    let (mut low, mut high, mut last) = (0, file.len().ok()? / CQ_UNIT_SIZE as u64, None);
+    while low < high {
+        let (middle, mut bytes) = (low + (high - low) / 2, [0; CQ_UNIT_SIZE]);
+        file.read_at(middle * CQ_UNIT_SIZE as u64, &mut bytes).ok()?;
+        match QueueEntry::decode(&bytes) {
+            Some(entry) => (low, last) = (middle + 1, Some(entry)),
+            None => high = middle,
+        }
+    }
+    last
+}
