@@ -155,7 +155,7 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
             tell!("note: {} messages of {topic} have this id; this is the newest", found.len());
         }
         if let Some(newest) = found.into_iter().next_back() {
-            return Ok(newest);
+            return Ok(newest.unpacked().into_owned());
         }
     }
     if parse_offset_message_id(id).is_err() {
@@ -196,9 +196,6 @@ fn not_found(cluster: &Cluster, id: &str) -> Failure {
 pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<ExitCode> {
     let message = look_up(&cluster, &args.id, args.topic.as_deref()).await?;
     cluster.screen.details(&message_details(&message), args.json);
-    if let Some(error) = &message.body_error {
-        tell!("warning: the body is shown as it came: {error}");
-    }
     Ok(ExitCode::SUCCESS)
 }
 
@@ -238,8 +235,9 @@ pub fn refuse_blank_in(key: &str) -> Result<(), Failure> {
 /// Messages as a list, with bodies cut for eyes.
 pub fn list_of<'a>(messages: impl Iterator<Item = &'a Received>, args: &ListArgs) -> Listing {
     let mut listing = message_columns("");
+    let mut unpack = Received::unpacker();
     for message in messages {
-        let mut row = message_row(message);
+        let mut row = message_row(&unpack(message));
         if !args.json.json && args.format.is_none() {
             body_of(&mut row);
         }

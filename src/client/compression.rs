@@ -12,7 +12,7 @@ use crate::proto::message::sys_flag::{self, Compression};
 
 /// The longest body that is unpacked: a small one may claim to become anything. A Zstandard frame that wants its reader to
 /// look back further is not unpacked either.
-const UNPACKED_MAX: u64 = 64 * 1024 * 1024;
+pub(super) const UNPACKED_MAX: u64 = 64 * 1024 * 1024;
 /// Java's level for zlib.
 const LEVEL: u32 = 5;
 
@@ -49,7 +49,7 @@ impl CompressionType {
     }
 }
 
-/// Why a body cannot be unpacked.
+/// Why a body is not unpacked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UnpackError {
@@ -62,6 +62,10 @@ pub enum UnpackError {
     /// A type that nobody sends.
     #[error("the body is compressed in an unknown way, type {0}")]
     UnknownType(u8),
+    /// The other results of the same query have used up its 256 MiB of unpacked bodies.
+    /// [`Received::unpacked`](super::Received::unpacked) unpacks this one. Consumers never get it.
+    #[error("the body is still compressed, because the other results have used up the memory for unpacked bodies")]
+    Deferred,
 }
 
 /// The packed form of a body and its sysFlag bits; `None` if packing makes it no smaller.
@@ -85,19 +89,15 @@ pub(super) fn pack(kind: CompressionType, body: &[u8]) -> Option<(Vec<u8>, i32)>
     (packed.len() < body.len()).then(|| (packed, kind.flags()))
 }
 
-/// The body as its producer made it.
-pub(super) fn unpack(flags: i32, body: &[u8]) -> Result<Vec<u8>, UnpackError> {
-    unpack_within(flags, body, UNPACKED_MAX)
-}
-
-fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
+/// The body as its producer made it, if that has at most `max` bytes.
+pub(super) fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
     match Compression::of(flags) {
         Compression::None => Ok(body.to_vec()),
         Compression::Zlib => read_all(ZlibDecoder::new(body), max),
         Compression::Lz4 => read_all(Lz4Decoder::new(body.chain(CutShort)), max),
         Compression::Zstd => {
             let mut decoder = ZstdDecoder::new();
-            decoder.set_max_window_size(max);
+            decoder.set_max_window_size(UNPACKED_MAX);
             let damaged = |error: ruzstd::decoding::errors::FrameDecoderError| UnpackError::Damaged(error.to_string());
             read_all(StreamingDecoder::new_with_decoder(body, decoder).map_err(damaged)?, max)
         }
@@ -130,6 +130,10 @@ mod tests {
     use super::*;
 
     const ALL: [CompressionType; 3] = [CompressionType::Zlib, CompressionType::Lz4, CompressionType::Zstd];
+
+    fn unpack(flags: i32, body: &[u8]) -> Result<Vec<u8>, UnpackError> {
+        unpack_within(flags, body, UNPACKED_MAX)
+    }
 
     #[test]
     fn bodies_come_out_as_they_went_in() {

@@ -5,12 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::compression::{unpack, UnpackError};
+use super::compression::UnpackError;
 use super::error::Error;
 use crate::env::Millis;
 use crate::proto::body::MessageQueue;
 use crate::proto::message::names::validate_topic;
 use crate::proto::message::record::PROPERTIES_MAX;
+use crate::proto::message::sys_flag::Compression;
 use crate::proto::message::{ids, parse, properties, BodyCrc, Parsed, RecordView};
 use crate::proto::remoting::requests::PushReplyMessage;
 
@@ -148,7 +149,7 @@ pub struct Received {
     pub offset: i64,
     /// What it says, unpacked; if it cannot be, as it came.
     pub body: Vec<u8>,
-    /// Why the body could not be unpacked.
+    /// Why the body is not unpacked.
     pub body_error: Option<UnpackError>,
     /// Its properties, as one text; see [`Received::property`].
     pub properties: String,
@@ -175,17 +176,16 @@ pub struct Received {
 impl Received {
     /// Copies a message out of a record of broker `broker`.
     pub fn of_record(broker: &str, record: &RecordView<'_>) -> Received {
-        Origin::new(broker, record).message(record)
+        Origin::new(broker, record).message(record).into_unpacked()
     }
 
     fn new(topic: Arc<str>, queue: Arc<MessageQueue>, properties: String, record: &RecordView<'_>) -> Received {
-        let (body, body_error) = unpacked(record.sys_flag(), record.body());
         Received {
             topic,
             queue,
             offset: record.queue_offset().0 as i64,
-            body,
-            body_error,
+            body: record.body().to_vec(),
+            body_error: deferred(record.sys_flag()),
             properties,
             reconsume_times: record.reconsume_times(),
             born_at: record.born_timestamp(),
@@ -206,14 +206,13 @@ impl Received {
             let unknown = SocketAddr::from(([0, 0, 0, 0], 0));
             text.trim_start_matches('/').parse().unwrap_or(unknown)
         };
-        let (unpacked, body_error) = unpacked(header.sys_flag, body);
         let topic = header.topic.to_string();
         Received {
             topic: topic.as_str().into(),
             queue: Arc::new(MessageQueue { topic, broker_name: String::new(), queue_id: header.queue_id }),
             offset: 0,
-            body: unpacked,
-            body_error,
+            body: body.to_vec(),
+            body_error: deferred(header.sys_flag),
             properties: header.properties.as_deref().unwrap_or_default().to_owned(),
             reconsume_times: header.reconsume_times,
             born_at: Millis(header.born_timestamp),
@@ -225,9 +224,10 @@ impl Received {
             sys_flag: header.sys_flag,
             size: body.len(),
         }
+        .into_unpacked()
     }
 
-    /// The messages in the body of an answer of broker `broker`.
+    /// The messages in the body of an answer of broker `broker`. Compressed bodies stay packed.
     pub(super) fn all_in(broker: &str, mut records: &[u8]) -> Result<Vec<Received>, Error> {
         let malformed = |what: String| Error::Malformed { address: broker.to_owned(), what };
         let (mut found, mut origin) = (Vec::new(), None);
@@ -303,10 +303,7 @@ impl Origin {
     }
 }
 
-/// A body as its producer made it; one that cannot be unpacked stays as it came.
-fn unpacked(flags: i32, body: &[u8]) -> (Vec<u8>, Option<UnpackError>) {
-    match unpack(flags, body) {
-        Ok(body) => (body, None),
-        Err(error) => (body.to_vec(), Some(error)),
-    }
+/// The `body_error` of a body as it came.
+fn deferred(flags: i32) -> Option<UnpackError> {
+    (!matches!(Compression::of(flags), Compression::None)).then_some(UnpackError::Deferred)
 }

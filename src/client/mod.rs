@@ -35,6 +35,7 @@ mod scope;
 mod server_requests;
 mod timing;
 mod trace;
+mod unpacking;
 
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};

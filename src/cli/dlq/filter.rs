@@ -68,6 +68,9 @@ impl Filter {
             && args.key.as_ref().is_none_or(|key| message.keys().any(|own| own == key))
             && args.tag.as_deref().is_none_or(|tag| message.tag() == Some(tag))
             && args.id.as_ref().is_none_or(|id| *id == message.message_id() || *id == message.offset_message_id())
-            && args.contains.as_ref().is_none_or(|text| memchr::memmem::find(&message.body, text.as_bytes()).is_some())
+            && args
+                .contains
+                .as_ref()
+                .is_none_or(|text| memchr::memmem::find(&message.unpacked().body, text.as_bytes()).is_some())
     }
 }

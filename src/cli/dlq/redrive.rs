@@ -2,7 +2,6 @@
 
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -104,6 +103,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     let mut marks = if from_mark { queues.clone() } else { Vec::new() };
     let (mut sent, mut left) = (0, 0);
     let outcome = scan(&cluster, &queues, &filter, async |message| {
+        let message = message.unpacked();
         if let Some(error) = &message.body_error {
             tell!("warning: {} is left out: {error}", message.message_id());
             left += 1;
@@ -129,7 +129,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-async fn send(producer: &Producer, args: &RedriveArgs, message: &Arc<Received>) -> Result<()> {
+async fn send(producer: &Producer, args: &RedriveArgs, message: &Received) -> Result<()> {
     let copy = match &args.to_topic {
         Some(topic) => copy_of(message, topic),
         None => {

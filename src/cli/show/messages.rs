@@ -3,6 +3,7 @@
 use serde_json::{json, Value};
 
 use super::{Cell, Details, Listing};
+use crate::cli::console::tell;
 use crate::client::Received;
 
 /// The columns of a message: name for JSON and templates, title in tables.
@@ -36,6 +37,7 @@ pub fn message_columns(empty: &'static str) -> Listing {
 
 /// A message as a row. For eyes, long bodies are cut.
 pub fn message_row(message: &Received) -> Vec<Cell> {
+    warn_if_packed(message);
     vec![
         Cell::text(&*message.topic),
         Cell::text(&message.queue.broker_name),
@@ -59,6 +61,8 @@ pub fn message_row(message: &Received) -> Vec<Cell> {
 
 /// A message, complete.
 pub fn message_details(message: &Received) -> Details {
+    let message = &*message.unpacked();
+    warn_if_packed(message);
     let mut properties = Listing::new(&[("name", "NAME"), ("value", "VALUE")], "none");
     for (name, value) in message.all_properties() {
         properties.push(vec![Cell::text(name), Cell::text(value)]);
@@ -82,11 +86,18 @@ pub fn message_details(message: &Received) -> Details {
         .body("body", &message.body)
 }
 
+fn warn_if_packed(message: &Received) {
+    if let Some(error) = &message.body_error {
+        tell!("warning: the body of {} is shown compressed: {error}", message.offset_message_id());
+    }
+}
+
 /// A body for a table.
 pub fn body_of(row: &mut [Cell]) {
     for cell in row {
         if let Cell::Body(body) = cell {
-            let text = escaped(body);
+            // A character has at most four bytes.
+            let text = escaped(&body[..body.len().min(4 * (BODY_MAX + 1))]);
             if text.chars().count() > BODY_MAX {
                 *cell = Cell::Text(text.chars().take(BODY_MAX - 1).chain(['…']).collect());
             }

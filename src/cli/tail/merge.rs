@@ -30,8 +30,9 @@ struct Waiting {
 }
 
 impl Merge {
-    /// Goes to where the parts begin.
+    /// Goes to where the parts begin. Compressed bodies stay packed from here on: see [`Received::unpacked`].
     pub async fn start(reader: &mut PullConsumer, ranges: Vec<Range>) -> Result<Merge> {
+        reader.leave_packed();
         let mut queues = BTreeMap::new();
         for range in ranges {
             reader.seek(&range.queue, Position::Offset(range.from)).await?;

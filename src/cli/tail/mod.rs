@@ -242,6 +242,7 @@ impl Printer {
     }
 
     fn print(&mut self, message: &Received) -> Printed {
+        let message = &*message.unpacked();
         let row = message_row(message);
         let line = match &self.template {
             Some(template) => template.fill(|name| self.columns.cell(&row, name), &self.screen),

@@ -3,6 +3,7 @@
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::message::Received;
+use crate::client::unpacking::unpack_list;
 use crate::env::Millis;
 use crate::proto::body::{from_slice, ConsumeMessageDirectlyResult};
 use crate::proto::message::ids::parse_offset_message_id;
@@ -23,7 +24,7 @@ impl Admin {
         let command = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
         let address = host.to_string();
         let first = |broker: &str, answer: Command| {
-            let found = Received::all_in(broker, &answer.body)?.into_iter().next();
+            let found = Received::all_in(broker, &answer.body)?.into_iter().next().map(Received::into_unpacked);
             found.ok_or_else(|| Error::Malformed { address: address.clone(), what: "no message".into() })
         };
         let (is_all, brokers) = (self.client.scope.is_all(), self.brokers().await);
@@ -56,7 +57,7 @@ impl Admin {
     }
 
     /// Messages of a topic with a key, stored from `from` to `to`, oldest first; at most `limit` of each broker, which
-    /// gives no more than 64.
+    /// gives no more than 64. Bodies beyond 256 MiB in all stay packed; see [`Received::unpacked`].
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.
@@ -69,8 +70,7 @@ impl Admin {
         limit: usize,
     ) -> Result<Vec<Received>, Error> {
         let mut found = self.query(topic, key, from, to, limit, false).await?;
-        // The index knows hashes: others may be among them.
-        found.retain(|message| message.keys().any(|own| own == key));
+        unpack_list(&mut found);
         Ok(found)
     }
 
@@ -81,6 +81,7 @@ impl Admin {
     pub async fn messages_by_unique_key(&self, topic: &str, id: &str) -> Result<Vec<Received>, Error> {
         let mut found = self.query(topic, id, Millis(0), Millis(i64::MAX), 32, true).await?;
         found.retain(|message| message.property(properties::UNIQ_KEY) == Some(id));
+        unpack_list(&mut found);
         Ok(found)
     }
 
@@ -89,17 +90,18 @@ impl Admin {
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.
     pub async fn traces(&self, trace_topic: &str, id_or_key: &str) -> Result<Vec<Trace>, Error> {
-        let found = self.messages_by_key(trace_topic, id_or_key, Millis(0), Millis(i64::MAX), 64).await?;
+        let found = self.query(trace_topic, id_or_key, Millis(0), Millis(i64::MAX), 64, false).await?;
         let mut traces: Vec<Trace> = Vec::new();
         for message in found {
-            traces.extend(Trace::decode_all(&String::from_utf8_lossy(&message.body)));
+            let body = message.into_unpacked().body;
+            traces.extend(Trace::decode_all(&String::from_utf8_lossy(&body)).filter(|trace| trace.is_about(id_or_key)));
         }
-        traces.retain(|trace| trace.is_about(id_or_key));
         // Ends that do not tell their time stay behind what was noted before them.
         traces.sort_by_key(|trace| if trace.at == 0 { i64::MAX } else { trace.at });
         Ok(traces)
     }
 
+    /// Compressed bodies stay packed.
     async fn query(
         &self,
         topic: &str,
@@ -126,6 +128,8 @@ impl Admin {
                 Err(error) => return Err(error),
             }
         }
+        // The index knows hashes: others may be among them.
+        found.retain(|message| unique || message.keys().any(|own| own == key));
         found.sort_by_key(|message| (message.stored_at, message.physical_offset));
         Ok(found)
     }

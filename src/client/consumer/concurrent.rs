@@ -71,12 +71,27 @@ fn change<T>(core: &Arc<Core>, change: impl FnOnce(&mut State) -> T) -> T {
 async fn work(core: Arc<Core>) {
     change(&core, |row| row.begins = false);
     let mut calls = 0;
-    while let Some(Batch { owned, messages }) = next(&core) {
+    while let Some(Batch { owned, mut messages }) = next(&core) {
+        if owned.is_dropped() || core.is_stopping() {
+            continue;
+        }
+        let mut packed =
+            if messages.iter().any(|message| message.is_deferred()) { messages.clone() } else { Vec::new() };
+        let room = core.life.unpacked.unpack(&mut messages).await;
+        if messages.len() < packed.len() {
+            let rest = Batch { owned: Arc::clone(&owned), messages: packed.split_off(messages.len()) };
+            change(&core, |row| row.waiting.push_front(rest));
+        }
         let Some(Called { verdict, took, running }) = call(&core, &owned, &messages).await else { continue };
         if verdict != Verdict::Done {
             // Handing back may take long: the place is another worker's meanwhile.
             change(&core, |row| row.workers -= 1);
-            return not_consumed(&core, &owned, messages, verdict, running).await;
+            // What waits for another try does so packed.
+            let mut again = if packed.is_empty() { messages.clone() } else { packed };
+            let failed = settle(&core, &owned, messages, verdict).await;
+            again.retain(|message| failed.contains(&message.offset));
+            drop((running, room));
+            return try_again(&core, &owned, again).await;
         }
         if let Some(recorder) = core.recorder() {
             // Before anything can be committed.
@@ -85,7 +100,7 @@ async fn work(core: Arc<Core>) {
         owned.done(messages.iter().map(|message| message.offset));
         calls += 1;
         if calls % CALLS_IN_A_ROW == 0 || took > LONG_CALL {
-            drop(running);
+            drop((running, messages, room));
             let_others().await;
         }
     }
@@ -143,16 +158,8 @@ async fn call<'a>(core: &'a Core, owned: &OwnedQueue, batch: &[Arc<Received>]) -
     (!owned.is_dropped()).then_some(Called { verdict, took, running })
 }
 
-/// Hands back what was not consumed, and what cannot be handed back to the listener again, later.
-async fn not_consumed(
-    core: &Arc<Core>,
-    owned: &Arc<OwnedQueue>,
-    batch: Vec<Arc<Received>>,
-    verdict: Verdict,
-    running: Running<'_>,
-) {
-    let mut failed = settle(core, owned, batch, verdict).await;
-    drop(running);
+/// Gives what could be neither consumed nor handed back to the listener again, later.
+async fn try_again(core: &Arc<Core>, owned: &Arc<OwnedQueue>, mut failed: Vec<Arc<Received>>) {
     if failed.is_empty() {
         return;
     }
@@ -162,8 +169,8 @@ async fn not_consumed(
     change(core, |row| row.waiting.push_back(batch));
 }
 
-/// Does what the listener wants done; returns the messages with which that failed.
-async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verdict: Verdict) -> Vec<Arc<Received>> {
+/// Does what the listener wants done; returns the offsets of the messages with which that failed.
+async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verdict: Verdict) -> Vec<i64> {
     let level = match verdict {
         Verdict::Retry(level) => level,
         Verdict::Done | Verdict::Suspend(_) => 0,
@@ -182,7 +189,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verd
             Err(error) => {
                 crate::sometimes!("a message could not be handed back");
                 tracing::warn!(message = message.message_id(), %error, "a message could not be handed back");
-                failed.push(message);
+                failed.push(message.offset);
             }
         }
     }

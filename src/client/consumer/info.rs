@@ -93,7 +93,9 @@ impl GroupMember for Member {
                     return ConsumeMessageDirectlyResult { remark, consume_result, ..Default::default() };
                 }
             };
-            let verdict = listener(vec![Arc::new(message)]).await;
+            let mut batch = vec![Arc::new(message)];
+            let _room = core.life.unpacked.unpack(&mut batch).await;
+            let verdict = listener(batch).await;
             ConsumeMessageDirectlyResult {
                 auto_commit: true,
                 consume_result: if verdict == Verdict::Done {

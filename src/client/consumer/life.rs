@@ -7,9 +7,13 @@ use std::task::Poll;
 
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
+use crate::client::unpacking::UnpackBudget;
+
 /// See the module's text.
 pub(super) struct Life {
     permits: Semaphore,
+    /// For the bodies that calls hold.
+    pub unpacked: UnpackBudget,
     /// Nothing new begins; what runs may end.
     stopping: AtomicBool,
     /// Calls that still run are dropped.
@@ -24,6 +28,7 @@ impl Life {
     pub fn new(concurrency: usize) -> Life {
         Life {
             permits: Semaphore::new(concurrency.clamp(1, Semaphore::MAX_PERMITS)),
+            unpacked: UnpackBudget::default(),
             stopping: AtomicBool::new(false),
             ended: AtomicBool::new(false),
             end: Notify::new(),

@@ -63,6 +63,8 @@ async fn taken_away(owned: &OwnedQueue) {
 async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     let Handler::Orderly(listener) = &core.handler else { return Turn::End };
     let Some(_permit) = core.life.turn().await else { return Turn::End };
+    let taken = owned.take_unpacked(core.settings.consume_batch.max(1), &core.life.unpacked);
+    let Some((batch, _room)) = core.life.unless_ended(taken).await else { return Turn::End };
     // Whoever takes the queue away waits for this, then commits what is done.
     let _busy = owned.busy.lock().await;
     let _running = core.life.begin();
@@ -73,7 +75,6 @@ async fn turn(core: &Core, owned: &OwnedQueue) -> Turn {
     if core.needs_locks() && !owned.is_locked(began) {
         return Turn::Lost;
     }
-    let batch = owned.process().take(core.settings.consume_batch.max(1));
     let Some(first) = batch.first() else { return Turn::Next };
     let traced = core.client.trace_consuming(&core.group, &batch);
     let verdict = match while_locked(core, owned, core.life.unless_ended(listener(batch.clone()))).await {

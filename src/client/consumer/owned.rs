@@ -4,10 +4,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use tokio::sync::Notify;
+use tokio::sync::{Notify, SemaphorePermit};
 
 use crate::client::message::Received;
 use crate::client::rules::process_queue::ProcessQueue;
+use crate::client::unpacking::UnpackBudget;
 use crate::client::MessageQueue;
 
 /// See the module's text.
@@ -83,6 +84,21 @@ impl OwnedQueue {
         if any {
             self.arrived.notify_one();
         }
+    }
+
+    /// Takes up to `max` messages in order, as many as fit one unpacked batch. The permit is held while they are.
+    pub async fn take_unpacked<'a>(
+        &self,
+        max: usize,
+        budget: &'a UnpackBudget,
+    ) -> (Vec<Arc<Received>>, Option<SemaphorePermit<'a>>) {
+        let mut batch = self.process().take(max);
+        let taken = batch.len();
+        let room = budget.unpack(&mut batch).await;
+        if batch.len() < taken {
+            self.process().untake(taken - batch.len());
+        }
+        (batch, room)
     }
 
     /// Messages are consumed. Those of a queue that was taken away are their new owner's.

@@ -20,6 +20,7 @@ use crate::client::message::Received;
 use crate::client::rules::allocation::Allocation;
 use crate::client::rules::ranges::in_range;
 use crate::client::timing::{within, Deadline};
+use crate::client::unpacking::unpack_batch;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
 
@@ -58,6 +59,7 @@ pub struct PullConsumer {
     poll_max: usize,
     /// The queue that gave messages last: the next ones come from another, if there is one.
     last: Option<MessageQueue>,
+    leaves_packed: bool,
 }
 
 /// Makes a [`PullConsumer`].
@@ -138,7 +140,8 @@ impl PullConsumerBuilder {
         self
     }
 
-    /// The most messages of one poll, 1 to 1,000,000; 32. One scheduled pull brings at most 1024.
+    /// The most messages of one poll, 1 to 1,000,000; 32. One scheduled pull brings at most 1024. A poll also ends before
+    /// its unpacked bodies pass 64 MiB.
     pub fn poll_max(mut self, messages: usize) -> Self {
         self.poll_max = messages;
         self
@@ -165,7 +168,7 @@ impl PullConsumerBuilder {
         self.check()?;
         self.setup.settings.limits.span = None;
         let core = self.setup.start(Handler::Poll(Notify::new())).await?;
-        Ok(PullConsumer { core, poll_max: self.poll_max, last: None })
+        Ok(PullConsumer { core, poll_max: self.poll_max, last: None, leaves_packed: false })
     }
 }
 
@@ -287,6 +290,11 @@ impl PullConsumer {
         answer.await.unwrap_or(false)
     }
 
+    /// Gives compressed bodies as they came from now on, for a caller that keeps many and calls [`Received::unpacked`].
+    pub(crate) fn leave_packed(&mut self) {
+        self.leaves_packed = true;
+    }
+
     /// Fetches no more of these queues until [`PullConsumer::resume`].
     pub fn pause(&self, queues: &[MessageQueue]) {
         self.set_paused(queues, true);
@@ -326,8 +334,15 @@ impl PullConsumer {
         }
         let owned = queues.into_iter().find(|owned| !owned.is_paused() && owned.process().has_more())?;
         self.last = Some(owned.queue.clone());
-        let messages = owned.process().take(self.poll_max).into();
-        Some(Batch { owned: Some(owned), messages })
+        let mut messages = owned.process().take(self.poll_max);
+        let taken = messages.len();
+        if !self.leaves_packed {
+            unpack_batch(&mut messages);
+        }
+        if messages.len() < taken {
+            owned.process().untake(taken - messages.len());
+        }
+        Some(Batch { owned: Some(owned), messages: messages.into() })
     }
 
     /// Tells the recorder, if there is one, what the application gets, before it can be committed.

@@ -170,13 +170,14 @@ async fn fetch(core: &Arc<Core>, owned: &OwnedQueue, broker_id: &mut i64) -> Res
 async fn turn(core: &Core, owned: &OwnedQueue) -> Option<Duration> {
     let Handler::Scheduled(task) = &core.handler else { return None };
     let _permit = core.life.turn().await?;
+    let taken = owned.take_unpacked(core.settings.pull_batch as usize, &core.life.unpacked);
+    let (messages, _room) = core.life.unless_ended(taken).await?;
     // Whoever takes the queue away waits for this, then commits what is done.
     let _busy = owned.busy.lock().await;
     let _running = core.life.begin();
     if owned.is_dropped() || core.is_stopping() {
         return None;
     }
-    let messages = owned.process().take(core.settings.pull_batch as usize);
     let next = core.life.unless_ended(task(owned.queue.clone(), messages.clone())).await?;
     match next {
         NextPull::After(pause) => {

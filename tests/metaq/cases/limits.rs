@@ -4,3 +4,4 @@ mod memory;
 mod open_files;
 mod protocols;
 mod support;
+mod unpacking;

@@ -1,0 +1,108 @@
+//! Bounds the memory of unpacked bodies. A body of 60 KB can become 60 MiB, so messages stay packed while they wait, and
+//! are unpacked a bounded batch at a time when the application gets them.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use super::compression::{unpack_within, UnpackError, UNPACKED_MAX};
+use super::message::Received;
+
+/// Unpacked bytes of one batch: one poll, or one call of a listener. The longest body fits.
+const BATCH_BYTES_MAX: u64 = UNPACKED_MAX;
+/// Unpacked bytes of all listener calls of one consumer, and of one query: 64 bodies of 4 MiB, a broker's default maximum.
+const TOTAL_BYTES_MAX: u64 = 256 << 20;
+
+impl Received {
+    /// This message with its body unpacked, if [`UnpackError::Deferred`] says that it is still packed. Afterwards
+    /// `body_error` is `None` or the reason why the body cannot be unpacked.
+    pub fn unpacked(&self) -> Cow<'_, Received> {
+        Allowance(UNPACKED_MAX).unpack(self)
+    }
+
+    /// Unpacks messages that are listed together, one at a time, within the bound of a query.
+    pub(crate) fn unpacker() -> impl FnMut(&Received) -> Cow<'_, Received> {
+        let mut allowance = Allowance(TOTAL_BYTES_MAX);
+        move |message| allowance.unpack(message)
+    }
+
+    pub(super) fn into_unpacked(self) -> Received {
+        match self.unpacked() {
+            Cow::Owned(unpacked) => unpacked,
+            Cow::Borrowed(_) => self,
+        }
+    }
+
+    pub(super) fn is_deferred(&self) -> bool {
+        self.body_error == Some(UnpackError::Deferred)
+    }
+}
+
+/// Bytes that may still be unpacked.
+struct Allowance(u64);
+
+impl Allowance {
+    /// The message unpacked, or still [`UnpackError::Deferred`] if it does not fit.
+    fn unpack<'a>(&mut self, message: &'a Received) -> Cow<'a, Received> {
+        if !message.is_deferred() {
+            return Cow::Borrowed(message);
+        }
+        let (body, body_error) = match unpack_within(message.sys_flag, &message.body, self.0.min(UNPACKED_MAX)) {
+            Ok(body) => {
+                self.0 -= body.len() as u64;
+                (body, None)
+            }
+            Err(UnpackError::TooLong) if self.0 < UNPACKED_MAX => return Cow::Borrowed(message),
+            Err(error) => (message.body.clone(), Some(error)),
+        };
+        Cow::Owned(Received { body, body_error, ..message.clone() })
+    }
+}
+
+/// Unpacks the results of a query as far as its allowance goes.
+pub(super) fn unpack_list(messages: &mut [Received]) {
+    let mut unpack = Received::unpacker();
+    for message in messages {
+        if let Cow::Owned(unpacked) = unpack(message) {
+            *message = unpacked;
+        }
+    }
+}
+
+/// Unpacks messages in place, and removes those from the first one on that does not fit the batch. The first always fits.
+/// Returns the unpacked bytes.
+pub(super) fn unpack_batch(batch: &mut Vec<Arc<Received>>) -> u64 {
+    let mut allowance = Allowance(BATCH_BYTES_MAX);
+    let mut fits = |message: &mut Arc<Received>| {
+        if let Cow::Owned(unpacked) = allowance.unpack(message) {
+            *message = Arc::new(unpacked);
+        }
+        !message.is_deferred()
+    };
+    if let Some(len) = batch.iter_mut().position(|message| !fits(message)) {
+        batch.truncate(len);
+    }
+    BATCH_BYTES_MAX - allowance.0
+}
+
+/// The unpacked bytes that the listener calls of one consumer hold together.
+pub(super) struct UnpackBudget(Semaphore);
+
+impl Default for UnpackBudget {
+    fn default() -> UnpackBudget {
+        UnpackBudget(Semaphore::new(TOTAL_BYTES_MAX as usize))
+    }
+}
+
+impl UnpackBudget {
+    /// [`unpack_batch`], once there is room. The permit is to be held while the unpacked messages are.
+    pub(super) async fn unpack(&self, batch: &mut Vec<Arc<Received>>) -> Option<SemaphorePermit<'_>> {
+        if !batch.iter().any(|message| message.is_deferred()) {
+            return None;
+        }
+        // A body's length is known only afterwards. Nobody closes the semaphore.
+        let mut whole_batch = self.0.acquire_many(BATCH_BYTES_MAX as u32).await.ok()?;
+        whole_batch.split(unpack_batch(batch) as usize)
+    }
+}
