@@ -44,6 +44,8 @@ mod filters;
 mod requests;
 #[path = "../scenarios/goodbyes.rs"]
 mod goodbyes;
+#[path = "../scenarios/hoarders.rs"]
+mod hoarders;
 #[path = "../scenarios/load.rs"]
 mod load;
 #[path = "../scenarios/many_topics.rs"]
@@ -237,6 +239,7 @@ pub const ALL: &[Scenario] = &[
     load::OVERLOAD,
     load::LARGE,
     load::HALF_OPEN,
+    hoarders::HOARDERS,
     timers::CALM,
     timers::POWER_CUT,
     timers::ASYNC_POWER_CUT,

@@ -26,6 +26,8 @@ const POSITIVE: &[&str] = &[
     "inFlightBytesPerSession",
     "inFlightBytesPerBroker",
     "inFlightRequestBytesPerBroker",
+    "unwrittenBytesPerBroker",
+    "stalledConnectionMillis",
     "parkedPullsMax",
     "topicsMax",
     "groupsMax",

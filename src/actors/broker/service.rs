@@ -4,13 +4,14 @@ use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Context;
+use std::time::Duration;
 
 use super::errors::refusal;
 use super::handlers;
 use super::pull::Puller;
 use super::send::Sends;
 use super::shared::Shared;
-use crate::actors::net::{Answer, Charge, ConnectionHandle, Gauge, Output, Service};
+use crate::actors::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service};
 use crate::broker::admin::statistics::{GroupCounters, Statistics, TopicCounters};
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
@@ -24,6 +25,7 @@ use crate::store::{ConsumeQueue, StoreError};
 /// Serves the connections of one broker.
 pub struct BrokerService {
     shared: Arc<Shared>,
+    budget: Arc<Budget>,
     /// The lookup caches of all connections.
     cached: Arc<Gauge>,
 }
@@ -201,7 +203,14 @@ const REQUEST_BYTES: usize = 1024;
 impl BrokerService {
     /// Serves with this state.
     pub fn new(shared: Arc<Shared>) -> Self {
-        BrokerService { shared, cached: Gauge::new(CACHED_BYTES_MAX) }
+        let extra = shared.extra();
+        let bounds = BudgetOptions {
+            unwritten_bytes_max: extra.unwritten_bytes_per_broker,
+            frame_bytes_max: shared.settings().config.in_flight_bytes_per_broker,
+            stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
+        };
+        let budget = Budget::new(&shared.env.clock, bounds);
+        BrokerService { shared, budget, cached: Gauge::new(CACHED_BYTES_MAX) }
     }
 }
 
@@ -227,6 +236,10 @@ impl Service for BrokerService {
                 | request::LOCK_BATCH_MQ
                 | request::UNLOCK_BATCH_MQ
         )
+    }
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        Some(Arc::clone(&self.budget))
     }
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {

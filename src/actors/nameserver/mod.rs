@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
@@ -54,7 +54,10 @@ impl NameServerHandle {
         let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
-        let listener = match listen(env, address, actor.clone()).await {
+        let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
+        let (flow, budget) = (ByteBudget::new(REQUEST_BYTES_MAX), Budget::new(&env.clock, bounds));
+        let service = Arc::new(NameServerService { actor: actor.clone(), flow, budget });
+        let listener = match ListenerHandle::start(env, address, service, ListenerOptions::default()).await {
             Ok(listener) => listener,
             Err(error) => {
                 actor.stop(None);
@@ -74,15 +77,6 @@ impl NameServerHandle {
         self.listener.drain(DRAIN_LIMIT).await;
         self.actor.stop(None);
     }
-}
-
-async fn listen(env: &Env, address: SocketAddr, actor: ActorRef<NameServerMessage>) -> Result<ListenerHandle> {
-    let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
-    let budget =
-        Budget::new(&env.clock, BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() });
-    let (flow, unwritten) = (ByteBudget::new(REQUEST_BYTES_MAX), Arc::clone(budget.unwritten()));
-    let service = Arc::new(NameServerService { actor, flow, unwritten });
-    ListenerHandle::serve_within(env, listener, service, ListenerOptions::default(), budget).await
 }
 
 /// Time-outs of brokers are measured in monotonic time: a corrected wall clock expires nobody.
@@ -286,7 +280,7 @@ fn min_broker_changed(change: &MinBrokerChange) -> Command {
 struct NameServerService {
     actor: ActorRef<NameServerMessage>,
     flow: ByteBudget,
-    unwritten: Arc<Gauge>,
+    budget: Arc<Budget>,
 }
 
 /// One connection, and the bytes of its requests under way.
@@ -297,6 +291,10 @@ struct NameServerConnection {
 
 impl Service for NameServerService {
     type Connection = NameServerConnection;
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        Some(Arc::clone(&self.budget))
+    }
 
     fn connected(&self, handle: ConnectionHandle, _: SocketAddr) -> NameServerConnection {
         let id = handle.id();
@@ -323,7 +321,7 @@ impl Service for NameServerService {
             }
         };
         let (session, answered) = oneshot::channel();
-        let reply = Reply { session, unwritten: Arc::clone(&self.unwritten) };
+        let reply = Reply { session, unwritten: Arc::clone(self.budget.unwritten()) };
         let (header, body) = (frame.header.to_vec(), frame.body.to_vec());
         let request =
             Request { connection: connection.id, code: head.code, serialization, header, body, reply, _permit: permit };

@@ -53,7 +53,7 @@ impl Default for BudgetOptions {
 }
 
 /// Shared by all listeners of one server.
-pub(crate) struct Budget {
+pub struct Budget {
     unwritten: Arc<Gauge>,
     room: Room,
     sessions: AtomicUsize,

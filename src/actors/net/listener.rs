@@ -32,7 +32,7 @@ pub(super) fn next_connection_id() -> ConnectionId {
 /// Limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct ListenerOptions {
-    /// Connections at one time; more are closed as they come.
+    /// Connections at one time, over all listeners of a broker; more are closed as they come.
     pub connections_max: usize,
     /// Connections without a byte in either direction for this long are closed (RocketMQ:
     /// `serverChannelMaxIdleTimeSeconds`, 120 s).
@@ -111,17 +111,7 @@ impl ListenerHandle {
         options: ListenerOptions,
     ) -> anyhow::Result<Self> {
         let bounds = BudgetOptions { frame_bytes_max: options.large_frame_bytes_max, ..BudgetOptions::default() };
-        Self::serve_within(env, listener, service, options, Budget::new(&env.clock, bounds)).await
-    }
-
-    /// [`ListenerHandle::serve`] within a budget that other listeners may share; `connections_max` counts theirs too.
-    pub(crate) async fn serve_within<S: Service>(
-        env: &Env,
-        listener: Box<dyn Listener>,
-        service: Arc<S>,
-        options: ListenerOptions,
-        budget: Arc<Budget>,
-    ) -> anyhow::Result<Self> {
+        let budget = service.budget().unwrap_or_else(|| Budget::new(&env.clock, bounds));
         let address = listener.local_addr()?;
         let listener = within_open_files(env, listener, SocketUse::Client);
         let arguments = Arguments { env: env.clone(), listener, service, options, budget };

@@ -21,6 +21,7 @@ pub use output::{Answer, Output};
 pub use session::Malformed;
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::task::Context;
 
 use crate::proto::remoting::{Head, RawFrame};
@@ -37,6 +38,12 @@ pub trait Service: Send + Sync + 'static {
     /// unwritten responses is used up.
     fn has_short_response(&self, _code: i32) -> bool {
         false
+    }
+
+    /// The memory that all listeners of this service share. Without one, each listener has its own with default bounds.
+    #[doc(hidden)]
+    fn budget(&self) -> Option<Arc<Budget>> {
+        None
     }
 
     /// A connection was accepted.

@@ -14,6 +14,13 @@ settings! {
 
     /// The address that all three ports are bound to.
     bind_address: String = "0.0.0.0".to_owned();
+
+    /// Bytes of responses that clients have not read, over all connections. Above it, pulls and queries wait.
+    unwritten_bytes_per_broker: usize = 256 << 20;
+
+    /// While memory for responses or frames is short, a connection that moves less than a tenth of its data in this time
+    /// is closed.
+    stalled_connection_millis: u64 = 3_000;
 }
 
 impl ExtraConfig {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
-use metaq::config::broker::BrokerConfig;
+use metaq::config::broker::{BrokerConfig, BrokerSettings};
 use metaq::env::{real, Env, Millis};
 use metaq::proto::body::{from_slice, to_vec, ConsumerData, DelayOffsetSerializeWrapper, HeartbeatData, ProducerData};
 use metaq::proto::filter::SubscriptionData;
@@ -46,13 +46,13 @@ impl Broker {
     }
 
     async fn open(env: Env, directory: TempDir, settings: String) -> Broker {
-        let mut config = BrokerConfig {
+        let mut config = BrokerSettings::from(BrokerConfig {
             store_path_root_dir: directory.path().display().to_string(),
             listen_port: 0,
             ..BrokerConfig::default()
-        };
+        });
         assert_eq!(config.apply(&format!("{SETTINGS}{settings}")).unwrap(), []);
-        let handle = BrokerHandle::start(&env, config, SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
+        let handle = BrokerHandle::start_with(&env, config, SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
         Broker { env, directory, settings, handle }
     }
 

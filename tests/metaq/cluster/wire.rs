@@ -205,7 +205,7 @@ async fn res_1_who_has_left_leaves_nothing_behind() {
 /// room, everybody else goes on.
 #[tokio::test]
 async fn large_frames_that_do_not_come_hold_bounded_memory() {
-    let broker = Broker::start("inFlightBytesPerBroker=8000000\n").await;
+    let broker = Broker::start("inFlightBytesPerBroker=8000000\nstalledConnectionMillis=600000\n").await;
     let bystander = broker.client().await;
     let mut stuck = Raw::connect(&broker).await;
     stuck.write(&[&[0, 0x70, 0, 0, 0, 0, 0, 100][..], &vec![b' '; 7_000_000]].concat()).await.unwrap();

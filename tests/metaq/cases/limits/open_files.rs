@@ -122,3 +122,12 @@ async fn opn_10_brokers_of_one_process_share_the_queue_files() {
     until_open(&first, 16).await;
     until_open(&second, 16).await;
 }
+
+#[test]
+fn sessions_max_counts_both_ports_of_a_broker() {
+    let data = TempDir::new().unwrap();
+    let server = Server::start(data.path(), 1024, &["sessionsMax=2"]);
+    let mut peers = [server.broker, server.broker_port(-2)].map(Peer::connect);
+    peers.iter_mut().for_each(|peer| drop(peer.get(&make_topics(1))));
+    assert!(Peer::connect(server.broker_port(-2)).is_closed());
+}
