@@ -13,6 +13,7 @@ use metaq::proto::remoting::requests::{PullHeader, QueryMessage, UpdateAndCreate
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::{json, Value};
 
+use crate::cli::tool::Server;
 use crate::client::support::Cluster;
 use crate::cluster::support::{bodies, heartbeat, messages, pull_command, send_command, until, Broker, Client};
 
@@ -175,4 +176,13 @@ async fn opn_25_a_pull_without_a_commit_shows_in_no_lag() {
     let commit = Command::request(request::UPDATE_CONSUMER_OFFSET);
     client.get(fields.into_iter().fold(commit, |command, (name, value)| command.with(name, value))).await;
     assert_eq!(shown().await, (true, json!(["looker"]), json!(["Orders"])));
+}
+
+#[test]
+fn op_10_command_line_and_broker_have_one_limit_of_queues() {
+    let server = Server::start();
+    server.done(&["topic", "create", "Wide", "-q", "16384"]);
+    server.fails(&["topic", "create", "Wider", "-q", "16385"], 2, &["16384"]);
+    server.fails(&["topic", "update", "Wide", "--read-queues", "16385"], 2, &["16384"]);
+    server.fails(&["topic", "order", "Wide", "--fix", "broker-a:16385"], 2, &["16384"]);
 }
