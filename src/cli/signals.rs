@@ -1,19 +1,24 @@
 //! Ctrl-C, SIGTERM, and the terminal's hang-up.
 
-use std::future::Future;
+use std::future::{pending, Future};
 use std::io;
 
 use futures::future::select_all;
 use tokio::signal::unix::{signal, SignalKind};
 
+use crate::env::real::process::is_ignored;
+
 /// Completes when the process is asked to stop. The signals are caught from this call on, not from the first poll: one
-/// that came in between would end the process where it stands.
+/// that came in between would end the process where it stands. A signal that was ignored at the start, as
+/// SIGHUP is under `nohup`, stays ignored.
 pub fn stop_requested() -> impl Future<Output = io::Result<()>> {
-    let caught = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()].map(signal);
+    let kinds = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()];
+    let caught: io::Result<Vec<_>> =
+        kinds.into_iter().filter(|kind| !is_ignored(kind.as_raw_value())).map(signal).collect();
     async move {
-        let mut signals = Vec::new();
-        for signal in caught {
-            signals.push(signal?);
+        let mut signals = caught?;
+        if signals.is_empty() {
+            return pending().await;
         }
         select_all(signals.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
         Ok(())

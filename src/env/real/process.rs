@@ -170,13 +170,23 @@ pub fn terminate(child: &Child) {
 
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
-/// From now on Ctrl-C and SIGTERM end waits and set [`interrupted`] instead of ending the process.
+/// Whether `signal` is ignored. A process inherits that from `nohup`, or from a shell that starts it in the background, and a
+/// handler would undo it.
+pub(crate) fn is_ignored(signal: libc::c_int) -> bool {
+    // SAFETY: without a new action the call only writes the current one into the struct, which we own.
+    unsafe {
+        let mut current: libc::sigaction = std::mem::zeroed();
+        libc::sigaction(signal, std::ptr::null(), &mut current) == 0 && current.sa_sigaction == libc::SIG_IGN
+    }
+}
+
+/// From now on Ctrl-C and SIGTERM, unless they are ignored, end waits and set [`interrupted`] instead of ending the process.
 pub fn catch_interrupts() {
     extern "C" fn on_signal(_: libc::c_int) {
         INTERRUPTED.store(true, Ordering::Relaxed);
     }
     let handler: extern "C" fn(libc::c_int) = on_signal;
-    for signal in [libc::SIGINT, libc::SIGTERM] {
+    for signal in [libc::SIGINT, libc::SIGTERM].into_iter().filter(|signal| !is_ignored(*signal)) {
         // SAFETY: the handler only stores into an atomic. Without SA_RESTART the calls it interrupts return.
         unsafe {
             let mut action: libc::sigaction = std::mem::zeroed();

@@ -1,6 +1,7 @@
 //! A running `metaq` and what it says.
 
 use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{channel, Receiver, Sender};
 use std::time::Duration;
@@ -14,7 +15,21 @@ pub fn metaq(args: &[&str]) -> Command {
     command.args(args).env_remove("NAMESRV_ADDR").env_remove("METAQ_LOG").env("NO_COLOR", "1").stdin(Stdio::null());
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
+    ignoring(&mut command, &[]);
     command
+}
+
+/// Has the command start with exactly these stop signals ignored, however the tests were started.
+fn ignoring(command: &mut Command, ignored: &'static [i32]) {
+    let set = move || {
+        for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGTERM] {
+            // SAFETY: a call without pointers.
+            unsafe { libc::signal(signal, if ignored.contains(&signal) { libc::SIG_IGN } else { libc::SIG_DFL }) };
+        }
+        Ok(())
+    };
+    // SAFETY: between fork and exec only `signal` is called, which is async-signal-safe.
+    unsafe { command.pre_exec(set) };
 }
 
 /// Runs a command to its end.
@@ -52,6 +67,13 @@ impl Ended {
 impl Process {
     pub fn start(args: &[&str]) -> Process {
         Process::spawn(metaq(args))
+    }
+
+    /// Starts it with signals ignored, as `nohup` does with SIGHUP.
+    pub fn start_ignoring(signals: &'static [i32], args: &[&str]) -> Process {
+        let mut command = metaq(args);
+        ignoring(&mut command, signals);
+        Process::spawn(command)
     }
 
     /// Starts it as a shell does that lets programs open `files` files at once, unless they ask for more.

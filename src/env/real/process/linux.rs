@@ -67,11 +67,15 @@ pub fn pin(process: u32, cpu: usize) -> io::Result<()> {
 
 /// Starts a process that is told to end when this one ends, whatever ends it.
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
-    // SAFETY: between fork and exec only this one system call is made, which takes no memory.
+    // SAFETY: between fork and exec only these two system calls are made, which take no memory.
     unsafe {
-        command.pre_exec(|| match libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM) {
-            0 => Ok(()),
-            _ => Err(io::Error::last_os_error()),
+        command.pre_exec(|| {
+            // SIGTERM has to reach the child even if this process ignores it.
+            libc::signal(libc::SIGTERM, libc::SIG_DFL);
+            match libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM) {
+                0 => Ok(()),
+                _ => Err(io::Error::last_os_error()),
+            }
         });
     }
     command.spawn()
