@@ -57,11 +57,12 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (promoted, ()) = join(promote(&mut cluster, slave), trouble).await;
     disk.repair();
     sometimes!(promoted.is_err(), "a promotion failed");
-    // Simulated machines are told their roles by the scenario; a real one goes by this file at its next start.
-    let settings =
-        SettingsFile::read_if_there(&*world.env(slave.node).disk, &Path::new(STORE).join("config/broker.properties"));
-    if settings.is_ok_and(|text| text.contains("brokerId=0")) != promoted.is_ok() {
-        return Err(Violation::new("a broker has one master", format!("the slave's settings contradict {promoted:?}")));
+    // Either file makes a master of it at its next start: the promotion's record has to, and the settings may.
+    let (files, config) = (world.env(slave.node).disk, Path::new(STORE).join("config"));
+    let settings = SettingsFile::read_if_there(&*files, &config.join("broker.properties"));
+    let says_master = settings.is_ok_and(|text| text.contains("brokerId=0"));
+    if files.exists(&config.join("promotion.json")) != promoted.is_ok() || (says_master && promoted.is_err()) {
+        return Err(Violation::new("a broker has one master", format!("the slave's files contradict {promoted:?}")));
     }
     if random.chance(500) {
         world.power_cut(slave.node);

@@ -6,4 +6,5 @@ pub mod ha;
 pub mod log_writer;
 pub mod nameserver;
 pub mod net;
+pub(crate) mod overrides;
 pub mod settings_file;

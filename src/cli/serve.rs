@@ -13,6 +13,7 @@ use futures::future::LocalBoxFuture;
 use super::console::{say, tell};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
+use crate::actors::broker::identity::OwnHosts;
 use crate::actors::broker::replica_group::KnownGroup;
 use crate::actors::broker::BrokerHandle;
 use crate::actors::nameserver::NameServerHandle;
@@ -131,7 +132,6 @@ fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -
     let mut settings = settings::member(config, &data, &args.set)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
-    resolve_own_names(config)?;
     config.listen_port = member_port(address, id)?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
@@ -240,13 +240,16 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
     if args.listen.is_some() && config.broker_ip1.is_empty() && !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    resolve_own_names(config)?;
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
         let env = real::env();
         let nameservers = settings.config.namesrv_addr.clone();
         let (root, is_new) = store_of(&settings.config);
+        let mut address = address;
+        if listen.is_none() && address.is_ipv4() && address.ip().is_unspecified() {
+            address.set_ip(OwnHosts::resolve(&env, &settings.config).await?.wildcard(&env));
+        }
         let broker = BrokerHandle::start_with(&env, settings, address).await?;
         print_broker(&broker);
         settings::announce_store(&root, is_new);
@@ -285,7 +288,7 @@ fn print_broker(broker: &BrokerHandle) {
         Some(address) => format!(" (old clients: {address})"),
         None => String::new(),
     };
-    say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.advertised());
+    say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.shared().route_address());
 }
 
 fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
@@ -332,19 +335,6 @@ fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
     let found = (host.trim_matches(['[', ']']), port).to_socket_addrs().ok();
     let unknown = || format!("bindAddress `{host}` is no IP address, and no host name that can be found");
     found.and_then(|all| all.min_by_key(SocketAddr::is_ipv6)).with_context(unknown)
-}
-
-/// Records and message ids hold the broker's address as numbers, so a host name is looked up here, once. IPv4 goes first:
-/// that is what a broker listens on unless it is told otherwise.
-fn resolve_own_names(config: &mut BrokerConfig) -> Result<()> {
-    for (key, host) in [("brokerIP1", &mut config.broker_ip1), ("brokerIP2", &mut config.broker_ip2)] {
-        if !host.is_empty() {
-            let found = (host.as_str(), 0).to_socket_addrs().ok().and_then(|all| all.min_by_key(SocketAddr::is_ipv6));
-            let unknown = || format!("{key} `{host}` is no IP address, and no host name that can be found");
-            *host = found.with_context(unknown)?.ip().to_string();
-        }
-    }
-    Ok(())
 }
 
 /// ` -n …`, where tools would look elsewhere for the NameServer.

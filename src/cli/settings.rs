@@ -13,8 +13,10 @@ use self::layers::Layers;
 use self::places::absolute;
 use super::console::tell;
 use super::{BrokerArgs, NameserverArgs, UsageError};
+use crate::actors::overrides::Overrides;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::nameserver::NameServerSettings;
+use crate::env::real;
 
 pub(super) use self::given::Given;
 pub(super) use self::places::{announce_store, holds_store};
@@ -37,6 +39,7 @@ pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
     if args.config.is_none() {
         layers.saved(&saved_path(&settings, &sets))?;
     }
+    layers.overrides(&Overrides::of_broker(&real::env().disk, &root))?;
     if let Some(path) = &args.config {
         settings.config.broker_config_path = path.display().to_string();
         layers.remove("brokerConfigPath");
@@ -71,6 +74,7 @@ pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Re
     let mut settings = in_store(defaults, sets.last(STORE).map_or(data, Path::new));
     let mut layers = Layers::default();
     layers.saved(&saved_path(&settings, &sets))?;
+    layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;
     layers.remove(STORE);
     layers.extend(sets);
     layers.apply(|key, value| settings.set(key, value))?;
@@ -109,6 +113,7 @@ pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSett
         layers
             .saved(&data.join(sets.last("configStorePath").map_or(settings.config_store_path.as_path(), Path::new)))?;
     }
+    layers.overrides(&Overrides::of_nameserver(&real::env().disk, &data))?;
     layers.extend(sets);
     layers.apply(|key, value| settings.set(key, value))?;
     settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));
@@ -120,6 +125,7 @@ pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSett
 pub(super) fn nameserver_in(data: &Path) -> Result<NameServerSettings> {
     let (mut settings, mut layers) = (NameServerSettings::default(), Layers::default());
     layers.saved(&data.join(&settings.config_store_path))?;
+    layers.overrides(&Overrides::of_nameserver(&real::env().disk, data))?;
     layers.apply(|key, value| settings.set(key, value))?;
     Ok(settings)
 }

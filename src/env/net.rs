@@ -25,6 +25,12 @@ pub trait Net: Send + Sync + 'static {
         String::new()
     }
 
+    /// The IP addresses of a host name. By default no name is known.
+    fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
+        let _ = host;
+        Box::pin(async { Err(io::ErrorKind::NotFound.into()) })
+    }
+
     /// Connects to `host:port`, an address or a name. It may wait for minutes if nobody answers: bound it by a time-out.
     fn connect<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>>;
 }

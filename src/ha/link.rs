@@ -134,8 +134,14 @@ impl Link {
 
     /// Sends so many bytes of the log a second at most.
     pub fn with_pace(mut self, per_second: Option<u64>) -> Link {
-        self.pace.per_second = per_second.map(|per_second| per_second.max(1_000));
+        self.set_limits(self.batch_max, per_second);
         self
+    }
+
+    /// Changes the size of parts and the pace, see [`Link::new`] and [`Link::with_pace`].
+    pub(crate) fn set_limits(&mut self, batch_max: u32, per_second: Option<u64>) {
+        self.batch_max = batch_max.max(1);
+        self.pace.per_second = per_second.map(|per_second| per_second.max(1_000));
     }
 
     /// With these planted bugs.

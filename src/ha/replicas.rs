@@ -70,6 +70,11 @@ impl Replicas {
         self.needed = needed;
     }
 
+    /// From now on a slave that lacks more bytes than this is not in sync.
+    pub(crate) fn set_gap_max(&mut self, gap_max: u64) {
+        self.gap_max = gap_max;
+    }
+
     /// A slave has connected, by the connection of this number. Learners do not count.
     pub fn on_connected(&mut self, id: SlaveId, connection: u64, address: String, counts: bool, now: Millis) {
         let slave = Slave { connection, address, acked: None, heard: now, caught_up: now, counts };

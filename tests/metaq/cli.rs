@@ -187,7 +187,7 @@ fn a_broker_starts_with_a_host_name_and_without_an_idle_limit() {
     let mut args = vec!["broker", "--data", text(directory.path()), "--listen", "127.0.0.1:0"];
     args.extend(["--set", "brokerIP1=localhost", "--set", "serverChannelMaxIdleTimeSeconds=0"]);
     let mut broker = Process::start(&args);
-    assert!(broker.line("broker").contains("clients are told 127.0.0.1:"));
+    assert!(broker.line("broker").contains("clients are told localhost:"));
     broker.line("ready");
     broker.signal(libc::SIGTERM);
     let ended = broker.ended();

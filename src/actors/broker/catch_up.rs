@@ -89,7 +89,7 @@ async fn superseded(shared: &Shared) -> bool {
     false
 }
 
-async fn standing_of(shared: &Shared, other: &str) -> Option<Standing> {
+pub(super) async fn standing_of(shared: &Shared, other: &str) -> Option<Standing> {
     let answer = ask(shared, other, Command::request(own_request::GET_STANDING), LIMIT).await?;
     Standing::decode(&answer.ext_fields().ok()?).ok()
 }
@@ -147,7 +147,7 @@ pub async fn lineage_of_master(env: &Env, config: &BrokerConfig) -> Option<Linea
 
 /// The addresses of all other brokers of this one's name that NameServers know.
 pub async fn all_others(shared: &Shared) -> BTreeSet<String> {
-    let own = shared.advertised.to_string();
+    let own = shared.route_address();
     members(shared).await.into_iter().map(|(_, address)| address).filter(|address| *address != own).collect()
 }
 

@@ -1,10 +1,11 @@
 //! Who a broker is to others: its role and its addresses.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use anyhow::{Context, Result};
 
 use super::replication::is_slave;
+use super::shared::Shared;
 use crate::broker::role::Role;
 use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::env::Env;
@@ -24,17 +25,89 @@ pub(super) fn role_of(config: &mut BrokerConfig) -> Role {
     Role::master()
 }
 
-/// The address clients dial: `brokerIP1` or this machine's own, never a wildcard.
-pub(super) fn advertised(env: &Env, config: &BrokerConfig, address: SocketAddr) -> Result<SocketAddr> {
-    let ip: IpAddr = if !config.broker_ip1.is_empty() {
-        config.broker_ip1.parse().with_context(|| format!("brokerIP1 `{}` is no IP address", config.broker_ip1))?
-    } else if !address.ip().is_unspecified() {
-        address.ip()
-    } else {
-        env.net.own_address()
+/// The IP addresses of `brokerIP1` and `brokerIP2`, where they are set. Records and message ids hold numbers, so a host name is
+/// looked up once, at the start.
+pub(crate) struct OwnHosts {
+    for_clients: Option<IpAddr>,
+    for_slaves: Option<IpAddr>,
+}
+
+impl OwnHosts {
+    pub(crate) async fn resolve(env: &Env, config: &BrokerConfig) -> Result<OwnHosts> {
+        Ok(OwnHosts {
+            for_clients: resolve(env, "brokerIP1", &config.broker_ip1, "clients").await?,
+            for_slaves: resolve(env, "brokerIP2", &config.broker_ip2, "slaves").await?,
+        })
+    }
+
+    /// Where a broker listens that is given no address: on `[::]`, which serves both families, if it advertises IPv6.
+    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line chooses an address"))]
+    pub(crate) fn wildcard(&self, env: &Env) -> IpAddr {
+        let for_clients = self.for_clients.unwrap_or_else(|| env.net.own_address());
+        match for_clients.is_ipv6() || self.for_slaves.is_some_and(|ip| ip.is_ipv6()) {
+            true => Ipv6Addr::UNSPECIFIED.into(),
+            false => Ipv4Addr::UNSPECIFIED.into(),
+        }
+    }
+
+    /// The address clients dial of a broker that listens on `address`: `brokerIP1` or this machine's own, never a wildcard.
+    pub(super) fn advertised(&self, env: &Env, address: SocketAddr) -> SocketAddr {
+        let ip = self.for_clients.unwrap_or_else(|| match address.ip() {
+            ip if !ip.is_unspecified() => ip.to_canonical(),
+            IpAddr::V4(_) if env.net.own_address().is_ipv6() => {
+                tracing::warn!("this machine has no IPv4 address but loopback: listen on [::] to be reached by others");
+                Ipv4Addr::LOCALHOST.into()
+            }
+            _ => env.net.own_address(),
+        });
+        SocketAddr::new(ip, address.port())
+    }
+
+    /// The address slaves dial: `brokerIP2`, else the one clients dial, and the port for slaves, which is `taken` if it is open.
+    pub(super) fn ha_address(&self, config: &BrokerConfig, advertised: SocketAddr, taken: Option<u16>) -> SocketAddr {
+        SocketAddr::new(
+            self.for_slaves.unwrap_or(advertised.ip()),
+            taken.unwrap_or_else(|| ha_port(config, advertised)),
+        )
+    }
+}
+
+/// `None` if the setting is empty. Of a name's addresses, IPv4 goes first.
+async fn resolve(env: &Env, key: &str, host: &str, who: &str) -> Result<Option<IpAddr>> {
+    if host.is_empty() {
+        return Ok(None);
+    }
+    let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
+    let found = match bare.parse() {
+        Ok(ip) => Some(ip),
+        Err(_) => env.net.resolve(host).await.unwrap_or_default().into_iter().min_by_key(IpAddr::is_ipv6),
     };
-    anyhow::ensure!(!ip.is_unspecified(), "brokerIP1 {ip} is a wildcard: clients cannot dial it");
-    Ok(SocketAddr::new(ip, address.port()))
+    let ip = found.with_context(|| format!("{key} `{host}` is no IP address, and no host name that can be found"))?;
+    anyhow::ensure!(!ip.to_canonical().is_unspecified(), "{key} {ip} is a wildcard: {who} cannot dial it");
+    Ok(Some(ip.to_canonical()))
+}
+
+/// `host:port` as others are told it. A name stays a name: it may lead elsewhere from outside a container. Without a `host`,
+/// the IP address stands in.
+pub(super) fn as_written(host: &str, resolved: SocketAddr) -> String {
+    match host {
+        "" => resolved.to_string(),
+        host if host.parse::<Ipv6Addr>().is_ok() => format!("[{host}]:{}", resolved.port()),
+        host => format!("{host}:{}", resolved.port()),
+    }
+}
+
+impl Shared {
+    /// This broker's address in routes, by which other members know it too.
+    pub(crate) fn route_address(&self) -> String {
+        as_written(&self.settings().config.broker_ip1, self.advertised)
+    }
+
+    /// The address that slaves are told to replicate from.
+    pub(crate) fn route_ha_address(&self) -> String {
+        let config = &self.settings().config;
+        as_written(if config.broker_ip2.is_empty() { &config.broker_ip1 } else { &config.broker_ip2 }, self.ha_address)
+    }
 }
 
 /// The port for slaves of a broker that clients reach at `address`.
@@ -43,15 +116,4 @@ pub(super) fn ha_port(config: &BrokerConfig, address: SocketAddr) -> u16 {
         0 => address.port().wrapping_add(1),
         port => port,
     }
-}
-
-/// The address slaves dial: `brokerIP2`, else the one clients dial, and the port for slaves, which is `taken` if it is open.
-pub(super) fn ha_address(config: &BrokerConfig, advertised: SocketAddr, taken: Option<u16>) -> Result<SocketAddr> {
-    let ip = match config.broker_ip2.as_str() {
-        "" => advertised.ip(),
-        ip => ip.parse().with_context(|| format!("brokerIP2 `{ip}` is no IP address"))?,
-    };
-    anyhow::ensure!(!ip.is_unspecified(), "brokerIP2 {ip} is a wildcard: slaves cannot dial it");
-    let port = taken.unwrap_or_else(|| ha_port(config, advertised));
-    Ok(SocketAddr::new(ip, port))
 }

@@ -11,7 +11,7 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::options::{group_rules, memory_window, topic_rules};
+use super::reconfigure;
 use super::registrar::RegistrarMessage;
 use super::saved::Saved;
 use super::shared::Shared;
@@ -186,7 +186,7 @@ impl Actor for Keeper {
                 save_offsets_later(&myself, &state.arguments.shared);
             }
             KeeperMessage::UpdateSettings { text, done } => {
-                let updated = state.update_settings(&text).await;
+                let updated = reconfigure::update(&state.arguments.shared, &state.arguments.settings, &text).await;
                 let _ = done.send(updated);
             }
             KeeperMessage::Scan => state.scan().await,
@@ -245,26 +245,6 @@ impl State {
             select(heard, limit).await;
             let _ = done.send(result);
         });
-    }
-
-    /// All changes or none; saved first, so that none is lost which was answered.
-    async fn update_settings(&mut self, text: &str) -> Result<Update, SettingsError> {
-        let shared = &self.arguments.shared;
-        let current = shared.settings();
-        let mut stored = shared.stored_settings();
-        let update = stored.update(text)?;
-        self.arguments.settings.save(&update.changes).await.map_err(SettingsError::NotSaved)?;
-        shared.set_stored_settings(stored);
-        shared.topics().set_rules(topic_rules(&shared.settings().config));
-        shared.groups().set_rules(group_rules(&shared.settings().config));
-        shared.set_retention();
-        shared.store.set_memory_window(memory_window(&shared.settings().config, &shared.env));
-        if shared.settings().config.route_permission() != current.config.route_permission() {
-            let mut effects = Vec::new();
-            shared.topics().changed(shared.wall(), &mut effects);
-            shared.carry_out(effects);
-        }
-        Ok(update)
     }
 
     async fn carry_out(&mut self, gathered: &mut [Asked]) {

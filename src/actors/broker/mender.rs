@@ -160,7 +160,7 @@ pub async fn mend_at_start(env: &Env, config: &BrokerConfig, own: SocketAddr, op
     if damaged.is_empty() || env.canary(Canary::DamageSkipped) {
         return false;
     }
-    let own = own.to_string();
+    let own = super::identity::as_written(&config.broker_ip1, own);
     let others = catch_up::members_of(env, config).await.into_iter().map(|(_, address)| address);
     let mut others = Others::at(others.filter(|address| *address != own));
     let mut mended = false;

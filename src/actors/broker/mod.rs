@@ -20,7 +20,7 @@ pub mod due;
 pub mod errors;
 pub mod handlers;
 pub mod housekeeper;
-mod identity;
+pub(crate) mod identity;
 pub mod keeper;
 mod mender;
 pub mod metadata_sync;
@@ -30,6 +30,8 @@ mod options;
 mod parked;
 mod pull;
 pub mod promotion;
+mod promotion_record;
+mod reconfigure;
 pub mod registrar;
 pub mod replica_group;
 pub mod replication;
@@ -53,12 +55,13 @@ use tokio::sync::{oneshot, watch};
 
 use self::delay::{DelayActor, DelayArguments, DelayMessage};
 use self::housekeeper::{Housekeeper, HousekeeperArguments, HousekeeperMessage};
-use self::identity::{advertised, ha_address, role_of};
+use self::identity::{as_written, role_of, OwnHosts};
 use self::keeper::{Keeper, KeeperArguments, KeeperMessage};
 use self::mender::Mender;
 use self::metadata_sync::{MetadataSync, MetadataSyncArguments};
 use self::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
 use self::promotion::{PromotionActor, PromotionArguments};
+use self::promotion_record::{resume_role, PromotionRecord};
 use self::registrar::{Registrar, RegistrarMessage};
 use self::replication::{Replication, RunningReplication};
 use self::saved::Saved;
@@ -113,7 +116,7 @@ impl BrokerHandle {
         let BrokerSettings { mut config, mut extra } = settings;
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         config.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
-        let role = role_of(&mut config);
+        let hosts = OwnHosts::resolve(env, &config).await?;
         if config.broker_name.is_empty() {
             config.broker_name = match env.net.own_name() {
                 name if name.is_empty() => "broker-a".to_owned(),
@@ -125,8 +128,14 @@ impl BrokerHandle {
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
         let modules = modules::load(&*env.disk, &config.filter_modules_dir)?;
-        let advertised = advertised(env, &config, address)?;
+        let advertised = hosts.advertised(env, address);
+        let own = as_written(&config.broker_ip1, advertised);
+        resume_role(env, &mut config, &own).await;
+        let role = role_of(&mut config);
         let (tables, Opened { store, mut writer, dispatcher, .. }) = opening::open(env, &config, advertised).await?;
+        if role.is_slave() {
+            PromotionRecord::of(env, &config).remove().await?;
+        }
         let ((topics_file, topics), (groups_file, groups)) = (tables.topics, tables.groups);
         let ((offsets_file, offsets), (delays_file, delays)) = (tables.offsets, tables.delays);
         let (locks_file, locks) = tables.locks;
@@ -155,7 +164,7 @@ impl BrokerHandle {
             store,
             writer,
             advertised,
-            ha_address: ha_address(&config, advertised, replication.port())?,
+            ha_address: hosts.ha_address(&config, advertised, replication.port()),
             ha: replication.ha.clone(),
             replica: replication.replica.clone(),
             topics: TopicTable::new(topic_rules(&config), &boot_options(&config), topics, wall, &mut effects)
@@ -216,7 +225,7 @@ impl BrokerHandle {
         self.listener.address()
     }
 
-    /// The address clients are told.
+    /// The address clients are told, with a host name resolved.
     pub fn advertised(&self) -> SocketAddr {
         self.shared.advertised
     }

@@ -13,6 +13,7 @@ use super::catch_up;
 use super::delay::{self, DelayMessage};
 use super::metadata_sync::MetadataSyncMessage;
 use super::opening::sent_lately;
+use super::promotion_record::{PromotionRecord, SavedRole};
 use super::registrar::RegistrarMessage;
 use super::shared::Shared;
 use super::timer::TimerMessage;
@@ -28,6 +29,9 @@ use crate::store::epoch::{Epochs, Lineage};
 
 /// How long another slave may take to leave the old master: it may be about to connect to it.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);
+
+/// The field of LEAVE_MASTER that holds the state version of the master to be left, as far as the one who asks knows it.
+pub(super) const KNOWN_STATE_VERSION: &str = "stateVersion";
 
 /// How long an old master is waited for that is told that it is none any more.
 const TELL_LIMIT: Duration = Duration::from_secs(1);
@@ -194,7 +198,7 @@ impl PromotionArguments {
     async fn ask_others(&self, despite: bool) -> Result<BTreeSet<u64>, String> {
         let shared = &self.shared;
         let mut others = catch_up::all_slaves(shared).await;
-        others.remove(&shared.advertised.to_string());
+        others.remove(&shared.route_address());
         let answers = join_all(others.keys().map(|other| leave_master(shared, other))).await;
         let own = shared.ha.epochs().up_to(shared.store.end());
         let (mut heard, mut doubts) = (BTreeSet::from([shared.role.broker_id()]), Vec::new());
@@ -230,7 +234,7 @@ impl PromotionArguments {
             return true;
         }
         let state_version = shared.topics().version().state_version;
-        let header = Supersede { state_version, address: shared.advertised.to_string().into() };
+        let header = Supersede { state_version, address: shared.route_address().into() };
         let told =
             catch_up::ask(shared, address, Command::request(own_request::SUPERSEDE).with_ext(&header), TELL_LIMIT);
         let late = shared.env.clock.sleep(TELL_LIMIT);
@@ -281,13 +285,16 @@ impl PromotionArguments {
         self.shared.locks().on_promoted(self.shared.now());
         self.shared.carry_out_now(vec![Effect::PersistLocks]).await?;
         let (shared, nodes_needed) = (&self.shared, self.nodes_needed());
-        let role = match nodes_needed {
-            1 => "ASYNC_MASTER".to_owned(),
-            needed => format!("SYNC_MASTER\ninSyncReplicas={needed}"),
-        };
-        let updated = shared.update_settings(format!("brokerRole={role}\nbrokerId={MASTER_ID}\n")).await?;
-        updated.map_err(|error| error.to_string())?;
         let (promoted_id, state_version) = (shared.role.broker_id(), shared.topics().version().state_version);
+        let record = PromotionRecord::of(&shared.env, &shared.settings().config);
+        // A fenced master has id 0 already; its settings may still name the id that it had before.
+        let former_id = record.read().filter(|_| promoted_id == MASTER_ID).map_or(promoted_id, |was| was.former_id);
+        let role = SavedRole::new(former_id, state_version, nodes_needed);
+        record.write(&role).await?;
+        // The record decides. The settings follow it as far as they can be written.
+        if let Ok(Err(error)) = shared.update_settings(role.settings()).await {
+            tracing::warn!(%error, "the settings do not show that this broker is the master");
+        }
         let group = ReplicaGroup { nodes_needed, promoted_id, slaves, state_version };
         shared.replica_group.change(|own| *own = group).await;
         Ok(())
@@ -323,7 +330,9 @@ impl PromotionArguments {
 
 /// Has another slave leave the old master, and gives its log as it stays.
 async fn leave_master(shared: &Shared, other: &str) -> Option<Lineage> {
-    let answer = catch_up::ask(shared, other, Command::request(own_request::LEAVE_MASTER), LEAVE_LIMIT).await?;
+    let known = shared.replica_group.get().state_version.to_string();
+    let command = Command::request(own_request::LEAVE_MASTER).with(KNOWN_STATE_VERSION, &known);
+    let answer = catch_up::ask(shared, other, command, LEAVE_LIMIT).await?;
     let end = LeaveMasterResponse::decode(&answer.ext_fields().ok()?).ok()?.end;
     Some(Epochs::decode(&answer.body).unwrap_or_default().up_to(PhysicalOffset(end.try_into().ok()?)))
 }

@@ -6,7 +6,10 @@
 //! A change is told by itself, as RocketMQ's brokers do: with thousands of topics the whole table costs more than all
 //! the rest of making one. The whole table goes to a NameServer at first, every 30 s, under a new broker id, when a topic was
 //! deleted, when too much changed, and after anything went wrong; it repairs whatever a NameServer has missed.
+//!
+//! The list of NameServers follows `namesrvAddr` as requests change it.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -15,9 +18,12 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
+use super::catch_up::standing_of;
+use super::options::boot_options;
 use super::shared::Shared;
 use crate::actors::net::{connect, ConnectionHandle, Output, OwnedConnection, Service};
 use crate::broker::role::MASTER_ID;
+use crate::broker::topics::hide_switched_off;
 use crate::env::{LogLimit, Millis};
 use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
 use crate::proto::body::small::KvTable;
@@ -36,6 +42,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// A slave that no NameServer names a master asks again after this: the master may be about to come.
 const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(2);
 
+/// How often a master that this slave has left is asked at most whether it was promoted anew.
+const ASK_SHUNNED_EVERY_MS: i64 = 500;
+
 /// How often the same is said about another broker of this one's name.
 const SAY_EVERY: Duration = Duration::from_secs(300);
 
@@ -52,11 +61,11 @@ pub enum RegistrarMessage {
     Retry,
     /// A slave's master is gone, or another one has come: ask who is the master now.
     LookForMaster,
-    /// A promotion was given up: follow the master as before.
+    /// A promotion was given up, or has made the master that was left a new one: follow whom the NameServers name.
     FollowAgain,
     /// A registration has ended.
     Registered {
-        /// Which NameServer.
+        /// Which NameServer: its number, which no later one gets.
         index: usize,
         /// Up to which change it was told.
         change: u64,
@@ -79,6 +88,8 @@ struct ToldTopics {
     broker_id: u64,
     /// With these bits of their permissions.
     permission: i32,
+    /// With the template for new topics, or without.
+    auto_create: bool,
 }
 
 /// A registration that a NameServer has taken.
@@ -105,7 +116,10 @@ pub struct Registrar;
 #[doc(hidden)]
 pub struct State {
     shared: Arc<Shared>,
-    nameservers: Vec<NameServer>,
+    /// By number.
+    nameservers: BTreeMap<usize, NameServer>,
+    /// NameServers that were listed so far.
+    listed: usize,
     period: Duration,
     /// Changes so far.
     change: u64,
@@ -119,8 +133,11 @@ pub struct State {
     look_armed: bool,
     /// A `Retry` is on its way.
     retry_armed: bool,
+    /// When the master that this slave has left may be asked again whether it was promoted anew.
+    ask_shunned_at: Millis,
 }
 
+#[derive(Default)]
 struct NameServer {
     address: String,
     /// What it took last, if the connection still works.
@@ -163,22 +180,11 @@ impl Actor for Registrar {
     ) -> Result<Self::State, ActorProcessingErr> {
         let settings = shared.settings();
         let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
-        let nameservers = settings.config.name_servers().map(|address| NameServer {
-            address: address.to_owned(),
-            accepted: None,
-            given_up: None,
-            whole: true,
-            told: 0,
-            busy: false,
-            again: false,
-            failing: false,
-            master: None,
-        });
-        let nameservers = nameservers.collect();
         myself.send_interval(period, || RegistrarMessage::Tick);
         Ok(State {
             shared,
-            nameservers,
+            nameservers: BTreeMap::new(),
+            listed: 0,
             period,
             change: 0,
             waiting: Vec::new(),
@@ -186,6 +192,7 @@ impl Actor for Registrar {
             followed: None,
             look_armed: false,
             retry_armed: false,
+            ask_shunned_at: Millis(i64::MIN),
         })
     }
 
@@ -202,16 +209,15 @@ impl Actor for Registrar {
                 state.register_all(&myself);
             }
             RegistrarMessage::Tick => {
-                state.nameservers.iter_mut().for_each(|nameserver| nameserver.whole = true);
+                state.nameservers.values_mut().for_each(|nameserver| nameserver.whole = true);
                 state.said.on_tick(state.shared.now());
                 state.register_all(&myself);
             }
             RegistrarMessage::Retry => {
                 state.retry_armed = false;
-                for index in 0..state.nameservers.len() {
-                    if state.nameservers[index].failing && !state.nameservers[index].busy {
-                        state.register(&myself, index);
-                    }
+                let due = state.nameservers.iter().filter(|(_, nameserver)| nameserver.failing && !nameserver.busy);
+                for index in due.map(|(index, _)| *index).collect::<Vec<_>>() {
+                    state.register(&myself, index);
                 }
             }
             RegistrarMessage::LookForMaster => {
@@ -225,10 +231,14 @@ impl Actor for Registrar {
                 state.followed = None;
                 state.follow();
             }
-            RegistrarMessage::Registered { index, change, outcome } => {
-                let accepted = state.nameservers[index].on_outcome(outcome);
-                state.registered(&myself, index, change, accepted);
-            }
+            RegistrarMessage::Registered { index, change, outcome } => match state.nameservers.get_mut(&index) {
+                Some(nameserver) => {
+                    let accepted = nameserver.on_outcome(outcome);
+                    state.registered(&myself, index, change, accepted);
+                }
+                // It left the list while this registration was under way.
+                None => state.leave(outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection))),
+            },
             RegistrarMessage::Unregister { reply } => {
                 state.unregister().await;
                 let _ = reply.send(());
@@ -240,15 +250,47 @@ impl Actor for Registrar {
 
 impl State {
     fn register_all(&mut self, myself: &ActorRef<RegistrarMessage>) {
-        for index in 0..self.nameservers.len() {
+        self.update_list();
+        for index in self.nameservers.keys().copied().collect::<Vec<_>>() {
             self.register(myself, index);
         }
         self.answer_told();
     }
 
+    /// Makes the list that of the settings. As in RocketMQ, an empty `namesrvAddr` takes the broker out of no routes.
+    fn update_list(&mut self) {
+        let settings = self.shared.settings();
+        if settings.config.name_servers().next().is_none() {
+            return;
+        }
+        let is_gone = |nameserver: &NameServer| settings.config.name_servers().all(|it| it != nameserver.address);
+        let gone: Vec<usize> = self.nameservers.iter().filter(|(_, it)| is_gone(it)).map(|(index, _)| *index).collect();
+        for index in gone {
+            let Some(nameserver) = self.nameservers.remove(&index) else { continue };
+            tracing::info!(nameserver = nameserver.address, "unregistering: namesrvAddr no longer lists it");
+            self.leave(nameserver.accepted.map(|accepted| accepted.connection));
+        }
+        for address in settings.config.name_servers() {
+            if self.nameservers.values().all(|nameserver| nameserver.address != address) {
+                let new = NameServer { address: address.to_owned(), whole: true, ..NameServer::default() };
+                self.nameservers.insert(self.listed, new);
+                self.listed += 1;
+            }
+        }
+    }
+
+    /// Unregisters over a connection and closes it. Nobody waits for that.
+    fn leave(&self, connection: Option<ConnectionHandle>) {
+        let Some(connection) = connection.map(OwnedConnection) else { return };
+        let (clock, goodbye) = (Arc::clone(&self.shared.env.clock), self.goodbye());
+        ractor::concurrency::spawn(async move {
+            let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
+        });
+    }
+
     /// Answers those whose change every NameServer was told of.
     fn answer_told(&mut self) {
-        let told = self.nameservers.iter().map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
+        let told = self.nameservers.values().map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
         for (_, done) in self.waiting.extract_if(.., |(change, _)| *change <= told) {
             let _ = done.send(());
         }
@@ -256,7 +298,7 @@ impl State {
 
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = Duration::from_millis(self.shared.settings().config.register_broker_timeout_ms).min(self.period);
-        let nameserver = &mut self.nameservers[index];
+        let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
         if self.shared.role.is_fenced() {
             nameserver.told = self.change;
@@ -296,7 +338,7 @@ impl State {
     ) {
         self.say_displaced(accepted.as_ref());
         self.say_outranked(accepted.as_ref());
-        let nameserver = &mut self.nameservers[index];
+        let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         nameserver.busy = false;
         nameserver.told = change;
         let failing = accepted.is_none();
@@ -327,6 +369,7 @@ impl State {
         }
         self.answer_told();
         self.follow();
+        self.ask_shunned(myself);
         let role = &self.shared.role;
         let alone = role.is_slave() && role.broker_id() != MASTER_ID && self.is_alone();
         if alone && !std::mem::replace(&mut self.look_armed, true) {
@@ -341,8 +384,8 @@ impl State {
             return;
         }
         // The last word of one that does not answer counts only if nobody answers.
-        let silent = self.nameservers.iter().all(|nameserver| nameserver.failing);
-        let heard = self.nameservers.iter().filter(|nameserver| silent || !nameserver.failing);
+        let silent = self.nameservers.values().all(|nameserver| nameserver.failing);
+        let heard = self.nameservers.values().filter(|nameserver| silent || !nameserver.failing);
         let mut named: Vec<&Master> = heard.filter_map(|nameserver| nameserver.master.as_ref()).collect();
         let registered = !named.is_empty();
         if let Some(shunned) = self.shared.shunned() {
@@ -358,6 +401,24 @@ impl State {
             self.shared.follow(&master);
             self.followed = Some(master);
         }
+    }
+
+    /// The address of the master that this slave has left may be that of the next one: a broker that came back as a slave and
+    /// was promoted again. NameServers name only addresses, so the broker is asked for its state version.
+    fn ask_shunned(&mut self, myself: &ActorRef<RegistrarMessage>) {
+        let is_named = |master: &Master| self.nameservers.values().any(|it| it.master.as_ref() == Some(master));
+        let now = self.shared.now();
+        let Some(master) = self.shared.shunned().filter(|it| is_named(it) && now >= self.ask_shunned_at) else {
+            return;
+        };
+        self.ask_shunned_at = now.plus(ASK_SHUNNED_EVERY_MS);
+        let (shared, myself) = (Arc::clone(&self.shared), myself.clone());
+        ractor::concurrency::spawn(async move {
+            let standing = standing_of(&shared, &master.address).await.filter(|standing| standing.is_master);
+            if standing.is_some_and(|standing| shared.end_shun(&master, standing.state_version)) {
+                let _ = myself.cast(RegistrarMessage::FollowAgain);
+            }
+        });
     }
 
     /// Whether this slave has nobody to follow.
@@ -390,16 +451,19 @@ impl State {
         }
     }
 
-    async fn unregister(&self) {
+    fn goodbye(&self) -> Command {
         let config = &self.shared.settings().config;
-        let goodbye = Command::request(request::UNREGISTER_BROKER).with_ext(&UnregisterBroker {
+        Command::request(request::UNREGISTER_BROKER).with_ext(&UnregisterBroker {
             broker_name: config.broker_name.as_str().into(),
-            broker_addr: self.shared.advertised.to_string().into(),
+            broker_addr: self.shared.route_address().into(),
             cluster_name: config.broker_cluster_name.as_str().into(),
             broker_id: self.shared.role.broker_id() as i64,
-        });
-        let clock = &*self.shared.env.clock;
-        let calls = self.nameservers.iter().filter_map(|nameserver| nameserver.accepted.as_ref()).map(|accepted| {
+        })
+    }
+
+    async fn unregister(&self) {
+        let (clock, goodbye) = (&*self.shared.env.clock, self.goodbye());
+        let calls = self.nameservers.values().filter_map(|nameserver| nameserver.accepted.as_ref()).map(|accepted| {
             // A NameServer that does not hear it notices the closed connection.
             accepted.connection.call(clock, goodbye.clone(), UNREGISTER_LIMIT)
         });
@@ -479,18 +543,20 @@ impl Service for Notices {
 }
 
 /// The request, and which topics are known after it: it brings those that changed since what was `told` under the same
-/// broker id and permission, if a registration can say that much, else all.
+/// broker id and settings, if a registration can say that much, else all.
 fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopics) {
     let settings = shared.settings();
     let (config, broker_id) = (&settings.config, shared.role.broker_id());
-    let permission = config.route_permission();
+    let (permission, auto_create) = (config.route_permission(), config.auto_create_topic_enable);
     let (mut topics, complete, changes) = {
         let table = shared.topics();
-        let told = told.filter(|told| (told.broker_id, told.permission) == (broker_id, permission));
+        let told = told
+            .filter(|told| (told.broker_id, told.permission, told.auto_create) == (broker_id, permission, auto_create));
         let changed = told.and_then(|told| table.changed_since(told.changes));
         let complete = changed.is_none();
         (changed.unwrap_or_else(|| table.snapshot()), complete, table.changes())
     };
+    hide_switched_off(&mut topics.topic_config_table, &boot_options(config));
     topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
     let version = topics.data_version;
     let body = RegisterBrokerBody::new(topics, version);
@@ -500,9 +566,9 @@ fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopi
     let command = Command::request(request::REGISTER_BROKER)
         .with_ext(&RegisterBroker {
             broker_name: config.broker_name.as_str().into(),
-            broker_addr: shared.advertised.to_string().into(),
+            broker_addr: shared.route_address().into(),
             cluster_name: config.broker_cluster_name.as_str().into(),
-            ha_server_addr: shared.ha_address.to_string().into(),
+            ha_server_addr: shared.route_ha_address().into(),
             broker_id: broker_id as i64,
             compressed,
             body_crc32: (crc32fast::hash(&body) & 0x7FFF_FFFF) as i32,
@@ -512,5 +578,5 @@ fn registration(shared: &Shared, told: Option<ToldTopics>) -> (Command, ToldTopi
         })
         .with_body(body);
     let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
-    (command, ToldTopics { changes, broker_id, permission })
+    (command, ToldTopics { changes, broker_id, permission, auto_create })
 }

@@ -24,6 +24,17 @@ pub fn is_slave(config: &BrokerConfig) -> bool {
     config.broker_role == BrokerRole::Slave
 }
 
+/// What the settings say about slaves that lag.
+pub(super) fn quorum_limits(config: &BrokerConfig) -> QuorumLimits {
+    QuorumLimits { gap_max: config.ha_max_gap_not_in_sync, in_sync_min: config.min_in_sync_replicas as usize }
+}
+
+/// What the settings say about sending the log to slaves.
+pub(super) fn ha_options(config: &BrokerConfig) -> HaOptions {
+    let bytes_per_second = config.ha_flow_control_enable.then_some(config.max_ha_transfer_byte_in_second);
+    HaOptions { batch_max: config.ha_transfer_batch_size, bytes_per_second }
+}
+
 /// What there is of replication before the log writer starts.
 pub struct Replication {
     /// What slaves have said.
@@ -61,9 +72,7 @@ impl Replication {
             }
         }
         writer.set_following(slave);
-        let limits =
-            QuorumLimits { gap_max: config.ha_max_gap_not_in_sync, in_sync_min: config.min_in_sync_replicas as usize };
-        let quorum = Quorum::new(env, Arc::clone(store), config.replicas_needed(), limits);
+        let quorum = Quorum::new(env, Arc::clone(store), config.replicas_needed(), quorum_limits(config));
         let signal = LogSignal::default();
         let ha = HaState::new(env, Arc::clone(store), file, quorum.clone(), signal.clone(), slave);
         Ok(Replication { quorum, signal, ha })
@@ -132,12 +141,7 @@ async fn listen(
     };
     match listener {
         Ok(listener) => {
-            let pace = config.max_ha_transfer_byte_in_second;
-            let options = HaOptions {
-                batch_max: config.ha_transfer_batch_size,
-                bytes_per_second: config.ha_flow_control_enable.then_some(pace),
-            };
-            let master = HaMasterHandle::start(ha.clone(), listener, options, root).await?;
+            let master = HaMasterHandle::start(ha.clone(), listener, ha_options(config), root).await?;
             Ok(Some(master))
         }
         Err(error) if config.ha_listen_port == 0 && config.broker_role != BrokerRole::SyncMaster => {

@@ -21,6 +21,7 @@ use super::keeper::{KeeperMessage, SettingsError};
 use super::metadata_sync::MetadataSyncMessage;
 use super::options::retention_policy;
 use super::promotion::{Promoted, PromotionMessage};
+use super::promotion_record::forget_role;
 use super::replica_group::KnownGroup;
 use super::timer::{TimerStatus, RECALLS_PER_SECOND_MAX};
 use super::transaction::{HalfMessages, TransactionMessage, TransactionRequest};
@@ -171,8 +172,8 @@ pub struct Shared {
     promotion: OnceLock<ActorRef<PromotionMessage>>,
     /// The master that this slave follows.
     followed: Mutex<Option<Master>>,
-    /// One that it does not follow until then.
-    shunned: Mutex<Option<(Master, Millis)>>,
+    /// One that it does not follow until then, with its state version.
+    shunned: Mutex<Option<(Master, Millis, i64)>>,
 }
 
 /// What [`Shared::new`] is made of.
@@ -329,7 +330,7 @@ impl Shared {
     /// `haMasterAddress` may say, until a promotion replaces the master that it was written for.
     pub fn follow(&self, master: &Master) {
         *lock(&self.followed) = Some(master.clone());
-        let replaced = lock(&self.shunned).as_ref().is_some_and(|(left, _)| left.address != master.address);
+        let replaced = lock(&self.shunned).as_ref().is_some_and(|(left, ..)| left.address != master.address);
         let leader = match self.settings().config.ha_master_address.as_str() {
             set if !set.is_empty() && !replaced => Leader { ha_address: set.to_owned(), address: None },
             _ => Leader { ha_address: master.ha_address.clone(), address: Some(master.address.clone()) },
@@ -344,11 +345,17 @@ impl Shared {
     /// Another slave is to become the master: the one followed now is left, and not followed again for [`SHUN_MS`], even if
     /// NameServers still name it. When this returns nothing of its log comes any more.
     pub async fn leave_master(&self) {
+        self.leave_master_as_of(0).await;
+    }
+
+    /// The same for a master of which the other slave knows `state_version`.
+    pub(crate) async fn leave_master_as_of(&self, state_version: i64) {
+        let state_version = state_version.max(self.replica_group.get().state_version);
         let until = self.now().plus(SHUN_MS);
         let left = lock(&self.followed).take();
         if let Some(master) = left {
             tracing::info!(master = master.address, "this slave leaves its master: another slave is to take its place");
-            *lock(&self.shunned) = Some((master, until));
+            *lock(&self.shunned) = Some((master, until, state_version));
         }
         self.replica.stop().await;
         self.carry_out(vec![Effect::Register]);
@@ -357,7 +364,15 @@ impl Shared {
     /// The master that is not to be followed at present.
     pub fn shunned(&self) -> Option<Master> {
         let shunned = lock(&self.shunned);
-        shunned.as_ref().filter(|(_, until)| self.now() < *until).map(|(master, _)| master.clone())
+        shunned.as_ref().filter(|(_, until, _)| self.now() < *until).map(|(master, ..)| master.clone())
+    }
+
+    /// The broker at `master` says that it is the master with `state_version`. If that is newer than that of the one that was
+    /// left there, it is another master and may be followed: `true`.
+    pub(crate) fn end_shun(&self, master: &Master, state_version: i64) -> bool {
+        let mut shunned = lock(&self.shunned);
+        let replaced = shunned.as_mut().filter(|(left, _, version)| left == master && state_version > *version);
+        replaced.map(|(_, until, _)| *until = Millis(i64::MIN)).is_some()
     }
 
     /// Another broker was promoted to be the master of this one's name: this one takes no messages any more, which nobody
@@ -365,6 +380,7 @@ impl Shared {
     pub fn superseded(&self, by: &str) -> bool {
         let fenced = self.role.fence();
         if fenced {
+            forget_role(&self.env, &self.settings().config);
             tracing::error!(
                 broker = self.settings().config.broker_name,
                 by,
@@ -376,7 +392,7 @@ impl Shared {
 
     /// The master that this slave follows, or followed last.
     pub fn followed(&self) -> Option<Master> {
-        let shunned = || lock(&self.shunned).as_ref().map(|(master, _)| master.clone());
+        let shunned = || lock(&self.shunned).as_ref().map(|(master, ..)| master.clone());
         lock(&self.followed).clone().or_else(shunned)
     }
 

@@ -1,6 +1,6 @@
 //! What slaves have said, shared by their sessions, the log writer, and whoever asks.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use ractor::ActorRef;
@@ -27,7 +27,9 @@ struct Inner {
     env: Env,
     store: Arc<Store>,
     replicas: Mutex<Replicas>,
-    limits: QuorumLimits,
+    /// The [`QuorumLimits`].
+    gap_max: AtomicU64,
+    in_sync_min: AtomicUsize,
     /// Sends wait for slaves.
     waits: AtomicBool,
     /// The log writer has been told and has not looked yet.
@@ -43,7 +45,8 @@ impl Quorum {
             env: env.clone(),
             store,
             replicas: Mutex::new(replicas),
-            limits,
+            gap_max: AtomicU64::new(limits.gap_max),
+            in_sync_min: AtomicUsize::new(limits.in_sync_min),
             waits: AtomicBool::new(needed > 1),
             told: AtomicBool::new(false),
             writer: OnceLock::new(),
@@ -70,7 +73,16 @@ impl Quorum {
     pub fn set_needed(&self, needed: usize) {
         self.replicas().set_needed(needed);
         self.0.waits.store(needed > 1, Ordering::Relaxed);
+        // A writer whose sends waited for nobody has not reset this.
+        self.0.told.store(false, Ordering::Release);
         self.look_again();
+    }
+
+    /// These limits hold from now on.
+    pub(crate) fn set_limits(&self, limits: QuorumLimits) {
+        self.replicas().set_gap_max(limits.gap_max);
+        self.0.gap_max.store(limits.gap_max, Ordering::Relaxed);
+        self.0.in_sync_min.store(limits.in_sync_min, Ordering::Relaxed);
     }
 
     /// Up to where enough nodes hold the log; `None` if too few are there.
@@ -101,7 +113,8 @@ impl Quorum {
             return None;
         }
         let (end, confirmed) = (self.0.store.end().0, self.0.store.confirmed().0);
-        let QuorumLimits { gap_max, in_sync_min } = self.0.limits;
+        let (gap_max, in_sync_min) =
+            (self.0.gap_max.load(Ordering::Relaxed), self.0.in_sync_min.load(Ordering::Relaxed));
         let reason = match self.in_sync() {
             in_sync if in_sync < in_sync_min => {
                 format!("in-sync replicas not enough: {in_sync}, and minInSyncReplicas is {in_sync_min}")

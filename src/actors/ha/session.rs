@@ -101,6 +101,9 @@ impl Session {
         }
         self.out.clear();
         self.written = 0;
+        if let Some(options) = self.ha.transfer() {
+            self.link.set_limits(options.batch_max, options.bytes_per_second);
+        }
         let epochs = self.ha.epochs();
         // One that comes again and again cannot take what is there.
         if let Some(begins) = self.link.begins_at().filter(|_| !std::mem::replace(&mut self.looked, true)) {

@@ -1,9 +1,9 @@
 //! What is known of replication at a broker, whatever its role.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use super::{LogSignal, Quorum};
+use super::{HaOptions, LogSignal, Quorum};
 use crate::env::Env;
 use crate::ha::replicas::SlaveView;
 use crate::ha::LogView;
@@ -63,6 +63,8 @@ struct Inner {
     epochs: Mutex<Arc<Epochs>>,
     file: futures::lock::Mutex<EpochFile>,
     following: Mutex<(Option<String>, FollowState, u64)>,
+    /// What requests have made of the options that the port for slaves was opened with.
+    transfer: OnceLock<Mutex<HaOptions>>,
 }
 
 impl HaState {
@@ -84,6 +86,7 @@ impl HaState {
             epochs: Mutex::new(Arc::new(file.epochs().clone())),
             file: futures::lock::Mutex::new(file),
             following: Mutex::default(),
+            transfer: OnceLock::new(),
         }))
     }
 
@@ -116,6 +119,16 @@ impl HaState {
     pub fn set_slave(&self, slave: bool) {
         self.0.is_slave.store(slave, Ordering::Release);
         self.0.signal.notify();
+    }
+
+    /// Slaves get the log by these options from now on, also those that are connected.
+    pub(crate) fn set_transfer(&self, options: HaOptions) {
+        *lock(self.0.transfer.get_or_init(|| Mutex::new(options))) = options;
+    }
+
+    /// What [`HaState::set_transfer`] was last given, if anything.
+    pub(super) fn transfer(&self) -> Option<HaOptions> {
+        self.0.transfer.get().map(|options| *lock(options))
     }
 
     /// The epochs as they were last saved.

@@ -70,7 +70,7 @@ impl State {
         };
         // A master that says nothing lets consumers read what there is.
         writer.set_confirm_limit(confirmed);
-        self.must_sync |= self.options.flush == FlushMode::Sync && writer.end() > before;
+        self.must_sync |= self.flush == FlushMode::Sync && writer.end() > before;
         let _ = reply.send(Replicated { rest: bytes, result });
         self.after_write(myself)
     }

@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 
 use super::following::{Change, Replicate, Replicated};
 use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
+use super::timing::Timing;
 use super::{lock, Arguments, LogMessage, LogWriterActor, LogWriterOptions};
 use crate::actors::broker::housekeeper::DispatchSignal;
 use crate::actors::ha::{LogSignal, Quorum};
@@ -41,6 +42,7 @@ impl Gathered {
 pub struct LogWriterHandle {
     actor: ActorRef<LogMessage>,
     gathered: Arc<Mutex<Vec<Gathered>>>,
+    timing: Arc<Timing>,
 }
 
 impl LogWriterHandle {
@@ -58,9 +60,17 @@ impl LogWriterHandle {
     ) -> anyhow::Result<Self> {
         let gathered = Arc::default();
         let (env, row) = (env.clone(), Arc::clone(&gathered));
-        let arguments = Arguments { env, writer, gathered: row, options, dispatch, quorum, signal };
+        let (flush, timing) = (options.flush, Arc::<Timing>::default());
+        timing.set(&options);
+        let arguments =
+            Arguments { env, writer, gathered: row, flush, timing: Arc::clone(&timing), dispatch, quorum, signal };
         let (actor, _) = Actor::spawn_linked(None, LogWriterActor, arguments, supervisor.get_cell()).await?;
-        Ok(LogWriterHandle { actor, gathered })
+        Ok(LogWriterHandle { actor, gathered, timing })
+    }
+
+    /// The writer goes by the durations of `options` from now on. Its flush mode stays.
+    pub(crate) fn set_timing(&self, options: &LogWriterOptions) {
+        self.timing.set(options);
     }
 
     /// Hands a batch over; with `wait` it is answered once it is as durable as the flush mode promises, else once it is

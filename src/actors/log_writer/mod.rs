@@ -8,6 +8,7 @@
 mod following;
 mod handle;
 mod reply;
+mod timing;
 mod waiting;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -30,6 +31,7 @@ use handle::Gathered;
 pub use handle::LogWriterHandle;
 use reply::Reply;
 pub use reply::{Appended, Durability, Inbox, Ticket};
+use timing::Timing;
 use waiting::Waiting;
 
 /// What the log writer is told.
@@ -103,7 +105,8 @@ struct Arguments {
     env: Env,
     writer: LogWriter,
     gathered: Arc<Mutex<Vec<Gathered>>>,
-    options: LogWriterOptions,
+    flush: FlushMode,
+    timing: Arc<Timing>,
     dispatch: DispatchSignal,
     quorum: Quorum,
     signal: LogSignal,
@@ -116,7 +119,8 @@ struct State {
     env: Env,
     /// `None` once the store is closed.
     writer: Option<LogWriter>,
-    options: LogWriterOptions,
+    flush: FlushMode,
+    timing: Arc<Timing>,
     dispatch: DispatchSignal,
     /// Shared with the handles: batches in the order they came.
     gathered: Arc<Mutex<Vec<Gathered>>>,
@@ -158,14 +162,15 @@ impl Actor for LogWriterActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, writer, gathered, options, dispatch, quorum, signal } = arguments;
+        let Arguments { env, writer, gathered, flush, timing, dispatch, quorum, signal } = arguments;
         quorum.set_writer(myself.clone());
         // The first segment is prepared before the first send comes.
         myself.cast(LogMessage::Maintain)?;
         Ok(State {
             env,
             writer: Some(writer),
-            options,
+            flush,
+            timing,
             dispatch,
             gathered,
             writing: Vec::new(),
@@ -249,7 +254,7 @@ impl State {
         while let Some(first) = rest.next() {
             // Through the mapping one write is as good as another.
             let joins = |bytes: usize, next: &Gathered| {
-                self.options.flush == FlushMode::Sync && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
+                self.flush == FlushMode::Sync && bytes + next.batch.bytes.len() <= JOINED_BYTES_MAX
             };
             if !rest.peek().is_some_and(|next| joins(first.batch.bytes.len(), next)) {
                 self.write_one(myself, first).await;
@@ -295,7 +300,7 @@ impl State {
         let Some(writer) = &self.writer else { return };
         let end = writer.end();
         let stored = appended.results.iter().any(Result::is_ok);
-        self.must_sync |= self.options.flush == FlushMode::Sync && stored;
+        self.must_sync |= self.flush == FlushMode::Sync && stored;
         if stored && wait {
             self.wait_or_answer(myself, end, appended, reply);
         } else {
@@ -315,7 +320,7 @@ impl State {
                 false => myself.cast(LogMessage::Commit)?,
             }
         }
-        if self.options.flush == FlushMode::Async {
+        if self.flush == FlushMode::Async {
             self.dispatch.notify();
         }
         self.signal.notify();
@@ -349,7 +354,7 @@ impl State {
                 self.waiting.on_flushed(flushed, self.quorum_position());
                 self.arm_deadline(myself);
                 // Also if no send waits here: a master waits for its slave, and consumers for everything.
-                if self.options.flush == FlushMode::Sync {
+                if self.flush == FlushMode::Sync {
                     self.start_sync(myself);
                 }
             }
@@ -362,7 +367,7 @@ impl State {
 
     fn maintain(&mut self, myself: &ActorRef<LogMessage>) {
         self.start_jobs(myself);
-        if self.options.flush == FlushMode::Sync || !self.env.canary(Canary::NeverSynced) {
+        if self.flush == FlushMode::Sync || !self.env.canary(Canary::NeverSynced) {
             self.start_sync(myself);
         }
     }
@@ -384,7 +389,7 @@ impl State {
     fn arm_upkeep(&mut self, myself: &ActorRef<LogMessage>) {
         if !self.upkeep_armed && self.writer.as_ref().is_some_and(|writer| !writer.is_settled()) {
             self.upkeep_armed = true;
-            myself.send_after(self.options.flush_interval, || LogMessage::Maintain);
+            myself.send_after(self.timing.flush_interval.get(), || LogMessage::Maintain);
         }
     }
 

@@ -32,7 +32,8 @@ enum Slaves {
     TooFew,
 }
 
-/// See the module's text. Each row is in the order of ends, and so of deadlines.
+/// See the module's text. Each row is in the order of ends, and so of deadlines; only after a time-out was lowered may a batch
+/// wait for the deadline of an earlier one.
 #[derive(Default)]
 pub(super) struct Waiting {
     for_sync: VecDeque<Batch>,
@@ -120,16 +121,16 @@ impl State {
         let slaves = match self.quorum.waits() {
             false => Slaves::None,
             true if self.env.canary(Canary::AcknowledgeBeforeSlaves) => Slaves::None,
-            true if self.quorum.is_enough() => Slaves::Until(after(self.options.slave_timeout)),
+            true if self.quorum.is_enough() => Slaves::Until(after(self.timing.slave_timeout.get())),
             true => Slaves::TooFew,
         };
-        let batch = Batch { end, sync_until: after(self.options.sync_timeout), slaves, appended, reply };
+        let batch = Batch { end, sync_until: after(self.timing.sync_timeout.get()), slaves, appended, reply };
         // What was sent before may be safe already, and then no sync will tell.
         let is_synced = self.writer.as_ref().is_some_and(|writer| end <= writer.store().flushed());
         if is_synced {
             self.waiting.synced(batch);
             self.waiting.on_replicated(self.quorum_position());
-        } else if self.options.flush == FlushMode::Async || self.env.canary(Canary::AcknowledgeBeforeSync) {
+        } else if self.flush == FlushMode::Async || self.env.canary(Canary::AcknowledgeBeforeSync) {
             self.waiting.synced(batch);
         } else {
             self.waiting.for_sync.push_back(batch);

@@ -4,6 +4,7 @@
 //! a new version with an old table or the reverse (NSR-2).
 
 mod follow;
+mod routed;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -24,6 +25,7 @@ use super::metadata_sync::Table;
 use super::role::Role;
 use super::{BrokerError, Effect};
 
+pub(crate) use routed::hide_switched_off;
 pub use view::{deduplication_ms, TopicView};
 
 /// The most queues of a topic.
@@ -136,15 +138,7 @@ impl TopicTable {
             }
         }
         table.saved = table.changes.count;
-        let mut made = false;
-        for topic in system::boot_topics(boot) {
-            table.own_system.insert(topic.name.clone());
-            if !table.topics.contains_key(topic.name.as_str()) {
-                table.put(TopicConfig::new(topic.name.as_str(), topic.queues, topic.permission));
-                made = true;
-            }
-        }
-        if made {
+        if table.add_boot_topics(boot) {
             table.changed(wall, out);
         }
         table

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, Context, Result};
 
+use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
 use crate::cli::console::tell;
 use crate::cli::UsageError;
@@ -79,6 +80,21 @@ impl Layers {
                 Ok(()) => self.entries.push(entry),
             }
         }
+        Ok(())
+    }
+
+    /// Adds the changes that the settings file could not take, and names them. They do not say where the store is, which may
+    /// have been moved with them.
+    pub(super) fn overrides(&mut self, overrides: &Overrides) -> Result<()> {
+        let mut added = Layers::default();
+        added.saved(overrides.path())?;
+        added.remove(super::STORE);
+        if !added.entries.is_empty() {
+            let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
+            let (path, keys) = (overrides.path().display(), keys.join(", "));
+            tell!("warning: {path} overrides the settings file for {keys}; delete a line there to let the settings file decide");
+        }
+        self.extend(added);
         Ok(())
     }
 

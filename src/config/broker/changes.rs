@@ -47,6 +47,18 @@ const RUNTIME_KEYS: &[&str] = &[
     "diskSpaceWarningLevelRatio",
     "cleanFileForciblyEnable",
     "regionId",
+    "namesrvAddr",
+    "registerBrokerTimeoutMills",
+    "compressedRegister",
+    "syncFlushTimeout",
+    "slaveTimeout",
+    "flushIntervalCommitLog",
+    "inSyncReplicas",
+    "minInSyncReplicas",
+    "haMaxGapNotInSync",
+    "haTransferBatchSize",
+    "haFlowControlEnable",
+    "maxHaTransferByteInSecond",
 ];
 
 /// Keys that say where the store is and how it is cut into files: with another value the next start would not find it.

@@ -1,12 +1,16 @@
 //! TCP.
 
+mod interfaces;
+
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
+use std::os::fd::AsRawFd;
 use std::pin::Pin;
+use std::sync::OnceLock;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{lookup_host, TcpListener, TcpSocket, TcpStream};
 
 use crate::env::{BoxFuture, Listener, Net, Stream};
 
@@ -22,22 +26,22 @@ impl Net for TcpNet {
             let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
             // A restarted broker takes its port back while old connections still linger in TIME_WAIT.
             socket.set_reuseaddr(true)?;
+            if address.is_ipv6() && address.ip().is_unspecified() {
+                accept_ipv4_too(&socket);
+            }
             socket.bind(address)?;
             Ok(Box::new(Accepting(socket.listen(ACCEPT_BACKLOG)?)) as Box<dyn Listener>)
         })
     }
 
     fn own_address(&self) -> IpAddr {
-        // Connecting a datagram socket sends nothing: the kernel only chooses the address it would send from.
-        let chosen = || -> io::Result<IpAddr> {
-            let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
-            socket.connect((Ipv4Addr::new(192, 0, 2, 1), 9))?;
-            Ok(socket.local_addr()?.ip())
-        };
-        match chosen() {
-            Ok(address) if !address.is_unspecified() => address,
-            _ => Ipv4Addr::LOCALHOST.into(),
-        }
+        // Read once: a tracing producer asks for it with each message.
+        static OWN: OnceLock<IpAddr> = OnceLock::new();
+        *OWN.get_or_init(interfaces::own_address)
+    }
+
+    fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
+        Box::pin(async move { Ok(lookup_host((host, 0)).await?.map(|found| found.ip()).collect()) })
     }
 
     fn own_name(&self) -> String {
@@ -61,6 +65,21 @@ impl Net for TcpNet {
     }
 }
 
+/// Makes `[::]` serve both families, whatever the system's default is. Where that is refused it serves IPv6 alone.
+fn accept_ipv4_too(socket: &TcpSocket) {
+    let (off, len): (libc::c_int, _) = (0, size_of::<libc::c_int>() as libc::socklen_t);
+    // SAFETY: the socket is open, and the kernel reads `len` bytes of `off`.
+    unsafe {
+        libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_IPV6, libc::IPV6_V6ONLY, (&raw const off).cast(), len)
+    };
+}
+
+/// An IPv6 socket shows an IPv4 address as `::ffff:a.b.c.d`; records and logs get it as IPv4.
+fn unmapped(mut address: SocketAddr) -> SocketAddr {
+    address.set_ip(address.ip().to_canonical());
+    address
+}
+
 struct Accepting(TcpListener);
 
 impl Listener for Accepting {
@@ -72,7 +91,7 @@ impl Listener for Accepting {
         Box::pin(async move {
             let (stream, peer) = self.0.accept().await?;
             stream.set_nodelay(true)?;
-            Ok((Box::new(Connection(stream)) as Box<dyn Stream>, peer))
+            Ok((Box::new(Connection(stream)) as Box<dyn Stream>, unmapped(peer)))
         })
     }
 }
@@ -81,11 +100,11 @@ struct Connection(TcpStream);
 
 impl Stream for Connection {
     fn peer_addr(&self) -> io::Result<SocketAddr> {
-        self.0.peer_addr()
+        self.0.peer_addr().map(unmapped)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.0.local_addr()
+        self.0.local_addr().map(unmapped)
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {

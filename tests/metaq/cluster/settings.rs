@@ -55,6 +55,7 @@ async fn a_setting_that_cannot_be_saved_is_refused() {
     let blocked = directory.path().join("a-file").join("broker.conf");
     std::fs::write(directory.path().join("a-file"), "").unwrap();
     let broker = Broker::start(&format!("brokerConfigPath={}\n", blocked.display())).await;
+    std::fs::create_dir(broker.directory().join("config/broker.overrides.properties.tmp")).unwrap();
     let client = broker.client().await;
     let refused = update(&client, "maxMessageSize=100").await;
     let remark = refused.remark.unwrap();
@@ -213,6 +214,6 @@ async fn a_settings_file_that_is_not_utf_8_keeps_its_bytes() {
     let broker = Broker::start(&format!("brokerConfigPath={}\n", file.display())).await;
     let client = broker.client().await;
     assert_eq!(update(&client, "traceOn=false").await.code, 0);
-    assert_eq!(update(&client, "regionId=东").await.code, 1);
+    assert_eq!(update(&client, "regionId=东").await.code, 0, "it goes to the store");
     assert_eq!(std::fs::read(&file).unwrap(), b"# \xd6\xf7\xbb\x85\ntraceOn=false\n");
 }

@@ -8,6 +8,7 @@ use futures::pin_mut;
 use super::exports::{asked, page};
 use super::{Call, Refused};
 use crate::actors::broker::metadata_sync::{header, marks};
+use crate::actors::broker::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::shared::Shared;
 use crate::actors::ha::FollowState;
 use crate::broker::metadata_sync::{tells_now, HOLD_MS, PROGRESS_EVERY_MS};
@@ -112,7 +113,8 @@ pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
     if shared.role.takes_writes() {
         return Err("this broker is the master".to_owned().into());
     }
-    shared.leave_master().await;
+    let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
+    shared.leave_master_as_of(known.unwrap_or(0)).await;
     let answer = LeaveMasterResponse { end: shared.store.end().0 as i64 };
     Ok(Response::success().with_ext(&answer).with_body(shared.ha.epochs().encode()))
 }
@@ -154,9 +156,9 @@ pub fn ha_info(call: &Call) -> Result<Response, Refused> {
         return Ok(Response::not_supported(request::EXCHANGE_BROKER_HA_INFO));
     }
     Ok(Response::success().with_ext(&ExchangeBrokerHaInfo {
-        master_ha_address: Some(shared.ha_address.to_string().into()),
+        master_ha_address: Some(shared.route_ha_address().into()),
         master_flush_offset: Some(shared.store.flushed().0 as i64),
-        master_address: Some(shared.advertised.to_string().into()),
+        master_address: Some(shared.route_address().into()),
     }))
 }
 

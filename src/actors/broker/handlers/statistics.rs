@@ -113,7 +113,7 @@ pub fn broker_consume_stats(call: &Call) -> Result<Response, Refused> {
         groups.iter().flat_map(|group| progress_of(shared, group, Wanted::of(None, None))).collect();
     Ok(consumption::broker_consume_stats(
         &shared.settings().config.broker_name,
-        &shared.advertised.to_string(),
+        &shared.route_address(),
         &shared.store,
         &shared.statistics,
         &found,
@@ -149,7 +149,7 @@ pub fn groups_of_topic(call: &Call) -> Result<Response, Refused> {
 pub fn topics_of_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryTopicsByConsumer::decode(&ext)?;
-    Ok(topics::topics_of_group(&header.group, &call.shared.advertised.to_string(), &call.shared.offsets())?)
+    Ok(topics::topics_of_group(&header.group, &call.shared.route_address(), &call.shared.offsets())?)
 }
 
 /// 345

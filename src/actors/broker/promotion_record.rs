@@ -1,0 +1,175 @@
+//! `config/promotion.json`: the store's own record that its broker was promoted.
+//!
+//! A promoted slave is often restarted with the settings that made it a slave: its command line is in a unit file, or its
+//! `-c` file is read-only. The record names the id that the broker had then. Settings that still name this id are stale,
+//! and the broker starts as the master. It starts as a slave, and the record is removed, if the settings name another id or
+//! if another broker has become the master since.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use super::catch_up::{connect_to, members_of};
+use super::replication::is_slave;
+use crate::actors::settings_file::SettingsFile;
+use crate::broker::role::MASTER_ID;
+use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::env::{Disk, Env, OpenMode};
+use crate::proto::remoting::requests::Standing;
+use crate::proto::remoting::{own_request, response, Command};
+
+/// How long another member may take to say what it is.
+const ASK_LIMIT: Duration = Duration::from_secs(1);
+
+/// What a promotion made of this broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SavedRole {
+    /// Its id as a slave.
+    pub former_id: u64,
+    /// Of its tables, as the promotion raised it.
+    pub state_version: i64,
+    /// The kind of master.
+    pub broker_role: BrokerRole,
+    /// Nodes that a SYNC_MASTER waits for, itself included, unless the settings name a number.
+    pub in_sync_replicas: u32,
+}
+
+impl SavedRole {
+    /// Of a master that acknowledges a message once `nodes_needed` nodes hold it.
+    pub fn new(former_id: u64, state_version: i64, nodes_needed: usize) -> SavedRole {
+        let (broker_role, in_sync_replicas) = match nodes_needed {
+            0 | 1 => (BrokerRole::AsyncMaster, 0),
+            needed => (BrokerRole::SyncMaster, needed as u32),
+        };
+        SavedRole { former_id, state_version, broker_role, in_sync_replicas }
+    }
+
+    /// The role as lines of a settings file.
+    pub fn settings(&self) -> String {
+        let role = match self.broker_role {
+            BrokerRole::SyncMaster => format!("SYNC_MASTER\ninSyncReplicas={}", self.in_sync_replicas),
+            _ => "ASYNC_MASTER".to_owned(),
+        };
+        format!("brokerRole={role}\nbrokerId={MASTER_ID}\n")
+    }
+
+    fn apply_to(&self, config: &mut BrokerConfig) {
+        (config.broker_id, config.broker_role) = (MASTER_ID, self.broker_role);
+        if config.in_sync_replicas == 0 {
+            config.in_sync_replicas = self.in_sync_replicas;
+        }
+    }
+
+    /// Whether a member that says this of itself has taken over since, or knows one that has.
+    fn is_outdated_by(&self, other: &Standing) -> bool {
+        other.state_version > self.state_version || (other.is_master && other.state_version == self.state_version)
+    }
+}
+
+/// The file of one store.
+pub(super) struct PromotionRecord {
+    disk: Arc<dyn Disk>,
+    directory: PathBuf,
+    path: PathBuf,
+}
+
+impl PromotionRecord {
+    pub fn of(env: &Env, config: &BrokerConfig) -> PromotionRecord {
+        let directory = Path::new(&config.store_path_root_dir).join("config");
+        PromotionRecord { disk: Arc::clone(&env.disk), path: directory.join("promotion.json"), directory }
+    }
+
+    /// An unreadable record counts as none: the broker then goes by its settings.
+    pub fn read(&self) -> Option<SavedRole> {
+        if !self.disk.exists(&self.path) {
+            return None;
+        }
+        let read = SettingsFile::read(&*self.disk, &self.path).and_then(|text| Ok(serde_json::from_str(&text)?));
+        read.inspect_err(|error| tracing::warn!("{} is ignored: {error}", self.path.display())).ok()
+    }
+
+    /// An error means that the file is unchanged. The rename decides, even if the fsync of the folder fails after it: a
+    /// record that a power cut takes leaves a slave, while one that it brings back would leave a second master.
+    pub async fn write(&self, role: &SavedRole) -> Result<(), String> {
+        self.replace(role).await.map_err(|error| format!("cannot save {}: {error}", self.path.display()))?;
+        if let Err(error) = self.disk.sync_dir(&self.directory).await {
+            tracing::error!("{} may not survive a power cut: {error}", self.path.display());
+        }
+        Ok(())
+    }
+
+    async fn replace(&self, role: &SavedRole) -> io::Result<()> {
+        let new = self.path.with_extension("json.tmp");
+        let file = self.disk.open(&new, OpenMode::Truncate)?;
+        file.write_at(0, &serde_json::to_vec(role)?)?;
+        file.sync().await?;
+        self.disk.rename(&new, &self.path)
+    }
+
+    /// From the next start on, the settings alone decide the role.
+    pub async fn remove(self) -> Result<()> {
+        let failed = || format!("cannot remove {}", self.path.display());
+        if self.disk.exists(&self.path) {
+            self.disk.remove_file(&self.path).with_context(failed)?;
+            self.disk.sync_dir(&self.directory).await.with_context(failed)?;
+        }
+        Ok(())
+    }
+}
+
+/// Removes the record of a master that has learnt of its successor, so that a restart finds it a slave even if no other member
+/// answers then.
+pub(super) fn forget_role(env: &Env, config: &BrokerConfig) {
+    let record = PromotionRecord::of(env, config);
+    if record.disk.exists(&record.path) {
+        ractor::concurrency::spawn(async move {
+            if let Err(error) = record.remove().await {
+                tracing::warn!("{error:#}");
+            }
+        });
+    }
+}
+
+/// Turns the stale settings of a promoted slave into those of the master, and logs it. Writes nothing. `own` is the broker's
+/// address in routes.
+pub(super) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str) {
+    let record = PromotionRecord::of(env, config);
+    let id = config.broker_id;
+    let Some(role) = record.read().filter(|role| is_slave(config) && role.former_id == id) else { return };
+    if let Some(other) = successor(env, config, own, &role).await {
+        tracing::warn!(
+            other,
+            "the group has had another master since this broker's promotion: it starts as slave {id}"
+        );
+        return;
+    }
+    tracing::warn!(
+        "this broker starts as the master: its settings say slave {id}, but {} records that slave {id} was promoted; to make \
+         it a slave, give it another brokerId",
+        record.path.display()
+    );
+    role.apply_to(config);
+}
+
+/// The address of a member that shows the record to be out of date.
+async fn successor(env: &Env, config: &BrokerConfig, own: &str, role: &SavedRole) -> Option<String> {
+    let others = members_of(env, config).await.into_iter().filter(|(_, address)| address != own);
+    let asked = others.map(|(id, address)| async move {
+        let connection = connect_to(env, &address).await?;
+        let answer = connection.call(&*env.clock, Command::request(own_request::GET_STANDING), ASK_LIMIT).await.ok()?;
+        let outdated = match answer.code {
+            response::SUCCESS => role.is_outdated_by(&Standing::decode(&answer.ext_fields().ok()?).ok()?),
+            // An Apache master cannot be told to step down.
+            response::REQUEST_CODE_NOT_SUPPORTED => id == MASTER_ID as i64,
+            _ => false,
+        };
+        outdated.then_some(address)
+    });
+    join_all(asked).await.into_iter().flatten().next()
+}

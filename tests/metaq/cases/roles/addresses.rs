@@ -1,0 +1,71 @@
+//! What a broker tells others of where it is.
+
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::time::Duration;
+
+use metaq::env::real;
+use metaq::proto::message::ids::parse_offset_message_id;
+use metaq::proto::message::{parse, BodyCrc, Parsed};
+use metaq::proto::remoting::{request, Command};
+use tempfile::TempDir;
+
+use super::{stop, text, NameServer, SMALL};
+use crate::cli::process::Process;
+use crate::cluster::support::{until, Broker, Client};
+
+#[tokio::test]
+async fn opn_8_a_host_name_is_advertised_as_written() {
+    let nameserver = NameServer::start().await;
+    let named = format!("namesrvAddr={}\nbrokerIP1=localhost\n", nameserver.address);
+    let master = Broker::start(&named).await;
+    let slave = Broker::start(&format!("{named}brokerRole=SLAVE\nbrokerId=1\n")).await;
+    master.handle().registered().await;
+    slave.handle().registered().await;
+    let by_name = |address: SocketAddr| format!("localhost:{}", address.port());
+    let route = nameserver.route("TBW102").await;
+    let addresses: Vec<&String> = route.broker_datas[0].broker_addrs.values().collect();
+    assert_eq!(addresses, [&by_name(master.address()), &by_name(slave.address())]);
+
+    let client = master.client().await;
+    let told = client.get(Command::request(request::EXCHANGE_BROKER_HA_INFO)).await;
+    assert_eq!(told.ext("masterHaAddress"), Some(&*by_name(master.handle().ha_address().unwrap())));
+    let sent = client.send("Orders", "a", &[]).await;
+    assert_eq!(parse_offset_message_id(&sent.message_id).unwrap().0, master.address(), "ids hold numbers");
+    until(&master.env, async || (slave.handle().ha_status().end > 0).then_some(())).await;
+
+    master.stop().await;
+    // It has to know itself among the members, or it would ask itself to leave the old master.
+    slave.handle().shared().promote(true, false).await.unwrap();
+    slave.handle().registered().await;
+    slave.stop().await;
+    nameserver.wait_route("TBW102", &[]).await;
+}
+
+#[tokio::test]
+async fn mm_14_a_broker_with_an_ipv6_address_serves_both_families() {
+    if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_err() {
+        return eprintln!("not run: this machine has no IPv6");
+    }
+    let directory = TempDir::new().unwrap();
+    let mut args = vec!["broker", "--data", text(directory.path()), "--set", "brokerIP1=::1", "--set", "listenPort=0"];
+    args.extend(SMALL.lines().flat_map(|line| ["--set", line]));
+    let mut broker = Process::start(&args);
+    let line = broker.line("broker ");
+    let port = line.rsplit(':').next().unwrap().parse().unwrap();
+    assert!(line.starts_with("[::]:") && line.ends_with(&format!("clients are told [::1]:{port}")), "{line}");
+    broker.line("ready");
+    for (offset, ip) in [Ipv6Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into()].into_iter().enumerate() {
+        let client = Client::connect(&real::env(), SocketAddr::new(ip, port)).await;
+        client.send("Orders", "a", &[]).await;
+        let pulled = client.pull("cg", "Orders", offset as i64, Duration::from_secs(20)).await;
+        let Ok(Parsed::Record(record)) = parse(&pulled.body, BodyCrc::Verify) else { panic!("{pulled:?}") };
+        assert_eq!(record.born_host().ip(), ip, "an IPv4 peer is stored as IPv4");
+    }
+    stop(broker);
+}
+
+#[test]
+fn mm_14_the_own_address_is_one_of_this_machine() {
+    let own = real::env().net.own_address();
+    assert!(!own.is_unspecified() && TcpListener::bind((own, 0)).is_ok(), "{own}");
+}
