@@ -1,5 +1,7 @@
 //! `metaq store check`: every byte of a store that nobody writes to, ours or Apache's.
 
+mod settings;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -7,6 +9,7 @@ use anyhow::{bail, Context, Result};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
+use self::settings::StoreSettings;
 use super::console::{say, tell};
 use super::{store_parked, EXIT_REFUSED};
 use crate::env::{real, Disk};
@@ -53,8 +56,11 @@ enum StoreCommand {
 #[derive(Debug, Args)]
 struct CheckArgs {
     /// The broker's data folder (storePathRootDir), with `commitlog` and `consumequeue` in it
-    #[arg(value_name = "DIR")]
-    directory: PathBuf,
+    #[arg(value_name = "DIR", required_unless_present = "config")]
+    directory: Option<PathBuf>,
+    /// The broker's broker.conf: its folders, delay levels and checksums count unless they are given here
+    #[arg(short, long, value_name = "FILE")]
+    config: Option<PathBuf>,
     /// Folder of the commit log, if it lies elsewhere (storePathCommitLog)
     #[arg(long, value_name = "DIR")]
     commit_log: Option<PathBuf>,
@@ -82,14 +88,18 @@ pub fn run(args: StoreArgs) -> Result<ExitCode> {
 
 fn check(args: CheckArgs) -> Result<ExitCode> {
     let disk = real::env().disk;
-    let directory = args.directory.as_path();
-    let log_directory = args.commit_log.unwrap_or_else(|| directory.join("commitlog"));
+    let file = StoreSettings::read(&*disk, args.config.as_deref())?;
+    let directory = &match args.directory {
+        Some(directory) => directory,
+        None => file.root()?,
+    };
+    let log_directory = args.commit_log.or(file.commit_log()).unwrap_or_else(|| directory.join("commitlog"));
     if !disk.exists(&log_directory) && !disk.exists(&directory.join("consumequeue")) {
         bail!("there is no store in {}: neither `commitlog` nor `consumequeue`", directory.display());
     }
     let _lock = lock(&*disk, directory)?;
 
-    let delay_levels = match args.delay_levels.as_deref() {
+    let delay_levels = match args.delay_levels.as_deref().or(file.delay_levels()) {
         Some(levels) => DelayLevels::parse(levels).with_context(|| format!("the delay levels `{levels}`"))?,
         None => DelayLevels::default(),
     };
@@ -100,7 +110,7 @@ fn check(args: CheckArgs) -> Result<ExitCode> {
     };
     let options = CheckOptions {
         commit_log_directory: Some(log_directory),
-        property_crc: args.property_crc,
+        property_crc: args.property_crc || file.property_crc(),
         findings_max: args.max,
         ..CheckOptions::new(delay_levels)
     };
@@ -171,7 +181,7 @@ fn print(report: &CheckReport, directory: &Path) {
         }
     }
     if report.other_delays > 0 {
-        tell!("hint: give the broker's messageDelayLevel by --delay-levels LEVELS");
+        tell!("hint: give the broker's messageDelayLevel by --delay-levels LEVELS, or its settings by -c broker.conf");
     }
 }
 

@@ -1,0 +1,45 @@
+//! What `metaq store check` takes from a broker's settings file. Other keys are not judged: the file may be Apache's.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+use crate::actors::settings_file::SettingsFile;
+use crate::config::properties;
+use crate::env::Disk;
+
+/// Where a store lies and how it was written.
+#[derive(Default)]
+pub(super) struct StoreSettings(BTreeMap<String, String>);
+
+impl StoreSettings {
+    /// Reads the file, if one is given.
+    pub(super) fn read(disk: &dyn Disk, path: Option<&Path>) -> Result<StoreSettings> {
+        let Some(path) = path else { return Ok(StoreSettings::default()) };
+        let text = SettingsFile::read(disk, path);
+        let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
+        Ok(StoreSettings(properties::parse(&text).into_iter().collect()))
+    }
+
+    pub(super) fn root(&self) -> Result<PathBuf> {
+        let root = self.value("storePathRootDir").map(PathBuf::from);
+        root.context("the settings file has no storePathRootDir: name the store's folder, by default $HOME/store")
+    }
+
+    pub(super) fn commit_log(&self) -> Option<PathBuf> {
+        self.value("storePathCommitLog").map(PathBuf::from)
+    }
+
+    pub(super) fn delay_levels(&self) -> Option<&str> {
+        self.value("messageDelayLevel")
+    }
+
+    pub(super) fn property_crc(&self) -> bool {
+        self.value("enabledAppendPropCRC").is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    }
+
+    fn value(&self, key: &str) -> Option<&str> {
+        self.0.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+}
