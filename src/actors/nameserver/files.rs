@@ -3,17 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, Result};
+use anyhow::{bail, Context, Result};
 
 use crate::actors::settings_file::SettingsFile;
 use crate::config::nameserver::NameServerSettings;
-use crate::env::{Disk, Env};
+use crate::env::{Disk, Env, FileLock};
 use crate::nameserver::{Effect, KvConfig};
 use crate::proto::body::config_files::from_file;
 use crate::store::config_file::{sync_names, ConfigFile, Loaded};
 
 /// The most bytes of the kv config.
 const KV_CONFIG_BYTES_MAX: u64 = 64 << 20;
+
+/// Keeps a second NameServer away from the files; `None` where they cannot be locked.
+pub(super) type Lock = Option<Box<dyn FileLock>>;
 
 pub(super) struct Files {
     disk: Arc<dyn Disk>,
@@ -23,11 +26,12 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// The files below `data`, and the kv config. No power cut takes that one back any more.
-    pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig)> {
+    /// The files below `data`, the kv config, and the lock on both. No power cut takes that kv config back any more.
+    pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig, Lock)> {
         let (disk, path) = (Arc::clone(&env.disk), data.join(&settings.kv_config_path));
         let kv_directory = path.parent().unwrap_or(data).to_owned();
         disk.create_dir_all(&kv_directory).with_context(|| format!("cannot make {}", kv_directory.display()))?;
+        let lock = lock(&*disk, &path)?;
         let (kv, loaded) = ConfigFile::open(Arc::clone(&disk), path, KV_CONFIG_BYTES_MAX, from_file::<KvConfig>)?;
         if let Loaded::Backup { main, .. } = &loaded {
             tracing::warn!(path = %kv.path().display(), reason = main, "the file cannot be read, its backup is used");
@@ -40,7 +44,7 @@ impl Files {
                 .with_context(|| format!("cannot sync {}", kv_directory.display()))?;
         }
         let settings = SettingsFile::new(Arc::clone(&disk), data.join(&settings.config_store_path));
-        Ok((Files { disk, kv_directory, kv, settings }, loaded.unwrap_or_default()))
+        Ok((Files { disk, kv_directory, kv, settings }, loaded.unwrap_or_default(), lock))
     }
 
     /// Carries out an effect, if it is one on a file.
@@ -63,5 +67,21 @@ impl Files {
         // Not at the start: most NameServers never save anything.
         sync_names(&*self.disk, &self.kv_directory).await?;
         Ok(self.kv.save(kv.to_text().as_bytes()).await?)
+    }
+}
+
+/// Locks a file beside the kv config, which itself is replaced by each save.
+fn lock(disk: &dyn Disk, kv_config: &Path) -> Result<Lock> {
+    match disk.lock(Path::new(&format!("{}.lock", kv_config.display()))) {
+        Ok(lock) => Ok(Some(lock)),
+        Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => bail!(
+            "{} is in use by another NameServer: stop that one, or choose another folder with --data DIR",
+            kv_config.display()
+        ),
+        // A NameServer serves routes from a folder that is read-only or full, too.
+        Err(error) => {
+            tracing::warn!(path = %kv_config.display(), %error, "cannot lock the kv config");
+            Ok(None)
+        }
     }
 }

@@ -13,7 +13,7 @@ use anyhow::Result;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use self::files::Files;
+use self::files::{Files, Lock};
 use super::net::{
     Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions, Output, Service,
 };
@@ -41,15 +41,16 @@ const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 pub struct NameServerHandle {
     actor: ActorRef<NameServerMessage>,
     listener: ListenerHandle,
+    _lock: Lock,
 }
 
 impl NameServerHandle {
     /// Starts a NameServer that listens on `address` and keeps its kv config below `data`.
     ///
     /// # Errors
-    /// If the address is taken or the kv config cannot be read.
+    /// If the address is taken, or the kv config cannot be read or is in use by another NameServer.
     pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
-        let (files, kv) = Files::open(env, &settings, data).await?;
+        let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
         let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
@@ -64,7 +65,7 @@ impl NameServerHandle {
                 return Err(error);
             }
         };
-        Ok(NameServerHandle { actor, listener })
+        Ok(NameServerHandle { actor, listener, _lock })
     }
 
     /// The address it listens on.
