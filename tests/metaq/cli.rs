@@ -95,7 +95,10 @@ async fn a_folder_in_use_is_refused() {
     let client = client_of(&mut server).await;
     let second = up(directory.path(), &[]).ended();
     assert_eq!(second.code, Some(1));
-    assert!(second.says("error: the broker did not start: store "), "{second:?}");
+    assert!(second.says("is in use by another NameServer") && second.says("--data DIR"), "{second:?}");
+    let second = run(&["broker", "--listen", ANY, "--data", text(directory.path())]);
+    assert_eq!(second.code, Some(1));
+    assert!(second.says("error: store "), "{second:?}");
     assert!(second.says("is in use by another process") && second.says("hint: stop that broker"), "{second:?}");
     let check = run(&["store", "check", text(directory.path())]);
     assert_eq!(check.code, Some(1));
