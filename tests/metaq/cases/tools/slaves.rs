@@ -1,6 +1,11 @@
 //! Commands while a master is gone.
 
+use metaq::proto::body::{to_vec, BrokerData, ClusterInfo};
+use metaq::proto::remoting::Response;
+
 use super::Site;
+use crate::client::support::Server;
+use crate::cluster::support::free_port;
 
 #[test]
 fn opn_15_commands_that_only_read_ask_the_slave() {
@@ -39,4 +44,20 @@ fn opn_15_commands_that_only_read_ask_the_slave() {
     assert!(site.done("topic update T --perm r").err.contains("a has no master and was not changed"));
     site.fails("group clone g copy --yes", 3, "broker `a`");
     site.fails("group reset g T --to 0 --yes", 3, "broker `a`");
+}
+
+/// NameServers keep a master whose host is lost for two minutes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn opn_15_a_master_that_is_routed_but_unreachable_is_passed_over() {
+    let site = Site::start();
+    let alive = site.broker("C", "a", 0, &[]);
+    site.done("topic create T -q 1");
+    site.done("send T 0 1 2 3 4");
+    site.done("group create g");
+    site.done("group reset g T --to 2 --yes");
+    let broker_addrs = [(0, format!("127.0.0.1:{}", free_port())), (1, alive.address.clone())].into();
+    let broker = BrokerData { broker_name: "a".into(), broker_addrs, ..BrokerData::default() };
+    let info = to_vec(&ClusterInfo { broker_addr_table: [("a".into(), broker)].into(), ..ClusterInfo::default() });
+    let stale = Server::start(move |_| Some(Response::success().with_body(info.clone()))).await;
+    assert_eq!(site.rows(&format!("group lag g -n {}", stale.address), "{lag}"), "3");
 }
