@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{bail, Context, Result};
 
+use crate::actors::overrides::Overrides;
 use crate::actors::settings_file::SettingsFile;
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Disk, Env, FileLock};
@@ -23,6 +24,7 @@ pub(super) struct Files {
     kv_directory: PathBuf,
     kv: ConfigFile,
     settings: SettingsFile,
+    overrides: Overrides,
 }
 
 impl Files {
@@ -43,8 +45,9 @@ impl Files {
                 .await
                 .with_context(|| format!("cannot sync {}", kv_directory.display()))?;
         }
+        let overrides = Overrides::of_nameserver(&disk, data);
         let settings = SettingsFile::new(Arc::clone(&disk), data.join(&settings.config_store_path));
-        Ok((Files { disk, kv_directory, kv, settings }, loaded.unwrap_or_default(), lock))
+        Ok((Files { disk, kv_directory, kv, settings, overrides }, loaded.unwrap_or_default(), lock))
     }
 
     /// Carries out an effect, if it is one on a file.
@@ -58,7 +61,7 @@ impl Files {
                 tracing::error!("{text}");
                 text
             }),
-            Effect::SaveSettings(changes) => self.settings.save(changes).await,
+            Effect::SaveSettings(changes) => self.overrides.save_or_override(&self.settings, changes).await,
             Effect::Close(_) | Effect::NotifyMinBroker { .. } => Ok(()),
         }
     }

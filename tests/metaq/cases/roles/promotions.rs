@@ -7,7 +7,7 @@ use metaq::proto::remoting::requests::Standing;
 use metaq::proto::remoting::{own_request, request, response, Command};
 use tempfile::TempDir;
 
-use super::{stop, text, update, NameServer, SMALL};
+use super::{stop, text, update, NameServer, ANY, SMALL};
 use crate::cli::process::{run, Process};
 use crate::cluster::support::{free_port, send_command, until, Client};
 
@@ -198,4 +198,21 @@ async fn mm_2_a_change_that_the_file_cannot_take_is_kept_in_the_store_and_wins()
     let ended = stop(broker.process);
     assert!(ended.lines_with("broker.overrides.properties").any(|line| line.contains("fileReservedTime")), "{ended:?}");
     assert!(machine.start(&[]).await.shows("fileReservedTime=7").await, "an old override hides no later change");
+}
+
+#[tokio::test]
+async fn mm_2_a_nameserver_keeps_such_a_change_in_its_data_folder() {
+    let directory = TempDir::new().unwrap();
+    let (file, data) = (directory.path().join("namesrv.conf"), directory.path().join("data"));
+    unwritable(&file, "orderMessageEnable=false\n");
+    for is_first in [true, false] {
+        let mut server = Process::start(&["nameserver", "-c", text(&file), "--listen", ANY, "--data", text(&data)]);
+        let client = Client::connect(&real::env(), server.line("nameserver ").parse().unwrap()).await;
+        if is_first {
+            client.get(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body("orderMessageEnable=true")).await;
+        }
+        let shown = client.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
+        assert!(String::from_utf8(shown.body).unwrap().contains("orderMessageEnable=true\n"));
+        assert!(stop(server).says("namesrv.overrides.properties"));
+    }
 }
