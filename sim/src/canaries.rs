@@ -121,6 +121,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::NewGroupAtEnd, "members", &["consumers skip nothing", DELIVERED]),
     row(Canary::TopicNotSaved, "members", &["topics are kept"]),
     row(Canary::TopicChangesForgotten, "many_topics", &["topics are kept"]),
+    row(Canary::GroupChangesForgotten, "many_groups", &["groups are kept"]),
     row(Canary::RepeatedChangeNotSaved, "told_again", &["what a tool was told is done stays"]),
     row(Canary::UnsavedKvCounts, "nameserver_disk", &["registers are linearizable"]),
     row(Canary::LateGoodbye, "late_goodbyes", &[STAYS]),

@@ -48,6 +48,8 @@ mod goodbyes;
 mod hoarders;
 #[path = "../scenarios/load.rs"]
 mod load;
+#[path = "../scenarios/many_groups.rs"]
+mod many_groups;
 #[path = "../scenarios/many_topics.rs"]
 mod many_topics;
 #[path = "../scenarios/model.rs"]
@@ -168,6 +170,7 @@ pub const ALL: &[Scenario] = &[
     nameservers::MINORITY_LOST,
     nameserver_disk::KV_CONFIG,
     many_topics::MANY_TOPICS,
+    many_groups::MANY_GROUPS,
     model::MODEL,
     registers::REGISTERS,
     told_again::TOLD_AGAIN,

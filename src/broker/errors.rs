@@ -71,10 +71,7 @@ pub enum BrokerError {
     TopicBeingDeleted { topic: String },
     #[error("broker unable to service, until {until_ms}")]
     NotAcceptingYet { until_ms: i64 },
-    #[error(
-        "service not available now. It may be caused by one of the following reasons: the broker's disk is full \
-         [{disk}], messages are put to the slave, message store has been shut down, etc."
-    )]
+    #[error("{disk}; service not available now")]
     ServiceNotAvailable { disk: String },
     #[error("store failed: {what}")]
     StoreFailed { what: String },

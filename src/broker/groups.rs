@@ -9,6 +9,7 @@ use crate::proto::message::{names, system};
 use crate::proto::pages::page_of;
 
 use super::attributes::{alter, GROUP_ATTRIBUTES};
+use super::changes::Changes;
 use super::directory::Directory;
 use super::metadata_sync::{take_over, Table};
 use super::role::Role;
@@ -69,6 +70,11 @@ impl GroupView {
         self.config.which_broker_when_consume_slowly
     }
 
+    /// Its entry of `forbiddenTable`.
+    pub(crate) fn forbidden(&self) -> &BTreeMap<String, i32> {
+        &self.forbidden
+    }
+
     /// It may not read that topic.
     pub fn is_read_forbidden(&self, topic: &str) -> bool {
         self.forbidden.get(topic).is_some_and(|bits| bits & permission::READ != 0)
@@ -92,6 +98,8 @@ pub struct GroupTable {
     version: DataVersion,
     directory: Arc<Directory<GroupView>>,
     changes: u64,
+    /// One entry for each group that an operation touched.
+    recent: Changes,
     /// On a slave: the master's groups when it was asked last.
     followed: Option<Table<GroupView>>,
     role: Role,
@@ -107,6 +115,7 @@ impl GroupTable {
             version: data_version,
             directory: Arc::default(),
             changes: 0,
+            recent: Changes::default(),
             followed: None,
             role: Role::master(),
         };
@@ -215,8 +224,8 @@ impl GroupTable {
 
     /// DELETE_SUBSCRIPTIONGROUP, with the group's offsets if asked for. A group that is not there is deleted already.
     pub fn delete(&mut self, group: &str, clean_offsets: bool, wall: Millis, out: &mut Vec<Effect>) {
-        if self.groups.remove(group).is_some() {
-            self.directory.withdraw(group);
+        if self.groups.contains_key(group) {
+            self.withdraw(group);
             self.changed(wall, out);
         }
         if clean_offsets {
@@ -256,6 +265,18 @@ impl GroupTable {
         self.changes
     }
 
+    pub(crate) fn recent_changes(&self) -> &Changes {
+        &self.recent
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.groups.len()
+    }
+
+    pub(crate) fn version(&self) -> DataVersion {
+        self.version
+    }
+
     /// Takes over the groups of a slave's master; `anew` if another process tells than the last time, see
     /// [`metadata_sync`](super::metadata_sync). Returns the groups that are gone.
     pub fn follow(&mut self, master: SubscriptionGroupWrapper, anew: bool, out: &mut Vec<Effect>) -> Vec<Arc<str>> {
@@ -275,8 +296,7 @@ impl GroupTable {
             self.publish(group);
         }
         for name in &taken.remove {
-            self.groups.remove(name);
-            self.directory.withdraw(name);
+            self.withdraw(name);
         }
         if taken.whole && self.version != data_version || changed {
             self.changes += 1;
@@ -323,7 +343,14 @@ impl GroupTable {
     fn publish(&mut self, view: Arc<GroupView>) -> Arc<GroupView> {
         self.groups.insert(view.name.clone(), view.clone());
         self.directory.publish(view.name.clone(), view.clone());
+        self.recent.add(view.name.clone());
         view
+    }
+
+    fn withdraw(&mut self, name: &str) {
+        self.groups.remove(name);
+        self.directory.withdraw(name);
+        self.recent.add(name.into());
     }
 
     fn changed(&mut self, wall: Millis, out: &mut Vec<Effect>) {

@@ -7,6 +7,7 @@
 
 pub mod admin;
 pub mod attributes;
+pub(crate) mod changes;
 pub mod clients;
 pub mod delay;
 pub mod directory;

@@ -9,7 +9,7 @@ use anyhow::Result;
 use clap::Args;
 use futures::future::LocalBoxFuture;
 
-use super::console::tell;
+use super::console::{start_logging, tell, words};
 use super::fail::Failure;
 use super::show::{Screen, When};
 use crate::client::{Admin, Client, Error, Scope};
@@ -76,7 +76,7 @@ type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<ExitCode>> 
 
 /// One runtime for all commands: a copy for each makes the binary a tenth larger.
 fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
-    start_logging();
+    start_logging("error");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {
         let env = real::env();
@@ -109,14 +109,6 @@ fn tell_missed_masters(admin: &Admin) {
     for broker in &missed.unchanged {
         tell!("warning: {broker} has no master and was not changed; repeat the command when it has one");
     }
-}
-
-/// The client library logs only errors, unless `METAQ_LOG` asks for more.
-fn start_logging() {
-    let filter = tracing_subscriber::EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| "error".into());
-    let format = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false);
-    // A command that has begun to log already goes on as it does.
-    let _ = format.with_writer(std::io::stderr).log_internal_errors(false).try_init();
 }
 
 impl ClusterArgs {
@@ -194,10 +186,11 @@ impl Cluster {
         Err(Failure::refused(what).hint(format!("{near}list all with `metaq cluster list{}`", self.named)).into())
     }
 
-    /// A command for hints, complete. It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
+    /// A command for hints, complete; build one with arguments by `words!`.
+    /// It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
     pub fn command(&self, command: &str) -> String {
-        let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| format!(" --cluster '{name}'"));
-        let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| format!(" --broker '{name}'"));
+        let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| words!(" --cluster {}", name));
+        let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| words!(" --broker {}", name));
         format!("`metaq {command}{cluster}{broker}{}`", self.named)
     }
 
@@ -224,8 +217,10 @@ impl Cluster {
         let list = self.command("topic list");
         match nearest(topic, known.iter().map(String::as_str)) {
             Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),
-            None => failure
-                .hint(format!("list all with {list}, make it with {}", self.command(&format!("topic create {topic}")))),
+            None => failure.hint(format!(
+                "list all with {list}, make it with {}",
+                self.command(&words!("topic create {}", topic))
+            )),
         }
     }
 

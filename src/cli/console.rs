@@ -2,9 +2,18 @@
 //!
 //! `println!` and `eprintln!` panic when nobody reads, as behind `| head`. That is no failure of ours: whoever wanted to
 //! know knows enough. Data that cannot be written for another reason, a full disk say, fails the command when it ends.
+//!
+//! `say!`, `tell!` and the log each print one line with control characters escaped, so no caller has to escape text from
+//! clients. The words of a command in a hint go through `words!`.
+
+mod escape;
+mod log;
 
 use std::io;
 use std::sync::OnceLock;
+
+pub(super) use self::escape::{bounded_line, data_line, escaped, quoted};
+pub(super) use self::log::start_logging;
 
 /// The first such reason. Global, as standard output is.
 static UNWRITTEN: OnceLock<io::Error> = OnceLock::new();
@@ -27,7 +36,8 @@ pub(super) fn all_written() -> anyhow::Result<()> {
 macro_rules! say {
     ($($text:tt)*) => {{
         use std::io::Write as _;
-        $crate::cli::console::written(writeln!(std::io::stdout(), $($text)*));
+        let line = $crate::cli::console::data_line(&std::fmt::format(format_args!($($text)*)));
+        $crate::cli::console::written(writeln!(std::io::stdout(), "{line}"));
     }};
 }
 
@@ -35,8 +45,17 @@ macro_rules! say {
 macro_rules! tell {
     ($($text:tt)*) => {{
         use std::io::Write as _;
-        let _ = writeln!(std::io::stderr(), $($text)*);
+        let line = $crate::cli::console::bounded_line(&std::fmt::format(format_args!($($text)*)));
+        let _ = writeln!(std::io::stderr(), "{line}");
     }};
 }
 
-pub(super) use {say, tell};
+/// Formats a command for a hint, with each argument quoted for the shell.
+macro_rules! words {
+    ($text:literal, $($word:expr),+) => {
+        // `concat!` makes a name inside the braces, which would not be quoted, a compile error.
+        format!(concat!($text), $($crate::cli::console::quoted(&format!("{}", $word))),+)
+    };
+}
+
+pub(super) use {say, tell, words};

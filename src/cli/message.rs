@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use super::connect::{run as run_on, Cluster, ClusterArgs};
-use super::console::{say, tell};
+use super::console::{say, tell, words};
 use super::fail::Failure;
 use super::show::{
     body_of, confirmed, message_columns, message_details, message_row, ConfirmArgs, JsonArg, ListArgs, Listing, Plan,
@@ -216,7 +216,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<ExitCode> {
     }
     if !args.list.json.json && args.list.format.is_none() {
         let first = &found[0];
-        let show = format!("message show {} --topic {}", first.message_id(), args.topic);
+        let show = words!("message show {} --topic {}", first.message_id(), args.topic);
         cluster.hint("see all of one with", &show);
     }
     Ok(ExitCode::SUCCESS)
@@ -321,7 +321,7 @@ async fn member(cluster: &Cluster, group: &str, named: Option<&str>) -> Result<S
     super::group::settings(cluster, group).await?;
     let members = cluster.admin.consumers(group).await?;
     let ids: Vec<_> = members.into_iter().flat_map(|members| members.connection_set).map(|m| m.client_id).collect();
-    let show = cluster.command(&format!("group show {group}"));
+    let show = cluster.command(&words!("group show {}", group));
     match (named, ids.as_slice()) {
         (Some(named), ids) if ids.iter().any(|id| id == named) => Ok(named.to_owned()),
         (Some(named), _) => {

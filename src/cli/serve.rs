@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use futures::future::LocalBoxFuture;
 
-use super::console::{say, tell};
+use super::console::{say, start_logging, tell};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::broker::identity::OwnHosts;
@@ -202,7 +202,7 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
         settings.listen_port = address.port();
     }
     if args.print {
-        say!("{}", settings.to_properties().trim_end());
+        settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
@@ -232,7 +232,7 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
     }
     config.check_ports().map_err(UsageError)?;
     if args.print {
-        say!("{}", settings.to_properties().trim_end());
+        settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.extra.bind_address, config.listen_port), Ok)?;
@@ -294,7 +294,7 @@ fn print_broker(broker: &BrokerHandle) {
 fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     // Boxed, so that the runtime's code is there once.
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
-    start_logging();
+    start_logging("info");
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
         tracing::warn!(%error, "the number of files that may be open at once stays as it is");
@@ -306,20 +306,6 @@ fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     // Whatever still waits on the disk may not keep a stopped process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
-}
-
-/// Logs to standard error; `METAQ_LOG` chooses what, `info` by default.
-fn start_logging() {
-    let filter = tracing_subscriber::EnvFilter::try_from_env("METAQ_LOG")
-        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("info"));
-    let plain = std::env::var_os("NO_COLOR").is_some() || !std::io::IsTerminal::is_terminal(&std::io::stderr());
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_ansi(!plain)
-        .with_writer(std::io::stderr)
-        // It would tell of a closed standard error there, and panic.
-        .log_internal_errors(false)
-        .init();
 }
 
 fn resolve(address: &str) -> Result<SocketAddr> {

@@ -77,6 +77,8 @@ pub enum Canary {
     TopicNotSaved,
     /// What has changed since `topics.json` was written is not looked at when a broker starts.
     TopicChangesForgotten,
+    /// A start does not replay the journal of `subscriptionGroup.json`.
+    GroupChangesForgotten,
     /// A request that changes nothing is answered at once, though it repeats one whose save has failed.
     RepeatedChangeNotSaved,
     /// A goodbye on an old connection removes what was registered since on a newer one.

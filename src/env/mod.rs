@@ -7,6 +7,7 @@
 mod clock;
 mod descriptors;
 mod disk;
+mod failures;
 mod faults;
 mod file_cache;
 mod log_limit;
@@ -21,6 +22,7 @@ use std::sync::Arc;
 pub use clock::{Clock, Millis};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+pub(crate) use failures::Failures;
 pub use faults::{BuggifySite, Canaries, Canary, Faults};
 pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
@@ -41,13 +43,23 @@ pub struct Env {
     /// Random numbers of this node.
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
+    /// What fails at present. Each broker has a list of its own.
+    pub(crate) failures: Failures,
     descriptors: Arc<Descriptors>,
 }
 
 impl Env {
     /// An environment without injected faults and without a limit of open files.
     pub fn new(clock: Arc<dyn Clock>, net: Arc<dyn Net>, disk: Arc<dyn Disk>, rng: Arc<dyn Rng>) -> Self {
-        Env { clock, net, disk, rng, faults: None, descriptors: Descriptors::new(|| usize::MAX) }
+        Env {
+            clock,
+            net,
+            disk,
+            rng,
+            faults: None,
+            failures: Failures::default(),
+            descriptors: Descriptors::new(|| usize::MAX),
+        }
     }
 
     /// The same environment with a limit of open files of its own, shared by all servers that start with it or a clone.
@@ -65,6 +77,11 @@ impl Env {
     pub fn with_faults(mut self, faults: Arc<dyn Faults>) -> Self {
         self.faults = Some(faults);
         self
+    }
+
+    /// The same environment with an empty list of failures, for one of several brokers in a process.
+    pub(crate) fn with_own_failures(&self) -> Self {
+        Env { failures: Failures::default(), ..self.clone() }
     }
 
     /// True if the planted bug `canary` is switched on. Constant `false` in the shipped build.

@@ -13,6 +13,7 @@ mod requests;
 mod routes;
 mod server;
 mod topics;
+mod unrouted;
 mod views;
 
 use crate::env::ConnectionId;

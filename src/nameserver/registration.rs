@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::env::{Canary, ConnectionId, Millis, Pass};
+use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
 
 use super::brokers::{Group, Member, MASTER_ID};
@@ -125,11 +126,14 @@ impl RouteTable {
                 );
             }
             let outranked_by = group.members.get(&new.broker_id).map(|holder| holder.address.clone());
+            self.unrouted.note(now, rival(new, new.address));
             return Ok(Registered { outranked_by, ..Registered::default() });
         }
         let holder = group.members.get(&new.broker_id).filter(|holder| holder.address != new.address);
         let displaced = holder.map(|holder| holder.address.clone());
+        self.unrouted.on_registered(new.broker, new.broker_id, new.address);
         if let Some(was) = &displaced {
+            self.unrouted.note(now, rival(new, was));
             crate::sometimes!("a broker took another one's place");
             if let Some(Pass { held_back }) = self.said.pass((Arc::clone(&name), new.broker_id), now) {
                 tracing::warn!(
@@ -199,6 +203,12 @@ impl RouteTable {
             self.topics.remove_broker_unless(name, |topic| named.contains(topic));
         }
     }
+}
+
+/// The process at `address`, which claims the name and id of this registration and is not routed to.
+fn rival(new: &Registration<'_>, address: &str) -> UnroutedBroker {
+    let (address, broker_name, cluster) = (address.to_owned(), new.broker.to_owned(), new.cluster.to_owned());
+    UnroutedBroker { address, broker_id: new.broker_id, broker_name, cluster, lost: false }
 }
 
 /// True if a name may enter the tables.

@@ -9,11 +9,13 @@ use std::time::Duration;
 
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Canaries, Canary, ConnectionId, LogLimit, Millis};
+use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::DataVersion;
 
 use super::brokers::{names_in_cluster, BrokerTable, Member, MASTER_ID};
 use super::registration::{legal_name, RegisterError};
 use super::topics::{Queues, TopicTable, PERM_READ, PERM_WRITE};
+use super::unrouted::Unrouted;
 use super::Effect;
 
 /// The routes of one NameServer. `now` is only ever compared with earlier values of itself: pass a clock that does not jump,
@@ -24,6 +26,7 @@ pub struct RouteTable {
     pub(super) topics: TopicTable,
     /// What was said about brokers that share one name and id.
     pub(super) said: LogLimit<(Arc<str>, i64)>,
+    pub(super) unrouted: Unrouted,
     pub(super) canaries: Canaries,
 }
 
@@ -34,7 +37,8 @@ impl RouteTable {
     /// An empty table.
     pub fn new(settings: NameServerSettings) -> Self {
         let (brokers, topics) = (BrokerTable::default(), TopicTable::default());
-        RouteTable { settings, brokers, topics, said: LogLimit::new(SAY_EVERY), canaries: Canaries::default() }
+        let (said, unrouted) = (LogLimit::new(SAY_EVERY), Unrouted::default());
+        RouteTable { settings, brokers, topics, said, unrouted, canaries: Canaries::default() }
     }
 
     /// A broker says goodbye. Late goodbyes change nothing: of another address or id than is registered now, or on an
@@ -47,6 +51,7 @@ impl RouteTable {
         address: &str,
         effects: &mut Vec<Effect>,
     ) {
+        self.unrouted.on_unregistered(address);
         let current = self.brokers.get(broker).and_then(|group| group.members.get(&broker_id));
         match current {
             Some(member)
@@ -65,7 +70,7 @@ impl RouteTable {
     /// A connection is closed: the brokers last heard on it are gone.
     pub fn connection_closed(&mut self, connection: ConnectionId, effects: &mut Vec<Effect>) {
         for (name, id) in self.members_where(|member| member.connection == connection) {
-            self.remove(&name, id, "its connection closed", effects);
+            self.lose(&name, id, "its connection closed", effects);
         }
     }
 
@@ -74,11 +79,12 @@ impl RouteTable {
         for ((broker, id), times) in self.said.on_tick(now) {
             tracing::warn!(broker = &*broker, id, times, "addresses went on taking each other's place");
         }
+        self.unrouted.on_tick(now);
         let early = if self.canaries.has(Canary::LivingBrokerExpires) { 110_000 } else { 0 };
         for (name, id) in self.members_where(|member| member.expired(now.plus(early))) {
             crate::sometimes!("a silent broker expired");
             let connection = self.brokers[&name].members[&id].connection;
-            self.remove(&name, id, "it was silent for too long", effects);
+            self.lose(&name, id, "it was silent for too long", effects);
             if self.members_where(|member| member.connection == connection).is_empty() {
                 effects.push(Effect::Close(connection));
             }
@@ -134,6 +140,16 @@ impl RouteTable {
     /// Number of pairs of topic and broker name.
     pub fn entry_count(&self) -> usize {
         self.topics.entries()
+    }
+
+    /// Removes a broker that did not unregister, and remembers it.
+    fn lose(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {
+        if let Some(member) = self.brokers.get(broker).and_then(|group| group.members.get(&broker_id)) {
+            let (address, cluster) = (member.address.clone(), member.cluster.clone());
+            let lost = UnroutedBroker { address, broker_id, broker_name: broker.to_owned(), cluster, lost: true };
+            self.unrouted.note(member.last_seen, lost);
+        }
+        self.remove(broker, broker_id, why, effects);
     }
 
     fn remove(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {

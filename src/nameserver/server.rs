@@ -2,15 +2,17 @@
 
 use crate::config::nameserver::{ChangeError, NameServerSettings};
 use crate::env::{Canaries, ConnectionId, Millis};
+use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{self, KvTable, TopicList};
 use crate::proto::remoting::requests::{
     AddWritePermOfBroker, AddWritePermOfBrokerResponse, DeleteKvConfig, DeleteTopicInNamesrv, GetBrokerMemberGroup,
     GetKvConfig, GetKvConfigResponse, GetKvListByNamespace, GetRouteInfoByTopic, GetTopicsByCluster, PutKvConfig,
     WipeWritePermOfBroker, WipeWritePermOfBrokerResponse,
 };
-use crate::proto::remoting::{request, response, ExtFields, FieldError, Head, Response};
+use crate::proto::remoting::{own_request, request, response, ExtFields, FieldError, Head, Response};
 
 use super::kv::{KvConfig, ORDER_TOPIC_CONFIG};
+use super::registration::legal_name;
 use super::views::UnitList;
 use super::{Effect, RouteTable};
 
@@ -104,6 +106,8 @@ impl NameServer {
             request::GET_KVLIST_BY_NAMESPACE => self.list_kv(ext),
             request::UPDATE_NAMESRV_CONFIG => Ok(self.update_settings(body, effects)),
             request::GET_NAMESRV_CONFIG => Ok(Response::success().with_body(self.settings().to_properties())),
+            own_request::GET_UNROUTED_BROKERS => Ok(json(&self.routes.unrouted.list())),
+            own_request::REPORT_FENCED => Ok(self.report_fenced(now, body)),
             other => Ok(Response::not_supported(other)),
         };
         answer.unwrap_or_else(Response::from)
@@ -126,6 +130,17 @@ impl NameServer {
             route.order_topic_conf = self.kv.get(ORDER_TOPIC_CONFIG, &topic).map(str::to_owned);
         }
         Ok(json(&route))
+    }
+
+    fn report_fenced(&mut self, now: Millis, body: &[u8]) -> Response {
+        let is_legal = |broker: &UnroutedBroker| {
+            [&broker.address, &broker.broker_name, &broker.cluster].into_iter().all(|name| legal_name(name))
+        };
+        let Some(broker) = body::from_slice(body).ok().filter(is_legal) else {
+            return Response::error(response::SYSTEM_ERROR, "the body needs a legal address, brokerName and cluster");
+        };
+        self.routes.unrouted.note(now, UnroutedBroker { lost: false, ..broker });
+        Response::success()
     }
 
     fn member_group(&self, ext: &ExtFields<'_>) -> Result<Response, FieldError> {

@@ -1,12 +1,19 @@
 //! One log line when something begins to fail and one when it works again, however often it is tried in between.
 
 use std::fmt::Display;
+use std::sync::Arc;
+
+use crate::env::{Env, Failures};
 
 /// Whether something that is tried again and again works at present.
 #[derive(Debug, Default)]
 pub struct Trouble {
     failures: u64,
     told: String,
+    /// Where a failure is listed for `cluster health`.
+    list: Failures,
+    /// Keeps the current failure in that list.
+    listed: Option<Arc<str>>,
 }
 
 /// What is worth a line in the log.
@@ -22,10 +29,18 @@ pub enum Change {
 }
 
 impl Trouble {
+    /// One whose failures make this node unhealthy while they last.
+    pub(crate) fn listed_in(env: &Env) -> Trouble {
+        Trouble { list: env.failures.clone(), ..Trouble::default() }
+    }
+
     /// Takes note of a try and logs what has changed. `what` says what was tried: "save the topics".
     pub fn note<T, E: Display>(&mut self, what: impl Display, result: &Result<T, E>) {
         match self.change(result) {
-            Some(Change::Fails) => tracing::error!("cannot {what}: {}; trying on, in silence", self.told),
+            Some(Change::Fails) => {
+                let failure = self.listed.insert(self.list.add(format!("cannot {what}: {}", self.told)));
+                tracing::error!("{failure}; trying on, in silence");
+            }
             Some(Change::Works { failures }) => tracing::info!(failures, "it works again to {what}"),
             None => {}
         }
@@ -40,7 +55,10 @@ impl Trouble {
     pub fn change<T, E: Display>(&mut self, result: &Result<T, E>) -> Option<Change> {
         match result {
             Ok(_) if self.failures == 0 => None,
-            Ok(_) => Some(Change::Works { failures: std::mem::take(self).failures }),
+            Ok(_) => {
+                self.listed = None;
+                Some(Change::Works { failures: std::mem::take(&mut self.failures) })
+            }
             Err(error) => {
                 self.failures += 1;
                 let error = error.to_string();

@@ -373,7 +373,8 @@ async fn runtime_info_has_every_key_that_tools_read() {
         ("commitLogDirCapacity", "Total : 200.0 GiB, Free : 50.0 GiB."),
         ("earliestMessageTimeStamp", "1700000001000"),
         ("scheduleMessageOffset_3", "7,9"),
-        ("pullThreadPoolQueueSize", "4"),
+        ("pullThreadPoolQueueSize", "0"),
+        ("parkedPulls", "4"),
     ] {
         assert_eq!(table[key], value, "{key}");
     }

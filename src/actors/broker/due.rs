@@ -84,9 +84,9 @@ impl Deliveries {
     /// For a broker.
     pub fn new(shared: Arc<Shared>) -> Self {
         Deliveries {
+            trouble: Trouble::listed_in(&shared.env),
             shared,
             queues: QueueCache::default(),
-            trouble: Trouble::default(),
             record: Vec::new(),
             added: String::new(),
         }

@@ -131,7 +131,7 @@ impl Actor for Housekeeper {
         myself.cast(HousekeeperMessage::Dispatch)?;
         // A disk that is full at the start refuses the first send.
         myself.cast(HousekeeperMessage::Clean)?;
-        let [cleaning, trimming, scrubbing, indexing, syncing] = Default::default();
+        let [cleaning, trimming, scrubbing, indexing, syncing] = [(); 5].map(|()| Trouble::listed_in(&arguments.env));
         let scrubbed_to = PhysicalOffset(0);
         Ok(State {
             arguments,

@@ -1,7 +1,8 @@
 //! The keeper carries out what the rules want done: it writes config files, tells group members of changes, closes
 //! connections, and does what comes round every few seconds.
 //!
-//! Each save writes a table as a whole. What is asked for while one save runs is carried out together after it, with one
+//! Large tables of topics and groups are saved through a journal, all others whole.
+//! What is asked for while one save runs is carried out together after it, with one
 //! save for all: its mailbox is FIFO, so that the `Commit` it tells itself comes behind everything that waits already.
 
 use std::sync::Arc;
@@ -15,7 +16,6 @@ use super::reconfigure;
 use super::registrar::RegistrarMessage;
 use super::saved::Saved;
 use super::shared::Shared;
-use super::topics_file::TopicsFile;
 use crate::actors::settings_file::SettingsFile;
 use crate::broker::admin::statistics::local_day;
 use crate::broker::clients::{Notices, TELL_EVERY_MS};
@@ -62,7 +62,7 @@ pub enum KeeperMessage {
     Scan,
     /// Time to tell members of collected changes of their groups.
     Notify,
-    /// Time to sample the statistics.
+    /// Every second: time to sample the statistics and to send deferred notices.
     Sample,
     /// Save everything that changed and answer.
     Flush {
@@ -90,8 +90,8 @@ pub struct KeeperArguments {
     /// The broker's state.
     pub shared: Arc<Shared>,
     /// `topics.json` and its changes
-    pub topics: TopicsFile,
-    /// `subscriptionGroup.json`
+    pub topics: Saved,
+    /// `subscriptionGroup.json` and its changes
     pub groups: Saved,
     /// `consumerOffset.json`
     pub offsets: Saved,
@@ -195,7 +195,12 @@ impl Actor for Keeper {
                     state.notify(&group, &members);
                 }
             }
-            KeeperMessage::Sample => state.sample(),
+            KeeperMessage::Sample => {
+                state.sample();
+                for (group, members) in state.notices.on_second() {
+                    state.notify(&group, &members);
+                }
+            }
             KeeperMessage::Flush { done } => {
                 state.commit().await;
                 let _ = done.send(state.flush().await);
@@ -348,23 +353,28 @@ impl State {
 
     async fn save_topics(&mut self) -> Result<(), String> {
         let shared = &self.arguments.shared;
-        let saved = self.arguments.topics.save(|show| show(&shared.topics())).await;
-        shared.topics().on_saved(self.arguments.topics.saved());
+        let saved = self.arguments.topics.save_changes(|| shared.topics()).await;
+        shared.topics().on_saved(self.arguments.topics.saved_changes());
         self.topics_unsaved = saved.is_err();
         saved
     }
 
     async fn save_all_topics(&mut self) -> Result<(), String> {
         let shared = &self.arguments.shared;
-        let saved = self.arguments.topics.save_whole(|show| show(&shared.topics())).await;
-        shared.topics().on_saved(self.arguments.topics.saved());
+        let saved = self.arguments.topics.save_table(|| shared.topics()).await;
+        shared.topics().on_saved(self.arguments.topics.saved_changes());
         self.topics_unsaved = saved.is_err();
         saved
     }
 
     async fn save_groups(&mut self) -> Result<(), String> {
-        let snapshot = self.arguments.shared.groups().snapshot();
-        let saved = self.arguments.groups.save(&snapshot).await;
+        let saved = self.arguments.groups.save_changes(|| self.arguments.shared.groups()).await;
+        self.groups_unsaved = saved.is_err();
+        saved
+    }
+
+    async fn save_all_groups(&mut self) -> Result<(), String> {
+        let saved = self.arguments.groups.save_table(|| self.arguments.shared.groups()).await;
         self.groups_unsaved = saved.is_err();
         saved
     }
@@ -400,14 +410,14 @@ impl State {
         if self.arguments.topics.on_tick() || self.topics_unsaved {
             let _ = self.save_all_topics().await;
         }
-        if self.groups_unsaved {
-            let _ = self.save_groups().await;
+        if self.arguments.groups.on_tick() || self.groups_unsaved {
+            let _ = self.save_all_groups().await;
         }
     }
 
     async fn flush(&mut self) -> Result<(), String> {
         let topics = self.save_all_topics().await;
-        let groups = self.save_groups().await;
+        let groups = self.save_all_groups().await;
         let locks = self.save_locks().await;
         topics.and(groups).and(locks).and(self.save_offsets().await)
     }

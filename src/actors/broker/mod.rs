@@ -19,6 +19,7 @@ pub mod delay;
 pub mod due;
 pub mod errors;
 pub mod handlers;
+mod health;
 pub mod housekeeper;
 pub(crate) mod identity;
 pub mod keeper;
@@ -42,7 +43,6 @@ pub mod service;
 pub mod shared;
 mod still_master;
 pub mod timer;
-mod topics_file;
 pub mod transaction;
 
 use std::net::SocketAddr;
@@ -112,6 +112,7 @@ impl BrokerHandle {
     /// # Errors
     /// Whatever keeps it from serving, named.
     pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
+        let env = &env.with_own_failures();
         settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let BrokerSettings { mut config, mut extra } = settings;
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;

@@ -12,10 +12,10 @@ use super::replica_group::KnownGroup;
 use super::replication::is_slave;
 use super::saved::Saved;
 use super::shared::monotonic;
-use super::topics_file::TopicsFile;
+use crate::broker::groups::GroupTable;
 use crate::broker::locks::QueueLocks;
 use crate::broker::offsets::{lower_to_ends, Lowered};
-use crate::broker::topics::deduplication_ms;
+use crate::broker::topics::{deduplication_ms, TopicTable};
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
 use crate::proto::body::{
@@ -31,7 +31,7 @@ use crate::store::{paths, Deduplication, Opened, Store, StoreError};
 
 /// The config files, each with what it holds.
 pub(super) struct Tables {
-    pub topics: (TopicsFile, TopicConfigSerializeWrapper),
+    pub topics: (Saved, TopicConfigSerializeWrapper),
     pub groups: (Saved, SubscriptionGroupWrapper),
     pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
     pub delays: (Saved, DelayOffsetSerializeWrapper),
@@ -84,8 +84,8 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
 impl Tables {
     fn load(env: &Env, config: &BrokerConfig) -> Result<Tables> {
         let root = Path::new(&config.store_path_root_dir);
-        let topics = TopicsFile::open(env, root)?;
-        let groups = Saved::open::<SubscriptionGroupWrapper>(env, root)?;
+        let topics = Saved::open_journaled::<TopicTable>(env, root)?;
+        let groups = Saved::open_journaled::<GroupTable>(env, root)?;
         let (offsets, delays) = (Saved::open(env, root)?, Saved::open(env, root)?);
         let (locks_file, locks) = Saved::open(env, root)?;
         let is_new = groups.1.subscription_group_table.is_empty();

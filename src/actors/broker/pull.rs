@@ -170,7 +170,7 @@ impl Puller {
         crate::sometimes!(woken, "a waiting pull was woken");
         let forgets = woken && self.shared.env.canary(Canary::WokenUnfiltered);
         let mut matches = Chosen::new(if forgets { &Filter::ALL } else { &self.filter }, &self.shared.modules)?;
-        let before = records.len();
+        let (before, begun) = (records.len(), self.shared.env.clock.monotonic());
         let outcome = self
             .shared
             .store
@@ -181,6 +181,9 @@ impl Puller {
         }
         let broker = &self.shared.statistics.broker;
         if outcome.records > 0 {
+            let took = self.shared.env.clock.monotonic().saturating_sub(begun);
+            self.shared.statistics.longest_get.record(took);
+            self.counters.get_latency.add(took.as_millis() as u64);
             broker.found.add(1);
             broker.gets.add(u64::from(outcome.records));
             self.counters.gets.add(u64::from(outcome.records));

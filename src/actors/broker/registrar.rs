@@ -19,6 +19,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 use super::catch_up::standing_of;
+use super::health::report_fenced;
 use super::options::boot_options;
 use super::shared::Shared;
 use crate::actors::net::{connect, ConnectionHandle, Output, OwnedConnection, Service};
@@ -302,6 +303,7 @@ impl State {
         // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
         if self.shared.role.is_fenced() {
             nameserver.told = self.change;
+            ractor::concurrency::spawn(report_fenced(Arc::clone(&self.shared), nameserver.address.clone()));
             return;
         }
         if std::mem::replace(&mut nameserver.busy, true) {

@@ -1,10 +1,14 @@
-//! The broker's config files: loaded at start, saved whole.
+//! The broker's config files: loaded at start, saved whole or, for large tables, through a journal.
+
+mod journal;
+mod tables;
 
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
 
+use self::journal::Journal;
 use crate::env::{Disk, Env};
 use crate::proto::body::config_files::ConfigFile as Content;
 use crate::store::config_file::{ConfigFile, Loaded};
@@ -20,6 +24,8 @@ pub struct Saved {
     /// What it holds, if that is known.
     content: Option<ContentId>,
     trouble: Trouble,
+    /// Set by [`Saved::open_journaled`].
+    journal: Option<Journal>,
 }
 
 impl Saved {
@@ -42,7 +48,10 @@ impl Saved {
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
         let content = content.filter(|_| matches!(loaded, Loaded::Main(_)));
-        Ok((Saved { file, content, trouble: Trouble::default() }, loaded.into_value().unwrap_or_default()))
+        Ok((
+            Saved { file, content, trouble: Trouble::listed_in(env), journal: None },
+            loaded.into_value().unwrap_or_default(),
+        ))
     }
 
     /// The file.

@@ -239,7 +239,8 @@ impl Shared {
             unique_keys: UniqueKeys::new(advertised.ip(), (instance >> 32) as u32, instance as u32),
             flow: ByteBudget::new(config.in_flight_bytes_per_broker),
             other_flow: ByteBudget::new(config.in_flight_request_bytes_per_broker),
-            statistics: Statistics::new(monotonic(&env), config.topics_max),
+            statistics: Statistics::new(monotonic(&env), config.topics_max)
+                .with_trace_topic(&config.msg_trace_topic_name),
             parked_pulls: AtomicUsize::new(0),
             resets: AtomicU64::new(0),
             half_messages: HalfMessages::default(),

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
@@ -51,6 +51,11 @@ impl NameServerHandle {
     /// If the address is taken, or the kv config cannot be read or is in use by another NameServer.
     pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
+        let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
+        // GET_NAMESRV_CONFIG reports the address in use.
+        let bound = listener.local_addr()?;
+        let settings =
+            NameServerSettings { bind_address: bound.ip().to_string(), listen_port: bound.port(), ..settings };
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
         let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
@@ -58,7 +63,7 @@ impl NameServerHandle {
         let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
         let (flow, budget) = (ByteBudget::new(REQUEST_BYTES_MAX), Budget::new(&env.clock, bounds));
         let service = Arc::new(NameServerService { actor: actor.clone(), flow, budget });
-        let listener = match ListenerHandle::start(env, address, service, ListenerOptions::default()).await {
+        let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
             Ok(listener) => listener,
             Err(error) => {
                 actor.stop(None);

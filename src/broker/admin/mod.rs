@@ -4,6 +4,7 @@
 //! tables first (`progress`, for one), so that a caller holds no table's lock while a disk is read.
 
 pub mod clients;
+pub(crate) mod health;
 pub mod offsets;
 pub mod progress;
 pub mod queues;

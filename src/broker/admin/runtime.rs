@@ -11,6 +11,7 @@ use crate::proto::remoting::{response, version, Response};
 use crate::proto::PhysicalOffset;
 use crate::store::Store;
 
+use super::health::Health;
 use super::statistics::{DayTotals, Statistics};
 use super::{json, Answer};
 
@@ -103,7 +104,18 @@ pub struct TimerFacts {
 /// 28: every key that tools read without looking whether it is there. What this broker does not have (thread pools, a page
 /// cache lock) is 0.
 pub fn runtime_info(facts: &RuntimeFacts<'_>, store: &Store, statistics: &Statistics) -> Answer {
+    runtime_info_with(facts, store, statistics, &Health::default())
+}
+
+/// The same with the keys that `metaq cluster health` reads.
+pub(crate) fn runtime_info_with(
+    facts: &RuntimeFacts<'_>,
+    store: &Store,
+    statistics: &Statistics,
+    health: &Health,
+) -> Answer {
     let mut table = Table::default();
+    health.write_to(&mut table.0);
     table.identity(facts);
     table.rates(statistics);
     table.puts(store, statistics);
@@ -154,13 +166,13 @@ impl Table {
         self.put("putMessageFailedTimes", statistics.broker.failed_puts.sum());
         self.put("putMessageSizeTotal", stored.bytes_appended);
         self.put("putMessageAverageSize", format!("{average:?}"));
-        self.put("putMessageDistributeTime", "");
-        for key in ["putMessageEntireTimeMax", "getMessageEntireTimeMax", "dispatchMaxBuffer"] {
-            self.put(key, 0);
-        }
-        for key in ["putLatency99", "putLatency999"] {
-            self.put(key, "0.0");
-        }
+        let latencies = statistics.recent_put_latencies();
+        self.put("putMessageDistributeTime", latencies.distribution());
+        self.put("putLatency99", format!("{:.2}", latencies.quantile_ms(0.99)));
+        self.put("putLatency999", format!("{:.2}", latencies.quantile_ms(0.999)));
+        self.put("putMessageEntireTimeMax", statistics.put_latency.longest.get().as_millis());
+        self.put("getMessageEntireTimeMax", statistics.longest_get.get().as_millis());
+        self.put("dispatchMaxBuffer", 0);
     }
 
     fn days(&mut self, statistics: &Statistics) {
@@ -228,8 +240,8 @@ impl Table {
         }
         self.put("EndTransactionQueueSize", 0);
         self.put("EndTransactionThreadPoolQueueCapacity", 0);
-        self.put("pullThreadPoolQueueSize", facts.parked_pulls);
-        self.put("pullThreadPoolQueueCapacity", facts.config.parked_pulls_max);
+        self.put("parkedPulls", facts.parked_pulls);
+        self.put("parkedPullsMax", facts.config.parked_pulls_max);
     }
 }
 

@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use super::Member;
 
+/// Characters of one member's subscriptions that a report shows.
+const SHOWN_CHARS_MAX: usize = 256;
+
 /// Two members of a group and what they subscribe to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Conflict {
@@ -24,11 +27,20 @@ pub struct Conflict {
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Conflict { group, first, first_subscribes, second, second_subscribes } = self;
+        let (first_subscribes, second_subscribes) = (shortened(first_subscribes), shortened(second_subscribes));
         write!(
             f,
             "members of group {group} subscribe to different things, both will miss messages: {first} to \
              {first_subscribes}, {second} to {second_subscribes}"
         )
+    }
+}
+
+/// A member may have thousands of subscriptions. The log shows the first few.
+fn shortened(subscriptions: &str) -> String {
+    match subscriptions.char_indices().nth(SHOWN_CHARS_MAX) {
+        Some((end, _)) => format!("{}… ({} more bytes)", &subscriptions[..end], subscriptions.len() - end),
+        None => subscriptions.to_owned(),
     }
 }
 

@@ -195,7 +195,7 @@ impl ConsumerGroups {
             self.connections.entry(connection.id).or_default().insert(name.clone());
         }
         if came || resubscribed {
-            let topics_changed = group.recompute(&name, out);
+            let topics_changed = !(came && group.absorb(connection.id)) && group.recompute(&name, out);
             group.tell_if(came || topics_changed, &name, out);
         }
         needs_full
@@ -244,7 +244,9 @@ impl ConsumerGroups {
         if entry.members.is_empty() {
             self.groups.remove(&name);
         } else {
-            entry.recompute(&name, out);
+            if !left.iter().all(|member| entry.is_unaffected_by(member)) {
+                entry.recompute(&name, out);
+            }
             entry.tell_if(true, &name, out);
         }
         self.count -= left.len();
@@ -356,6 +358,30 @@ impl Member {
 }
 
 impl Group {
+    /// Takes the subscriptions of a new member into the union without looking at all members, so that N joins do not cost
+    /// N². `false` if it subscribes differently from the first member, or is the first: then nothing is done.
+    fn absorb(&mut self, newcomer: ConnectionId) -> bool {
+        let (Some(member), Some((id, first))) = (self.members.get(&newcomer), self.members.first_key_value()) else {
+            return false;
+        };
+        if *id == newcomer || member.signature != first.signature {
+            return false;
+        }
+        for (topic, subscribed) in &member.subscriptions {
+            if self.union.get(topic).is_none_or(|other| subscribed.data.sub_version > other.data.sub_version) {
+                self.union.insert(topic.clone(), Arc::clone(subscribed));
+            }
+        }
+        true
+    }
+
+    /// Whether the union and the conflicts stay as they are without a member that has left.
+    fn is_unaffected_by(&self, left: &Member) -> bool {
+        let is_in_union = |(topic, own)| self.union.get::<String>(topic).is_some_and(|newest| Arc::ptr_eq(newest, own));
+        let is_alike = self.members.values().next().is_some_and(|first| first.signature == left.signature);
+        self.conflicts.is_empty() && is_alike && !left.subscriptions.iter().any(is_in_union)
+    }
+
     /// Brings the union and the conflicts up to date. True if the set of topics changed.
     fn recompute(&mut self, name: &Arc<str>, out: &mut Vec<Effect>) -> bool {
         let mut union: BTreeMap<String, Arc<Subscribed>> = BTreeMap::new();

@@ -8,23 +8,45 @@ use crate::broker::ConnectionId;
 /// How often collected changes are told, in ms (`realTimeNotifyConsumerChange=false`).
 pub const TELL_EVERY_MS: u64 = 15_000;
 
+/// Notices that a group gets at once within one second. Each change is told to all members, so without a bound N joins
+/// cost N² / 2 notices.
+const PER_SECOND_MAX: usize = 256;
+
 /// Changes of groups that their members have not been told of.
 #[derive(Debug, Default)]
 pub struct Notices {
     collected: BTreeMap<Arc<str>, Vec<ConnectionId>>,
+    /// Groups that are over [`PER_SECOND_MAX`], with their members as of their last change.
+    deferred: BTreeMap<Arc<str>, Vec<ConnectionId>>,
+    /// Notices in the current second, by group.
+    sent: BTreeMap<Arc<str>, usize>,
 }
 
 impl Notices {
-    /// A group changed; `members` is everybody in it. Whoever is to be told now comes back: everybody if `at_once`, else
-    /// nobody until [`Notices::on_tick`].
+    /// A group changed; `members` is everybody in it. Returns who is to be told now. Without `at_once` that is nobody until
+    /// [`Notices::on_tick`]. With it that is everybody, unless the group has had too many notices in this second: then
+    /// [`Notices::on_second`] tells all its changes in one notice a member.
     pub fn on_changed(&mut self, group: &Arc<str>, members: Vec<ConnectionId>, at_once: bool) -> Vec<ConnectionId> {
-        if at_once {
-            // What was collected before is told with it.
-            self.collected.remove(group);
-            return members;
+        // This notice covers the earlier changes too.
+        self.collected.remove(group);
+        self.deferred.remove(group);
+        if !at_once {
+            self.collected.insert(Arc::clone(group), members);
+            return Vec::new();
         }
-        self.collected.insert(Arc::clone(group), members);
-        Vec::new()
+        let sent = self.sent.entry(Arc::clone(group)).or_default();
+        if *sent > 0 && *sent + members.len() > PER_SECOND_MAX {
+            self.deferred.insert(Arc::clone(group), members);
+            return Vec::new();
+        }
+        *sent += members.len();
+        members
+    }
+
+    /// Every second: the groups whose notices were deferred, each with its members as of its last change.
+    pub fn on_second(&mut self) -> BTreeMap<Arc<str>, Vec<ConnectionId>> {
+        self.sent = self.deferred.iter().map(|(group, members)| (Arc::clone(group), members.len())).collect();
+        std::mem::take(&mut self.deferred)
     }
 
     /// Every [`TELL_EVERY_MS`]: the groups that changed, each with its members as of its last change.
@@ -39,6 +61,18 @@ mod tests {
 
     const A: ConnectionId = ConnectionId(1);
     const B: ConnectionId = ConnectionId(2);
+
+    #[test]
+    fn op_14_joins_within_a_second_cost_one_notice_a_member() {
+        let (mut notices, group): (_, Arc<str>) = (Notices::default(), "g".into());
+        let members = |count: u64| (0..count).map(ConnectionId).collect::<Vec<_>>();
+        let at_once: usize = (1..=2000).map(|count| notices.on_changed(&group, members(count), true).len()).sum();
+        assert_eq!(at_once, (1..=22).sum::<usize>());
+        assert_eq!(notices.on_changed(&"other".into(), vec![A], true), [A], "the bound is per group");
+        assert_eq!(notices.on_second(), BTreeMap::from([(group.clone(), members(2000))]));
+        assert!(notices.on_second().is_empty());
+        assert_eq!(notices.on_changed(&group, members(1999), true).len(), 1999, "a single change is not deferred");
+    }
 
     #[test]
     fn changes_are_told_at_once_or_collected() {

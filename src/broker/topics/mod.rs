@@ -9,7 +9,7 @@ mod routed;
 mod tests;
 mod view;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::env::Millis;
@@ -20,6 +20,7 @@ use crate::proto::pages::page_of;
 use crate::store::paths::is_directory_name;
 
 use super::attributes::{alter, unserved, TOPIC_ATTRIBUTES};
+use super::changes::Changes;
 use super::directory::Directory;
 use super::metadata_sync::Table;
 use super::role::Role;
@@ -32,8 +33,6 @@ pub use view::{deduplication_ms, TopicView};
 pub const QUEUES_MAX: i32 = 16_384;
 /// The most bytes of a name that is stored: a retry topic of the longest group.
 const STORED_NAME_MAX: usize = 255;
-/// Changes that are told one by one.
-const RECENT_CHANGES_MAX: usize = 128;
 /// All permission bits.
 const PERMISSION_MAX: i32 = 15;
 
@@ -80,30 +79,6 @@ pub struct TopicTable {
     role: Role,
 }
 
-/// The last topics that were changed or deleted, so that a NameServer need not be told of all others each time.
-#[derive(Debug, Default)]
-struct Changes {
-    count: u64,
-    /// Oldest first; the last one is number `count`.
-    recent: VecDeque<Arc<str>>,
-}
-
-impl Changes {
-    fn add(&mut self, topic: Arc<str>) {
-        self.count += 1;
-        self.recent.push_back(topic);
-        if self.recent.len() > RECENT_CHANGES_MAX {
-            self.recent.pop_front();
-        }
-    }
-
-    /// The topics of all changes after number `seen`; `None` if that is too long ago.
-    fn since(&self, seen: u64) -> Option<BTreeSet<&Arc<str>>> {
-        let missed = usize::try_from(self.count.checked_sub(seen)?).ok()?;
-        (missed <= self.recent.len()).then(|| self.recent.iter().rev().take(missed).collect())
-    }
-}
-
 /// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
 fn warn_of_unserved(topic: &TopicView) {
     for error in unserved(&topic.config().attributes) {
@@ -137,7 +112,7 @@ impl TopicTable {
                 warn_of_unserved(&table.put(TopicConfig { topic_name: name, ..config }));
             }
         }
-        table.saved = table.changes.count;
+        table.saved = table.changes.count();
         if table.add_boot_topics(boot) {
             table.changed(wall, out);
         }
@@ -215,7 +190,7 @@ impl TopicTable {
 
     /// How often a topic was changed or deleted so far.
     pub fn changes(&self) -> u64 {
-        self.changes.count
+        self.changes.count()
     }
 
     /// As [`TopicTable::snapshot`], but only the topics changed after the first `seen` changes. `None` if that was too
@@ -302,7 +277,7 @@ impl TopicTable {
     /// earlier one may have made the topic, and its save have failed or not be over. What lies in a topic that a crash takes is
     /// not found.
     pub fn ensure_saved(&self, out: &mut Vec<Effect>) {
-        if self.saved < self.changes.count {
+        if self.saved < self.changes.count() {
             out.push(Effect::PersistTopics);
         }
     }

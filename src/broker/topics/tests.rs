@@ -1,4 +1,5 @@
 use super::*;
+use crate::broker::changes::RECENT_CHANGES_MAX;
 use crate::proto::body::config_files::ConfigFile;
 
 const WALL: Millis = Millis(1_700_000_000_000);

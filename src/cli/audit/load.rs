@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::client::{
-    Action, Client, ConsumeFrom, Error, Message, MessageQueue, OrderlyAction, Producer, PushConsumer, Received,
-    SendError, Sent,
+    Action, Client, ConsumeFrom, Durability, Error, Message, MessageQueue, OrderlyAction, Producer, PushConsumer,
+    Received, SendError, Sent,
 };
 use crate::env::Env;
 
@@ -34,7 +34,9 @@ pub struct Load {
     /// The topic's queues: those that it had at the beginning, and those that took messages.
     pub queues: Mutex<BTreeSet<MessageQueue>>,
     pub stop: AtomicBool,
+    /// Messages answered with SEND_OK.
     pub stored: AtomicU64,
+    /// Sends that got an error, or a status other than SEND_OK.
     pub failed: AtomicU64,
     /// Why the last send failed.
     pub last_failure: Mutex<Option<String>>,
@@ -62,11 +64,22 @@ impl Load {
     }
 
     fn took(&self, sent: &[Sent]) {
-        self.stored.fetch_add(sent.len() as u64, Ordering::Relaxed);
+        // The messages of one send share its status.
+        match sent.first().map(|sent| sent.durability) {
+            None | Some(Durability::AsAsked) => {
+                self.stored.fetch_add(sent.len() as u64, Ordering::Relaxed);
+            }
+            Some(other) => self.send_failed(format!("the status was {other:?}, not SEND_OK")),
+        }
         let mut queues = self.queues.lock().expect("no holder panics");
         if let Some(queue) = sent.first().map(|sent| &sent.queue).filter(|queue| !queues.contains(queue)) {
             queues.insert(queue.clone());
         }
+    }
+
+    fn send_failed(&self, why: String) {
+        self.failed.fetch_add(1, Ordering::Relaxed);
+        *self.last_failure.lock().expect("no holder panics") = Some(why);
     }
 
     /// Whether a message fails now: never twice.
@@ -93,8 +106,7 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
             Ok(sent) => load.took(&sent),
             Err(error) => {
                 tracing::debug!(%error, "a send failed");
-                load.failed.fetch_add(1, Ordering::Relaxed);
-                *load.last_failure.lock().expect("no holder panics") = Some(error.to_string());
+                load.send_failed(error.to_string());
                 env.clock.sleep(AFTER_FAILURE).await;
             }
         }

@@ -124,13 +124,15 @@ fn print(merged: &Merged, judged: &[Judged]) {
         let end = if process.complete { "" } else { ", ends early: what came after is not known" };
         say!("{}: {} events{end}", process.name, process.events);
     }
-    say!("{messages} messages, {events} events, {} messages of others\n", merged.foreign);
+    say!("{messages} messages, {events} events, {} messages of others", merged.foreign);
+    say!("");
     for Judged { promise, outcome } in judged {
         match outcome {
             Outcome::Held => say!("  held       {promise}"),
             Outcome::NotAsked(reason) => say!("  not asked  {promise}: {reason}"),
             Outcome::Broken(violation) => {
-                say!("  BROKEN     {promise}\n             {}", violation.finding);
+                say!("  BROKEN     {promise}");
+                say!("             {}", violation.finding);
                 say!("             what matters (seconds, who, what):");
                 for line in matters(merged, violation) {
                     say!("    {line}");
@@ -140,9 +142,10 @@ fn print(merged: &Merged, judged: &[Judged]) {
     }
     let broken = judged.iter().filter(|judged| matches!(judged.outcome, Outcome::Broken(_))).count();
     let held = judged.iter().filter(|judged| judged.outcome == Outcome::Held).count();
+    say!("");
     match broken {
-        0 => say!("\nok: {held} promises held"),
-        broken => say!("\nBROKEN: {broken} of {} promises", broken + held),
+        0 => say!("ok: {held} promises held"),
+        broken => say!("BROKEN: {broken} of {} promises", broken + held),
     }
 }
 

@@ -1,26 +1,27 @@
 //! `metaq cluster health`: what is well, and what is not.
 
+mod findings;
+
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use futures::stream::{self, StreamExt};
 
+use self::findings::State;
 use super::{brokers, Broker};
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
-use crate::cli::show::{Cell, ListArgs, Listing};
+use crate::cli::show::{seconds, Cell, ListArgs, Listing};
 use crate::cli::EXIT_REFUSED;
+use crate::proto::body::unrouted::UnroutedBroker;
 
-/// Disks fuller than this are worth a word: cleaning begins there.
-const DISK_WARNS: f64 = 0.75;
-/// Writes stop at 0.9.
-const DISK_FAILS: f64 = 0.88;
-/// An index that is so far behind does not catch up.
-const BEHIND_WARNS: f64 = 64.0 * 1024.0 * 1024.0;
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);
+/// Unrouted brokers that are asked at a time: a dead host takes a whole timeout.
+const PROBES_MAX: usize = 32;
 
 /// Check that NameServers and brokers are well; exit code 1 if one is not
 ///
@@ -37,27 +38,22 @@ pub struct HealthArgs {
     #[arg(long, requires = "watch")]
     pub exit_when_healthy: bool,
     /// With `--watch`, end after so long
-    #[arg(long, value_name = "SECONDS", requires = "watch")]
-    pub timeout: Option<u64>,
+    #[arg(long, value_name = "DURATION", value_parser = seconds, requires = "watch")]
+    pub timeout: Option<Duration>,
+    /// Fail if fewer broker processes are registered, masters and slaves together
+    #[arg(long, value_name = "N")]
+    pub expect_brokers: Option<usize>,
     #[command(flatten)]
     pub list: ListArgs,
 }
 
-/// How one thing is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
-    Ok,
-    Warning,
-    Failed,
-}
-
 /// `metaq cluster health`
 pub async fn health(cluster: Cluster, args: HealthArgs) -> Result<ExitCode> {
-    let limit = args.timeout.or(args.exit_when_healthy.then_some(60)).map(Duration::from_secs);
+    let limit = args.timeout.or(args.exit_when_healthy.then_some(Duration::from_secs(60)));
     let deadline = limit.map(|limit| cluster.env.clock.monotonic() + limit);
     let mut shown = None;
     loop {
-        let (listing, healthy) = look(&cluster).await;
+        let (listing, healthy) = look(&cluster, &args).await;
         if shown.as_ref() != Some(&listing.rows) {
             cluster.screen.list(&listing, &args.list)?;
             shown = Some(listing.rows);
@@ -86,7 +82,7 @@ fn verdict(args: &HealthArgs, healthy: bool) -> ExitCode {
     }
 }
 
-async fn look(cluster: &Cluster) -> (Listing, bool) {
+async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
     let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "WHAT")];
     let mut listing = Listing::new(&columns, "");
     let mut healthy = true;
@@ -118,55 +114,24 @@ async fn look(cluster: &Cluster) -> (Listing, bool) {
     }
     let all = brokers(cluster).await.unwrap_or_default();
     for broker in &all {
-        let (state, what) = judge(broker, &all);
+        let (state, what) = findings::of_registered(broker, &all);
         put("broker", Cell::text(&broker.name), &broker.address, state, what);
     }
-    (listing, healthy)
-}
-
-fn judge(broker: &Broker, all: &[Broker]) -> (State, String) {
-    if let Err(error) = &broker.state {
-        return (State::Failed, error.to_string());
-    }
-    let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
-    let behind = broker.number("dispatchBehindBytes").unwrap_or(0.0);
-    let percent = format!("disk {:.0}% full", disk * 100.0);
-    if broker.text("brokerActive") == Some("false") {
-        (State::Failed, "takes no messages".to_owned())
-    } else if disk >= DISK_FAILS {
-        (State::Failed, format!("{percent}: writes stop soon, or have stopped"))
-    } else if disk >= DISK_WARNS {
-        (State::Warning, format!("{percent}: old messages are deleted early"))
-    } else if behind >= BEHIND_WARNS {
-        (State::Warning, format!("the index is {behind:.0} bytes behind"))
-    } else {
-        replication(broker, all).or_else(|| parked(broker)).unwrap_or((State::Ok, percent))
-    }
-}
-
-/// What is not well about a master's slaves, or about a slave.
-fn replication(broker: &Broker, all: &[Broker]) -> Option<(State, String)> {
-    if broker.id == 0 {
-        let (needed, in_sync) = (broker.number("haNodesNeeded")?, broker.number("haNodesInSync")?);
-        let what = format!("sends wait for {needed:.0} nodes, and {in_sync:.0} are in sync");
-        return (needed > in_sync).then_some((State::Failed, what));
-    }
-    if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
-        return Some((State::Failed, why));
-    }
-    let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
-        return Some((State::Failed, format!("has no master: start it, or `metaq broker promote {}`", broker.name)));
+    let mut unrouted = cluster.admin.unrouted_brokers().await;
+    unrouted.retain(|unrouted| all.iter().all(|broker| broker.address != unrouted.address));
+    let probe = async |unrouted: UnroutedBroker| {
+        let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
+        let state = cluster.admin.broker_state(&address).await;
+        (Broker { cluster: of, name, id, address, state, replication: None }, lost)
     };
-    // What an Apache master tells of its slaves names none.
-    master.number("haNodesInSync")?;
-    match broker.at_master(all) {
-        None => Some((State::Failed, "does not copy its master's log".to_owned())),
-        Some(slave) if !slave.in_sync => Some((State::Warning, format!("{} bytes behind its master", slave.diff))),
-        Some(_) => None,
+    for (broker, lost) in stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await {
+        if let Some((state, what)) = findings::of_unrouted(&broker, lost, &all) {
+            put("broker", Cell::text(&broker.name), &broker.address, state, what);
+        }
     }
-}
-
-fn parked(broker: &Broker) -> Option<(State, String)> {
-    broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
-    Some((State::Warning, "has cut messages off its log: see `metaq store parked`".to_owned()))
+    if let Some(expected) = args.expect_brokers.filter(|expected| all.len() < *expected) {
+        let what = format!("{} of {expected} expected brokers are registered", all.len());
+        put("cluster", Cell::None, "-", State::Failed, what);
+    }
+    (listing, healthy)
 }

@@ -1,19 +1,22 @@
 //! `metaq cluster`: brokers, whether they are well, and what they do.
 
 mod config;
+mod forget;
 mod health;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use self::config::{config, ConfigArgs};
+use self::forget::{forget, ForgetArgs};
 use self::health::{health, HealthArgs};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;
 use super::show::{span, Cell, ListArgs, Listing};
+use crate::broker::admin::health::KNOWN_SLAVES;
 use crate::config::keys::nearest;
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
 
@@ -32,6 +35,7 @@ enum ClusterCommand {
     Config(ConfigArgs),
     /// Show what brokers take and give, and how full they are
     Stats(BrokersArgs),
+    Forget(ForgetArgs),
 }
 
 /// Arguments of `metaq cluster list` and `stats`.
@@ -47,9 +51,10 @@ pub struct BrokersArgs {
 pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     match args.command {
         ClusterCommand::List(args) => run_on(&args.cluster.clone(), |cluster| list(cluster, args)),
-        ClusterCommand::Health(args) => run_on(&args.cluster.clone(), |cluster| health(cluster, args)),
+        ClusterCommand::Health(args) => run_on(&args.cluster.awaited(args.watch), |cluster| health(cluster, args)),
         ClusterCommand::Config(args) => run_on(&args.cluster.clone(), |cluster| config(cluster, args)),
         ClusterCommand::Stats(args) => run_on(&args.cluster.clone(), |cluster| stats(cluster, args)),
+        ClusterCommand::Forget(args) => run_on(&args.cluster.clone(), |cluster| forget(cluster, args)),
     }
 }
 
@@ -85,13 +90,30 @@ impl Broker {
         same.or_else(|| slaves.iter().filter(|slave| slave.broker_id.is_none()).find(same_host))
     }
 
+    /// Of a master: the ids of the slaves that are registered or that it remembers.
+    fn slave_ids(&self, all: &[Broker]) -> BTreeSet<i64> {
+        let known = self.text(KNOWN_SLAVES).unwrap_or_default().split(',').filter_map(|id| id.parse().ok());
+        let registered = all.iter().filter(|other| self.id == 0 && other.name == self.name).map(|other| other.id);
+        known.chain(registered).filter(|id| *id != 0).collect()
+    }
+
+    /// Of a master: how many slaves are in sync, and how many there should be.
+    fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
+        let state = self.replication.as_ref().filter(|_| self.id == 0)?;
+        Some([i64::from(state.in_sync_slave_nums), self.slave_ids(all).len() as i64])
+    }
+
+    /// [`Broker::in_sync`] for programs: a master's two counts, a slave's flag.
+    fn in_sync_values(&self, all: &[Broker]) -> [Cell; 3] {
+        let [in_sync, slaves] = self.slave_counts(all).map_or([Cell::None, Cell::None], |both| both.map(Cell::Number));
+        let flag = (self.id != 0).then(|| self.at_master(all).is_some_and(|slave| slave.in_sync));
+        [in_sync, slaves, flag.map_or(Cell::None, Cell::Flag)]
+    }
+
     /// Of a master: how many slaves are in sync. Of a slave: whether it is.
     fn in_sync(&self, all: &[Broker]) -> Cell {
-        match (self.id, &self.replication) {
-            (0, Some(state)) => {
-                let slaves = all.iter().filter(|other| other.name == self.name && other.id != 0).count();
-                Cell::text(format!("{} of {slaves}", state.in_sync_slave_nums))
-            }
+        match (self.id, self.slave_counts(all)) {
+            (0, Some([in_sync, slaves])) => Cell::text(format!("{in_sync} of {slaves}")),
             (0, None) => Cell::None,
             _ => match self.at_master(all) {
                 Some(slave) => Cell::text(if slave.in_sync { "yes" } else { "no" }),
@@ -176,6 +198,9 @@ pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
         ("role", "ROLE"),
         ("address", "ADDRESS"),
         ("inSync", "IN SYNC"),
+        ("slavesInSync", ""),
+        ("slaves", ""),
+        ("isInSync", ""),
         ("lagBytes", ""),
         ("lagMillis", ""),
         ("lag", "LAG"),
@@ -189,6 +214,7 @@ pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
     for broker in &all {
         let rate = |key: &str| broker.number(key).map_or(Cell::None, Cell::Rate);
         let [in_sync, bytes, millis, lag] = broker.replicated(&all);
+        let [slaves_in_sync, slaves, is_in_sync] = broker.in_sync_values(&all);
         listing.push(vec![
             Cell::text(&broker.cluster),
             Cell::text(&broker.name),
@@ -196,6 +222,9 @@ pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
             Cell::text(if broker.id == 0 { "master" } else { "slave" }),
             Cell::text(&broker.address),
             in_sync,
+            slaves_in_sync,
+            slaves,
+            is_in_sync,
             bytes,
             millis,
             lag,
@@ -227,12 +256,16 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
         ("inToday", "IN TODAY"),
         ("outToday", "OUT TODAY"),
         ("inSync", "IN SYNC"),
+        ("slavesInSync", ""),
+        ("slaves", ""),
+        ("isInSync", ""),
         ("lagBytes", ""),
         ("lagMillis", ""),
         ("lag", "LAG"),
         ("logBytes", ""),
         ("log", "LOG"),
         ("diskShare", "DISK"),
+        ("diskRatio", ""),
         ("indexBehindBytes", "INDEX BEHIND"),
         ("waitingPulls", "WAITING PULLS"),
         ("oldest", "OLDEST"),
@@ -242,6 +275,7 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
     let all = brokers(&cluster).await?;
     for broker in &all {
         let [in_sync, bytes, millis, lag] = broker.replicated(&all);
+        let [slaves_in_sync, slaves, is_in_sync] = broker.in_sync_values(&all);
         let whole = |key: &str| broker.number(key).map(|number| number as i64);
         let number = |key: &str| whole(key).map_or(Cell::None, Cell::Number);
         let rate = |key: &str| broker.number(key).map_or(Cell::None, Cell::Rate);
@@ -258,14 +292,18 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
             broker.today("Put"),
             broker.today("Get"),
             in_sync,
+            slaves_in_sync,
+            slaves,
+            is_in_sync,
             bytes,
             millis,
             lag,
             log.map_or(Cell::None, Cell::Number),
             log.map_or(Cell::None, |bytes| Cell::text(size(bytes))),
             disk.map_or(Cell::None, |share| Cell::text(format!("{:.0}%", share * 100.0))),
+            disk.map_or(Cell::None, Cell::Rate),
             number("dispatchBehindBytes"),
-            number("pullThreadPoolQueueSize"),
+            number("parkedPulls"),
             Cell::time(whole("earliestMessageTimeStamp").unwrap_or(0)),
         ]);
     }

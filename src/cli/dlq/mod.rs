@@ -15,6 +15,7 @@ use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;
 use super::message::list_of;
 use super::show::{Cell, ListArgs, Listing};
+use crate::cli::console::words;
 use crate::client::{Error, MessageQueue};
 use crate::proto::message::names::{dlq_topic, group_of_dlq_topic};
 
@@ -92,7 +93,7 @@ async fn queues(cluster: &Cluster, group: &str) -> Result<Vec<DeadQueue>> {
     }
     let readable = cluster.admin.queues(&topic).await?;
     if readable.is_empty() {
-        let update = cluster.command(&format!("topic update '{topic}' --perm rw"));
+        let update = cluster.command(&words!("topic update {} --perm rw", topic));
         let failure = Failure::refused(format!("the dead letters of group `{group}` may not be read"));
         return Err(failure.hint(format!("old brokers make them so; {update} allows it")).into());
     }
@@ -128,7 +129,7 @@ async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<ExitCode> {
     cluster.screen.list(&listing, &args.list)?;
     if let (Some(row), false) = (listing.rows.first(), args.list.json.json || args.list.format.is_some()) {
         let Cell::Text(group) = &row[0] else { return Ok(ExitCode::SUCCESS) };
-        cluster.hint("see them with", &format!("dlq show {group}"));
+        cluster.hint("see them with", &words!("dlq show {}", group));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -151,7 +152,7 @@ async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<ExitCode> {
         if found.len() == args.max {
             super::console::tell!("note: there may be more; `--max N` shows them");
         }
-        cluster.hint("have the group consume them again with", &format!("dlq redrive {} --dry-run", args.group));
+        cluster.hint("have the group consume them again with", &words!("dlq redrive {} --dry-run", args.group));
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -12,7 +12,7 @@ use super::filter::FilterArgs;
 use super::scan::scan;
 use super::{queues, DeadQueue, MARKS};
 use crate::cli::connect::{Cluster, ClusterArgs};
-use crate::cli::console::{say, tell};
+use crate::cli::console::{say, tell, words};
 use crate::cli::message::{copy_of, list_of};
 use crate::cli::show::{confirmed, count, ConfirmArgs, ListArgs, Plan};
 use crate::client::{Durability, Producer, Received};
@@ -124,7 +124,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     outcome.with_context(|| format!("{sent} of {found} dead letters were sent to {to}"))?;
     tell!("sent {} to {to}", count(sent as i64, "dead letter"));
     if args.to_topic.is_none() {
-        cluster.hint("see whether they are consumed with", &format!("group lag {}", args.group));
+        cluster.hint("see whether they are consumed with", &words!("group lag {}", args.group));
     }
     Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

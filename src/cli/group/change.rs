@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::{ArgAction, Args};
 
 use crate::cli::connect::{Cluster, ClusterArgs};
-use crate::cli::console::tell;
+use crate::cli::console::{tell, words};
 use crate::cli::fail::Failure;
 use crate::cli::show::count;
 use crate::proto::body::SubscriptionGroupConfig;
@@ -92,14 +92,14 @@ pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<ExitCode> {
     refuse_system_group(&args.group)?;
     if !args.replace && !cluster.admin.group_configs(&args.group).await?.is_empty() {
         let failure = Failure::refused(format!("group `{}` is there already", args.group));
-        let update = cluster.command(&format!("group update {}", args.group));
+        let update = cluster.command(&words!("group update {}", args.group));
         return Err(failure.hint(format!("{update} changes it")).into());
     }
     let mut config = SubscriptionGroupConfig::new(&args.group);
     args.settings.apply(&mut config);
     cluster.admin.put_group(&config).await?;
     tell!("made group {}{}", args.group, cluster.place());
-    cluster.hint("see its settings with", &format!("group show {}", args.group));
+    cluster.hint("see its settings with", &words!("group show {}", args.group));
     Ok(ExitCode::SUCCESS)
 }
 

@@ -14,7 +14,7 @@ use clap::{Args, Subcommand};
 use self::change::{create, refuse_system_group, update, CreateGroup, UpdateGroup};
 use self::reset::{reset, ResetArgs};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
-use super::console::tell;
+use super::console::{tell, words};
 use super::show::{
     confirmed, count, seconds, span, Cell, ConfirmArgs, Details, JsonArg, ListArgs, Listing, Plan, Progress,
 };
@@ -275,7 +275,7 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<ExitCode> {
         tell!("warning: members of a group have to subscribe to the same; as it is, messages may come to none of them");
     }
     if !args.json.json && lag.total() > 0 {
-        cluster.hint("see where messages wait with", &format!("group lag {}", args.group));
+        cluster.hint("see where messages wait with", &words!("group lag {}", args.group));
     }
     Ok(ExitCode::SUCCESS)
 }

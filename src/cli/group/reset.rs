@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::settings;
 use crate::cli::connect::{Cluster, ClusterArgs};
-use crate::cli::console::tell;
+use crate::cli::console::{tell, words};
 use crate::cli::fail::Failure;
 use crate::cli::show::{confirmed, count, Cell, ConfirmArgs, ListArgs, Listing, Plan};
 use crate::cli::tail::{ends, named, From, Place};
@@ -63,7 +63,7 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
     };
     if wholes.is_empty() && of_topic.is_none() {
         let failure = Failure::refused(format!("topic `{}` has no queue that can be read", args.topic));
-        return Err(failure.hint(cluster.command(&format!("topic show {}", args.topic)) + " shows why").into());
+        return Err(failure.hint(cluster.command(&words!("topic show {}", args.topic)) + " shows why").into());
     }
     let columns = [
         ("broker", "BROKER"),
@@ -131,6 +131,6 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         cluster.screen.list(&plan.changes, &args.list)?;
     }
     tell!("group {group} was moved in {topic} to {to}");
-    cluster.hint("see how far it is with", &format!("group lag {}", args.group));
+    cluster.hint("see how far it is with", &words!("group lag {}", args.group));
     Ok(ExitCode::SUCCESS)
 }

@@ -8,6 +8,7 @@ use anyhow::Result;
 
 use super::{tell_expired, LagArgs};
 use crate::cli::connect::Cluster;
+use crate::cli::console::{data_line, words};
 use crate::cli::fail::Failure;
 use crate::cli::show::{count, span, Cell, Listing, Template};
 use crate::client::{Expired, GroupLag};
@@ -92,7 +93,7 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
         ];
         let line = match &template {
             Some(template) => template.fill(|name| listing.cell(&row, name), &cluster.screen),
-            None if args.list.json.json => listing.object(&row).to_string().into_bytes(),
+            None if args.list.json.json => data_line(&listing.object(&row).to_string()).into_bytes(),
             None => {
                 let [at, lag, come, go, _] = row.map(|cell| cell.human(cluster.screen.zone));
                 let done_in = done_in.map_or_else(|| "-".to_owned(), |seconds| span((seconds * 1000.0) as i64));
@@ -117,7 +118,7 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
                 None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
                 None => format!("{} {waits} for group {}", count(total, "message"), args.group),
             });
-            let show = cluster.command(&format!("group show {}", args.group));
+            let show = cluster.command(&words!("group show {}", args.group));
             return Err(failure.hint(format!("{show} says who consumes")).into());
         }
         clock.sleep(PAUSE).await;

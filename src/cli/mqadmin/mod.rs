@@ -20,7 +20,7 @@ use super::show::TIME_DIGITS_MIN;
 ///
 /// Nothing is asked before it is done, as there. `-c` chooses the cluster and `-b`
 /// the broker. Where the NameServers know several clusters, a command that changes
-/// topics or groups needs one of the two. A number given as a time is milliseconds.
+/// topics or groups needs one of the two. A numeric time is milliseconds.
 ///
 ///   metaq mqadmin topicList -n 127.0.0.1:9876
 ///   metaq mqadmin updateTopic -c DefaultCluster -t Orders -r 8 -w 8

@@ -1,6 +1,7 @@
 //! One of our own command lines, built word by word.
 
 use super::options::Brokers;
+use crate::cli::console;
 
 /// A command line: options first, so that names may look like options.
 pub struct Words {
@@ -51,13 +52,5 @@ impl Words {
 }
 
 pub fn quoted(words: &[String]) -> String {
-    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=@".contains(letter);
-    let quote = |word: &String| {
-        if !word.is_empty() && word.chars().all(plain) {
-            word.clone()
-        } else {
-            format!("'{}'", word.replace('\'', r"'\''"))
-        }
-    };
-    words.iter().map(quote).collect::<Vec<_>>().join(" ")
+    words.iter().map(|word| console::quoted(word)).collect::<Vec<_>>().join(" ")
 }

@@ -15,7 +15,7 @@ use tokio::io::BufReader;
 
 use self::input::{lines, read_file, Line, BODY_MAX};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
-use super::console::{say, tell};
+use super::console::{say, tell, words};
 use super::fail::Failure;
 use super::show::{count, duration_of, seconds, span, JsonArg, Progress, When};
 use super::tail::named;
@@ -359,7 +359,7 @@ async fn explained(cluster: &Cluster, topic: &str, error: anyhow::Error) -> anyh
                 failure.hint(format!("{} says what to do", cluster.command("cluster health"))).into()
             }
             Ok(_) => {
-                let update = cluster.command(&format!("topic update {topic} --perm rw"));
+                let update = cluster.command(&words!("topic update {} --perm rw", topic));
                 let failure = Failure::refused(format!("topic `{topic}` may not be written to"));
                 failure.hint(format!("{update} allows it")).into()
             }

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::{ListArgs, Listing, Screen};
-use crate::cli::console::tell;
+use crate::cli::console::{bounded_line, tell};
 use crate::cli::fail::Failure;
 
 /// Options of every command that destroys or moves something.
@@ -49,7 +49,7 @@ pub fn confirmed(screen: &Screen, plan: &Plan, args: ConfirmArgs, list: &ListArg
         tell!("{line}");
     }
     let mut out = io::stderr();
-    let _ = write!(out, "This will {}. Go on? [y/N] ", plan.what).and_then(|()| out.flush());
+    let _ = write!(out, "This will {}. Go on? [y/N] ", bounded_line(&plan.what)).and_then(|()| out.flush());
     let mut answer = String::new();
     io::stdin().lock().read_line(&mut answer)?;
     if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {

@@ -3,7 +3,7 @@
 use serde_json::{json, Value};
 
 use super::{Cell, Details, Listing};
-use crate::cli::console::tell;
+use crate::cli::console::{self, tell};
 use crate::client::Received;
 
 /// The columns of a message: name for JSON and templates, title in tables.
@@ -107,17 +107,7 @@ pub fn body_of(row: &mut [Cell]) {
 
 /// Bytes as text on a terminal: nothing in it moves the cursor.
 pub fn escaped(bytes: &[u8]) -> String {
-    let text = String::from_utf8_lossy(bytes);
-    let mut shown = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '\n' => shown.push_str("\\n"),
-            '\t' => shown.push('\t'),
-            letter if letter.is_control() => shown.extend(letter.escape_default()),
-            letter => shown.push(letter),
-        }
-    }
-    shown
+    console::escaped(&String::from_utf8_lossy(bytes))
 }
 
 /// A text, or `{"base64": …}` for bytes that are none.

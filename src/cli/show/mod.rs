@@ -22,6 +22,7 @@ pub use self::messages::{body_of, escaped, message_columns, message_details, mes
 pub use self::progress::Progress;
 pub use self::template::Template;
 pub use self::when::{duration_of, seconds, seconds_f64, span, time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
+use super::console::say;
 use super::fail::Failure;
 
 /// How a list is to be printed.
@@ -68,7 +69,7 @@ impl Screen {
     /// If the template names a column that is not there.
     pub fn list(&self, listing: &Listing, args: &ListArgs) -> Result<()> {
         if args.json.json {
-            self.line(listing.to_json().to_string().as_bytes());
+            say!("{}", listing.to_json());
         } else if let Some(text) = &args.format {
             let template = Template::parse(text)?;
             template.check(listing.columns.iter().map(|column| column.key))?;
@@ -92,7 +93,7 @@ impl Screen {
     /// Prints everything about one thing.
     pub fn details(&self, details: &Details, json: JsonArg) {
         if json.json {
-            self.line(details.to_json().to_string().as_bytes());
+            say!("{}", details.to_json());
             return;
         }
         for line in details.lines(self.zone, self.styled) {

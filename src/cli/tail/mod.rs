@@ -19,7 +19,7 @@ pub use self::place::{From, Place};
 pub use self::range::{ends, named, Range};
 use self::range::{ranges, readable};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
-use super::console::tell;
+use super::console::{data_line, tell, words};
 use super::fail::Failure;
 use super::show::{count, escaped, message_columns, message_row, Cell, Listing, Screen, Template};
 use super::signals;
@@ -134,7 +134,7 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
     let waiting: i64 = ranges.iter().map(Range::len).sum();
     if waiting == 0 && !args.follow {
         tell!("there are no messages to show");
-        let send = format!("send {} 'a first message'", args.topic);
+        let send = words!("send {} 'a first message'", args.topic);
         cluster.hint("`--from begin` shows all there are, `--follow` waits for more; send one with", &send);
         return Ok(());
     }
@@ -193,7 +193,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
         Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
         Some(From::Offset(_)) => {
             let failure = Failure::usage("a group does not begin at one offset in all its queues");
-            let reset = cluster.command(&format!("group reset {group} {} --to PLACE", args.topic));
+            let reset = cluster.command(&words!("group reset {} {} --to PLACE", group, args.topic));
             return Err(failure.hint(format!("move it with {reset}")).into());
         }
     };
@@ -246,7 +246,7 @@ impl Printer {
         let row = message_row(message);
         let line = match &self.template {
             Some(template) => template.fill(|name| self.columns.cell(&row, name), &self.screen),
-            None if self.json => self.columns.object(&row).to_string().into_bytes(),
+            None if self.json => data_line(&self.columns.object(&row).to_string()).into_bytes(),
             None => self.for_eyes(message),
         };
         if !self.screen.line(&line) {
@@ -264,7 +264,7 @@ impl Printer {
     fn for_eyes(&self, message: &Received) -> Vec<u8> {
         let time = Cell::Time(message.stored_at).human(self.screen.zone);
         let place = format!("{}/{}@{}", message.queue.broker_name, message.queue.queue_id, message.offset);
-        let mut line = format!("{time}  {place}  ");
+        let mut line = format!("{time}  {}  ", escaped(place.as_bytes()));
         if let Some(tag) = message.tag() {
             line += &format!("[{}] ", escaped(tag.as_bytes()));
         }

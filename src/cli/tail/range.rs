@@ -4,6 +4,7 @@ use anyhow::Result;
 
 use super::{Place, TailArgs, LAST};
 use crate::cli::connect::Cluster;
+use crate::cli::console::words;
 use crate::cli::fail::Failure;
 use crate::client::MessageQueue;
 
@@ -53,7 +54,7 @@ pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue
     let queues = cluster.admin.queues(topic).await?;
     if queues.is_empty() {
         let failure = Failure::refused(format!("topic `{topic}` cannot be read"));
-        let update = cluster.command(&format!("topic update '{topic}' --perm rw"));
+        let update = cluster.command(&words!("topic update {} --perm rw", topic));
         return Err(failure.hint(format!("{update} allows it")).into());
     }
     Ok(queues)
@@ -74,7 +75,7 @@ pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name
     queues.retain(|queue| is_queue(queue, name));
     if queues.is_empty() {
         let failure = Failure::refused(format!("topic `{topic}` has no queue `{name}`"));
-        return Err(failure.hint(cluster.command(&format!("topic show {topic}")) + " lists them").into());
+        return Err(failure.hint(cluster.command(&words!("topic show {}", topic)) + " lists them").into());
     }
     Ok(queues)
 }

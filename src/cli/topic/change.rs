@@ -12,7 +12,7 @@ use super::order::fix;
 use super::shrink::Backlog;
 use crate::broker::topics::QUEUES_MAX;
 use crate::cli::connect::{Cluster, ClusterArgs};
-use crate::cli::console::tell;
+use crate::cli::console::{tell, words};
 use crate::cli::fail::Failure;
 use crate::cli::show::{confirmed, count, Cell, ConfirmArgs, ListArgs, Listing, Plan};
 use crate::proto::body::{permission, QueueData, TopicConfig};
@@ -131,7 +131,7 @@ impl Permission {
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
     if !args.replace && cluster.admin.route(&args.topic).await.is_ok() {
         let failure = Failure::refused(format!("topic `{}` is there already", args.topic));
-        let update = cluster.command(&format!("topic update {}", args.topic));
+        let update = cluster.command(&words!("topic update {}", args.topic));
         return Err(failure.hint(format!("{update} changes it")).into());
     }
     let mut config = TopicConfig::new(&args.topic, args.queues, args.perm.bits());
@@ -146,7 +146,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
         fix(&cluster, &args.topic, &brokers.into_iter().map(|broker| (broker, args.queues)).collect()).await?;
     }
     tell!("made topic {}{} with {} on each broker", args.topic, cluster.place(), count(args.queues.into(), "queue"));
-    cluster.hint("send to it with", &format!("send {} 'a first message'", args.topic));
+    cluster.hint("send to it with", &words!("send {} 'a first message'", args.topic));
     Ok(ExitCode::SUCCESS)
 }
 
@@ -186,7 +186,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
     if !kept.is_empty() {
         tell!("note: queues that go are no longer written but still read: {kept}");
         let again =
-            args.queues.map_or_else(String::new, |queues| format!("topic update {} --queues {queues}", args.topic));
+            args.queues.map_or_else(String::new, |queues| words!("topic update {} --queues {}", args.topic, queues));
         cluster.hint("take them away, once that is consumed, with", &again);
     }
     Ok(ExitCode::SUCCESS)

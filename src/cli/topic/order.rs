@@ -9,7 +9,7 @@ use clap::Args;
 
 use crate::broker::topics::QUEUES_MAX;
 use crate::cli::connect::{Cluster, ClusterArgs};
-use crate::cli::console::tell;
+use crate::cli::console::{tell, words};
 use crate::cli::fail::Failure;
 use crate::cli::show::{Cell, ListArgs, Listing};
 
@@ -65,7 +65,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<ExitCode> {
     }
     let Some(queues) = cluster.admin.fixed_queues(&args.topic).await? else {
         let failure = Failure::refused(format!("no queues of topic `{}` are fixed", args.topic));
-        let fix = cluster.command(&format!("topic order {} --fix BROKER:N", args.topic));
+        let fix = cluster.command(&words!("topic order {} --fix BROKER:N", args.topic));
         return Err(failure.hint(format!("{fix} fixes them")).into());
     };
     let mut list = Listing::new(&[("broker", "BROKER"), ("queues", "QUEUES")], "none");

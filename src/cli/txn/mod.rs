@@ -13,6 +13,7 @@ use self::scan::{scan, Open, State};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;
 use super::show::{message_details, Cell, JsonArg, ListArgs, Listing};
+use crate::cli::console::words;
 use crate::client::LocalTransaction;
 use crate::proto::message::properties;
 
@@ -105,7 +106,7 @@ async fn list(cluster: Cluster, args: ListTransactions) -> Result<ExitCode> {
     let listing = listing_of(found.iter());
     cluster.screen.list(&listing, &args.list)?;
     if let (Some(first), false) = (found.first(), args.list.json.json || args.list.format.is_some()) {
-        cluster.hint("see one with", &format!("txn show {}", first.message.message_id()));
+        cluster.hint("see one with", &words!("txn show {}", first.message.message_id()));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -128,7 +129,7 @@ async fn show(cluster: Cluster, args: ShowTransaction) -> Result<ExitCode> {
             State::Open => "its producer decides, or you with",
             State::GivenUp => "nobody decides any more but you, with",
         };
-        cluster.hint(next, &format!("txn commit {}", args.id));
+        cluster.hint(next, &words!("txn commit {}", args.id));
     }
     Ok(ExitCode::SUCCESS)
 }

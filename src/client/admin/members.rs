@@ -1,12 +1,15 @@
-//! Masters and slaves.
+//! Masters and slaves, and brokers that are missing from the routes.
+
+use futures::future::join_all;
 
 use super::Admin;
 use crate::client::error::Error;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
-use crate::proto::body::HaRuntimeInfo;
-use crate::proto::remoting::requests::{PromoteBroker, PromoteBrokerResponse};
-use crate::proto::remoting::{own_request, request, Command};
+use crate::proto::body::unrouted::UnroutedBroker;
+use crate::proto::body::{BrokerData, HaRuntimeInfo};
+use crate::proto::remoting::requests::{PromoteBroker, PromoteBrokerResponse, UnregisterBroker};
+use crate::proto::remoting::{own_request, request, response, Command};
 
 impl Admin {
     /// How replication stands at a broker, by its address: a master tells of its slaves, a slave of itself.
@@ -33,5 +36,45 @@ impl Admin {
         let malformed = |what: String| Error::Malformed { address: address.to_owned(), what };
         let fields = answer.ext_fields().map_err(|error| malformed(error.to_string()))?;
         Ok(PromoteBrokerResponse::decode(&fields).map_err(|error| malformed(error.to_string()))?.end)
+    }
+
+    /// The brokers that any NameServer knows of and does not route to. RocketMQ's NameServers know of none.
+    pub(crate) async fn unrouted_brokers(&self) -> Vec<UnroutedBroker> {
+        let lists = join_all(self.client.nameservers.addresses().iter().map(|address| self.unrouted_at(address))).await;
+        let mut brokers: Vec<UnroutedBroker> = lists.into_iter().flatten().flatten().collect();
+        brokers.retain(|broker| {
+            let (broker_name, cluster) = (broker.broker_name.clone(), broker.cluster.clone());
+            let broker_addrs = [(broker.broker_id, broker.address.clone())].into();
+            self.client.scope.holds(&BrokerData { broker_addrs, broker_name, cluster, ..BrokerData::default() })
+        });
+        brokers.sort_by(|a, b| (&a.address, b.lost).cmp(&(&b.address, a.lost)));
+        brokers.dedup_by(|a, b| a.address == b.address);
+        brokers
+    }
+
+    /// Has every NameServer forget the lost broker at `address`. Returns how many of them remembered it.
+    pub(crate) async fn forget_lost_broker(&self, address: &str) -> Result<usize, Error> {
+        let mut forgot = 0;
+        for nameserver in self.client.nameservers.addresses() {
+            let unrouted = self.unrouted_at(nameserver).await?;
+            if let Some(broker) = unrouted.iter().find(|broker| broker.lost && broker.address == address) {
+                let header = UnregisterBroker {
+                    broker_name: broker.broker_name.as_str().into(),
+                    broker_addr: address.into(),
+                    cluster_name: broker.cluster.as_str().into(),
+                    broker_id: broker.broker_id,
+                };
+                self.tell(nameserver, Command::request(request::UNREGISTER_BROKER).with_ext(&header)).await?;
+                forgot += 1;
+            }
+        }
+        Ok(forgot)
+    }
+
+    async fn unrouted_at(&self, nameserver: &str) -> Result<Vec<UnroutedBroker>, Error> {
+        match self.ask(nameserver, Command::request(own_request::GET_UNROUTED_BROKERS)).await {
+            Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. }) => Ok(Vec::new()),
+            answer => read_body(&answer?),
+        }
     }
 }

@@ -20,6 +20,7 @@ pub mod route;
 pub mod small;
 pub mod stats;
 pub mod topic;
+pub(crate) mod unrouted;
 
 pub use client::{CheckClientRequestBody, ConsumeMessageDirectlyResult};
 pub use connection::{Connection, ConsumerConnection, ProducerConnection, ProducerInfo, ProducerTableInfo};

@@ -218,6 +218,10 @@ pub mod own_request {
         GET_RESUMED_TRANSACTIONS = 70008;
         /// Slave to master: the next numbers of queues that have no record left in the log.
         GET_EXPIRED_QUEUES = 70009;
+        /// Tool to NameServer: the brokers that vanished without unregistering, were displaced, or are fenced.
+        GET_UNROUTED_BROKERS = 70010;
+        /// Fenced master to NameServer, instead of a registration: it still runs.
+        REPORT_FENCED = 70011;
     }
 }
 

@@ -81,7 +81,7 @@ impl LogWriter {
     ) -> LogWriter {
         let position = store.log.end();
         let active = store.log.segments().find(position).cloned();
-        let upkeep = Upkeep::new(files, checkpoint, store.env.clock.monotonic_ms());
+        let upkeep = Upkeep::new(files, checkpoint, &store.env);
         LogWriter {
             store,
             position,

@@ -10,7 +10,7 @@ use futures::future::{FutureExt, Shared};
 
 use super::append::KEPT_ENTRIES;
 use super::LogWriter;
-use crate::env::{BoxFuture, Millis};
+use crate::env::{BoxFuture, Env, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
@@ -19,6 +19,7 @@ use crate::store::error::{is_out_of_space, Refusal, StoreError};
 use crate::store::queue_table::QueueTable;
 use crate::store::segment::Segment;
 use crate::store::trouble::Trouble;
+use crate::store::Store;
 
 /// Queues whose entries go to their files in one call of [`LogWriter::maintain`] at most.
 const QUEUES_PER_PASS: usize = 512;
@@ -33,6 +34,8 @@ const NEXT_SEGMENT_AFTER_BYTES: u64 = 32 << 20;
 const CHECKPOINT_MS: u64 = 1_000;
 /// How often queue files are synced and the table of queue lengths is written: what recovery has to read again.
 const QUEUE_SYNC_MS: u64 = 10_000;
+/// How often an idle writer tries again to make a segment that it could not.
+const IDLE_RETRY_MS: u64 = 2_000;
 
 type Prepared = Result<Arc<Segment>, Arc<io::Error>>;
 
@@ -55,6 +58,9 @@ pub(super) struct Upkeep {
     cooling: VecDeque<(Millis, Arc<ConsumeQueue>, u64)>,
     checkpoint: CheckpointState,
     preparing_ahead: Trouble,
+    /// When the last preparation ended.
+    prepared_at: Millis,
+    allocating: Trouble,
     saving: Trouble,
     saving_queues: Trouble,
 }
@@ -94,7 +100,8 @@ enum Done {
 }
 
 impl Upkeep {
-    pub(super) fn new(files: StateFiles, checkpoint: Checkpoint, now: Millis) -> Upkeep {
+    pub(super) fn new(files: StateFiles, checkpoint: Checkpoint, env: &Env) -> Upkeep {
+        let now = env.clock.monotonic_ms();
         Upkeep {
             next: None,
             preparing: None,
@@ -108,9 +115,11 @@ impl Upkeep {
                 gathering: None,
                 queues_synced_at: now,
             },
-            preparing_ahead: Trouble::default(),
-            saving: Trouble::default(),
-            saving_queues: Trouble::default(),
+            preparing_ahead: Trouble::listed_in(env),
+            prepared_at: now,
+            allocating: Trouble::listed_in(env),
+            saving: Trouble::listed_in(env),
+            saving_queues: Trouble::listed_in(env),
         }
     }
 
@@ -181,7 +190,7 @@ impl LogWriter {
         self.write_queues(now);
         self.cool_queues(now);
         let mut jobs = Vec::new();
-        jobs.extend(self.prepare_ahead());
+        jobs.extend(self.prepare_ahead(now));
         jobs.extend(self.save_state(now));
         jobs
     }
@@ -193,8 +202,13 @@ impl LogWriter {
     }
 
     /// Whether log, queues and checkpoint are on disk as they are in memory, so that neither a sync nor
-    /// [`LogWriter::maintain`] has anything left to do.
+    /// [`LogWriter::maintain`] has anything left to do. A segment that could not be made is tried again, so that the failure
+    /// ends without a send.
     pub fn is_settled(&self) -> bool {
+        self.is_saved() && !(self.upkeep.preparing_ahead.lasts() && self.upkeep.next.is_none())
+    }
+
+    fn is_saved(&self) -> bool {
         let (store, state) = (&self.store, &self.upkeep.checkpoint);
         store.log.flushed().min(store.queue_table_end.load(Ordering::Acquire)) >= self.position
             && self.dirty.is_empty()
@@ -246,12 +260,15 @@ impl LogWriter {
     /// Waits until the active segment has space, for [`LogWriter::finish_append`].
     pub(super) async fn make_room(&mut self) -> Result<(), StoreError> {
         if let Some(active) = self.active.clone().filter(|active| !active.is_allocated()) {
-            active.allocate().await.map_err(|error| self.no_segment(&error))?;
+            let allocated = active.allocate().await;
+            self.upkeep.allocating.note(making_segment(&self.store), &allocated);
+            allocated.map_err(|error| self.no_segment(&error))?;
         } else if self.upkeep.next.is_none() {
             let Preparation { number, segment } = self.prepare();
             let prepared = segment.await;
             if let Err(error) = &prepared {
                 let refused = self.no_segment(error);
+                self.upkeep.preparing_ahead.note(making_segment(&self.store), &prepared);
                 self.upkeep.preparing = None;
                 return Err(refused);
             }
@@ -267,8 +284,9 @@ impl LogWriter {
         used && self.upkeep.next.is_none() && self.upkeep.preparing.is_none()
     }
 
-    fn prepare_ahead(&mut self) -> Option<BoxFuture<'static, JobDone>> {
-        self.wants_segment().then(|| {
+    fn prepare_ahead(&mut self, now: Millis) -> Option<BoxFuture<'static, JobDone>> {
+        let has_just_failed = self.upkeep.preparing_ahead.lasts() && now.since(self.upkeep.prepared_at) < IDLE_RETRY_MS;
+        (self.wants_segment() && !(has_just_failed && self.is_saved())).then(|| {
             let Preparation { number, segment } = self.prepare();
             segment.map(move |prepared| JobDone(Done::Segment(number, prepared))).boxed()
         })
@@ -294,7 +312,8 @@ impl LogWriter {
         if self.upkeep.preparing.take_if(|preparing| preparing.number == number).is_none() {
             return;
         }
-        self.upkeep.preparing_ahead.note("make the next segment ahead of time", &prepared);
+        self.upkeep.preparing_ahead.note(making_segment(&self.store), &prepared);
+        self.upkeep.prepared_at = self.store.env.clock.monotonic_ms();
         self.store.no_space.fetch_or(prepared.as_ref().is_err_and(|error| is_out_of_space(error)), Ordering::AcqRel);
         self.upkeep.next = prepared.ok();
     }
@@ -304,8 +323,7 @@ impl LogWriter {
         if is_out_of_space(error) {
             self.store.no_space.store(true, Ordering::Release);
         }
-        let directory = self.store.options.commit_log_dir.display();
-        let reason = format!("cannot make the next segment in {directory}: {error}").into();
+        let reason = format!("cannot {}: {error}", making_segment(&self.store)).into();
         StoreError::Refused { refusal: Refusal::NoSegment, reason }
     }
 
@@ -403,4 +421,9 @@ impl LogWriter {
             state.gathering = Some(Gathering { table, store_time: self.last_store_time, left: self.dirty.len() });
         }
     }
+}
+
+/// What failed, in the same words for producers, the log and `cluster health`.
+fn making_segment(store: &Store) -> String {
+    format!("make the next segment in {}", store.options.commit_log_dir.display())
 }

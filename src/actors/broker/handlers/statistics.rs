@@ -2,10 +2,11 @@
 
 use super::{found_room, only_on_master, Call, Refused};
 use crate::actors::broker::delay;
+use crate::actors::broker::health::health;
 use crate::actors::broker::shared::Shared;
 use crate::broker::admin::progress::{progress, Progress, Wanted};
 use crate::broker::admin::queues::{asked_subscription, entries, EntryQuery};
-use crate::broker::admin::runtime::{broker_settings, runtime_info, stats_data, Copies, Copy, RuntimeFacts};
+use crate::broker::admin::runtime::{broker_settings, runtime_info_with, stats_data, Copies, Copy, RuntimeFacts};
 use crate::broker::admin::{clients, offsets, progress as consumption, topics};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::{BrokerError, Effect};
@@ -45,7 +46,7 @@ pub fn runtime(call: &Call) -> Result<Response, Refused> {
         copies: (!status.is_slave).then_some(copies),
         timer: shared.timer.facts(shared.wall(), timed_end(shared)),
     };
-    Ok(runtime_info(&facts, &shared.store, &shared.statistics)?)
+    Ok(runtime_info_with(&facts, &shared.store, &shared.statistics, &health(shared))?)
 }
 
 fn copy(slave: SlaveView) -> Copy {

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Context;
+use std::time::Duration;
 
 use slab::Slab;
 
@@ -35,8 +36,8 @@ pub struct Sends {
     /// Those that do not want to wait for disk or slaves where others do (`WAIT` is `false`).
     hasty: SendBatch,
     settings: Option<Arc<Settings>>,
-    /// With the log writer, by their tickets.
-    on_their_way: Slab<(SendBatch, Arc<Settings>)>,
+    /// With the log writer, by their tickets, each with the time when it was submitted.
+    on_their_way: Slab<(SendBatch, Arc<Settings>, Duration)>,
     inbox: Arc<Inbox>,
     /// Room for what the inbox holds.
     arrived: Vec<(Ticket, Option<Appended>)>,
@@ -59,7 +60,7 @@ impl Sends {
             }
             let mut batch = std::mem::take(gathered);
             let (records, results) = (std::mem::take(&mut batch.records), std::mem::take(&mut batch.results));
-            let ticket = self.on_their_way.insert((batch, Arc::clone(&settings)));
+            let ticket = self.on_their_way.insert((batch, Arc::clone(&settings), shared.env.clock.monotonic()));
             shared.writer.append_for(&self.inbox, ticket, records, results, wait);
             output.outstanding += 1;
         }
@@ -70,7 +71,8 @@ impl Sends {
         self.inbox.take(cx, &mut self.arrived);
         let progress = !self.arrived.is_empty();
         for (ticket, appended) in self.arrived.drain(..) {
-            let (mut batch, settings) = self.on_their_way.remove(ticket);
+            let (mut batch, settings, submitted) = self.on_their_way.remove(ticket);
+            record_latency(shared, submitted, &batch);
             output.outstanding -= 1;
             let answers = (&batch.answers[..], &batch.unique_keys[..]);
             let out = &mut output.bytes;
@@ -82,6 +84,11 @@ impl Sends {
         }
         progress
     }
+}
+
+/// All sends of a batch share one latency, so measuring costs two clock reads a batch.
+fn record_latency(shared: &Shared, submitted: Duration, batch: &SendBatch) {
+    shared.statistics.put_latency.record(shared.env.clock.monotonic().saturating_sub(submitted), batch.answers.len());
 }
 
 /// A send as it came.

@@ -30,6 +30,7 @@ pub(super) fn send_to_new_topic(
     let added = create_and_add(shared, settings, incoming, &mut sends, reply, &mut effects);
     // Also for a send that is refused: the next one finds what this one has made.
     let saved = shared.carry_out_now(effects);
+    let submitted = shared.env.clock.monotonic();
     let appended = added.map(|()| shared.writer.append(std::mem::take(&mut sends.records), true));
     let (shared, settings) = (Arc::clone(shared), Arc::clone(settings));
     output.later(Box::pin(async move {
@@ -41,6 +42,7 @@ pub(super) fn send_to_new_topic(
             (Err(error), _) | (_, Err(error)) => return reply.answer(send_refusal(&settings.send, &error)),
         };
         Some(Box::new(move |out: &mut Vec<u8>| {
+            super::record_latency(&shared, submitted, &sends);
             let answers = (&sends.answers[..], &sends.unique_keys[..]);
             write_answers(out, &shared, &settings, appended.as_ref(), answers, &mut Vec::new());
             drop(sends);

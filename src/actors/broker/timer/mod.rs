@@ -127,7 +127,7 @@ impl Actor for TimerActor {
             pinned: PhysicalOffset(0),
             synced: shared.now(),
             stopped: false,
-            trouble: Trouble::default(),
+            trouble: Trouble::listed_in(&shared.env),
             shared,
         })
     }

@@ -3,6 +3,7 @@
 //! Whoever sends or reads keeps the counters of its topic or group and counts without a lock. [`Statistics::on_tick`]
 //! samples them.
 
+mod latency;
 mod rates;
 mod series;
 
@@ -11,10 +12,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::env::Millis;
 use crate::proto::body::BrokerStatsData;
+use crate::proto::message::system;
 
 pub use rates::Rates;
 pub use series::Counter;
 
+use latency::{Histogram, History, Latencies, Longest};
 use rates::Rate;
 use series::{Series, MINUTE_STEP_MS};
 
@@ -95,6 +98,12 @@ pub struct DayTotals {
 pub struct Statistics {
     /// Of the whole broker.
     pub broker: BrokerCounters,
+    /// From a send's hand-over to the log writer until its response, including the waits for fsync and slaves.
+    pub(crate) put_latency: Histogram,
+    /// The longest read of a pull.
+    pub(crate) longest_get: Longest,
+    /// `msgTraceTopicName`: a system topic under any name.
+    trace_topic: String,
     tables: Mutex<Tables>,
 }
 
@@ -109,6 +118,9 @@ struct Tables {
     day: i64,
     puts: DayTotals,
     gets: DayTotals,
+    /// Messages read from system topics by groups that were deleted since.
+    deleted_system_gets: u64,
+    put_latency: History,
     next_sample: Millis,
 }
 
@@ -116,12 +128,14 @@ struct Tables {
 struct TrackedTopic {
     counters: Arc<TopicCounters>,
     series: [Series; 2],
+    is_system: bool,
 }
 
 #[derive(Debug)]
 struct TrackedGroup {
     counters: Arc<GroupCounters>,
     series: [Series; 4],
+    is_system: bool,
 }
 
 impl Statistics {
@@ -140,9 +154,21 @@ impl Statistics {
             day: 0,
             puts: DayTotals::default(),
             gets: DayTotals::default(),
+            deleted_system_gets: 0,
+            put_latency: History::default(),
             next_sample: now.plus(MINUTE_STEP_MS),
         };
-        Statistics { broker, tables: Mutex::new(tables) }
+        let (put_latency, longest_get, trace_topic) = Default::default();
+        Statistics { broker, put_latency, longest_get, trace_topic, tables: Mutex::new(tables) }
+    }
+
+    /// The same for a broker whose traces go to this topic.
+    pub(crate) fn with_trace_topic(self, topic: &str) -> Statistics {
+        Statistics { trace_topic: topic.to_owned(), ..self }
+    }
+
+    fn is_system(&self, topic: &str) -> bool {
+        system::is_system_topic(topic) || topic == self.trace_topic
     }
 
     /// The counters of a topic, to be kept by whoever counts.
@@ -155,7 +181,10 @@ impl Statistics {
         let counters = Arc::<TopicCounters>::default();
         if !full {
             let series = [&counters.puts, &counters.put_bytes].map(|counter| Series::new(now, counter));
-            tables.topics.insert(topic.into(), TrackedTopic { counters: counters.clone(), series });
+            tables.topics.insert(
+                topic.into(),
+                TrackedTopic { counters: counters.clone(), series, is_system: self.is_system(topic) },
+            );
         }
         counters
     }
@@ -171,7 +200,9 @@ impl Statistics {
         let counters = Arc::<GroupCounters>::default();
         if !full {
             let series = counters.all().map(|counter| Series::new(now, counter));
-            tables.groups.insert(key, TrackedGroup { counters: counters.clone(), series });
+            tables
+                .groups
+                .insert(key, TrackedGroup { counters: counters.clone(), series, is_system: self.is_system(topic) });
         }
         counters
     }
@@ -185,7 +216,13 @@ impl Statistics {
 
     /// A group is deleted: it is forgotten.
     pub fn forget_group(&self, group: &str) {
-        self.tables().groups.retain(|(_, of), _| &**of != group);
+        let Tables { groups, deleted_system_gets, .. } = &mut *self.tables();
+        groups.retain(|(_, of), tracked| {
+            if &**of == group && tracked.is_system {
+                *deleted_system_gets += tracked.counters.gets.sum();
+            }
+            &**of != group
+        });
     }
 
     /// Samples; due every second. `day` is the number of the local day: at its change the day's totals begin anew.
@@ -209,13 +246,14 @@ impl Statistics {
             return;
         }
         tables.next_sample = now.plus(MINUTE_STEP_MS);
+        tables.put_latency.on_tick(&self.put_latency);
         for (series, counter) in tables.broker.iter_mut().zip([&broker.puts, &broker.gets]) {
             series.on_tick(now, counter);
         }
-        for TrackedTopic { counters, series } in tables.topics.values_mut() {
+        for TrackedTopic { counters, series, .. } in tables.topics.values_mut() {
             series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
         }
-        for TrackedGroup { counters, series } in tables.groups.values_mut() {
+        for TrackedGroup { counters, series, .. } in tables.groups.values_mut() {
             series.iter_mut().zip(counters.all()).for_each(|(series, counter)| series.on_tick(now, counter));
         }
     }
@@ -224,12 +262,17 @@ impl Statistics {
     /// `topic@group`, of the broker its cluster's name.
     pub fn view(&self, name: &str, key: &str, cluster: &str) -> Option<BrokerStatsData> {
         let tables = self.tables();
-        let topic = |index: usize| Some(tables.topics.get(key)?.series[index].data());
+        let topic = |index: usize| {
+            let TrackedTopic { counters, series, .. } = tables.topics.get(key)?;
+            Some(series[index].data(tables.now, counters.all()[index]))
+        };
         let group = |index: usize| {
             let (topic, group) = key.split_once('@')?;
-            Some(tables.groups.get(&(topic.into(), group.into()))?.series[index].data())
+            let TrackedGroup { counters, series, .. } = tables.groups.get(&(topic.into(), group.into()))?;
+            Some(series[index].data(tables.now, counters.all()[index]))
         };
-        let broker = |index: usize| (key == cluster).then(|| tables.broker[index].data());
+        let counters = [&self.broker.puts, &self.broker.gets];
+        let broker = |index: usize| (key == cluster).then(|| tables.broker[index].data(tables.now, counters[index]));
         match name {
             "TOPIC_PUT_NUMS" => topic(0),
             "TOPIC_PUT_SIZE" => topic(1),
@@ -259,11 +302,18 @@ impl Statistics {
         BrokerRates { puts, found, missed, transferred, timed_in, timed_out }
     }
 
-    /// Messages stored, and messages read, by day.
+    /// The put latencies of about the last minute.
+    pub(crate) fn recent_put_latencies(&self) -> Latencies {
+        self.tables().put_latency.recent(&self.put_latency)
+    }
+
+    /// Messages stored, and messages read, by day. As in RocketMQ, system topics do not count: traces are left out, and a
+    /// delayed or transactional message counts once, when it reaches its own topic.
     pub fn day_totals(&self) -> (DayTotals, DayTotals) {
         let tables = self.tables();
-        let now = |totals: DayTotals, counter: &Counter| DayTotals { now: counter.sum(), ..totals };
-        (now(tables.puts, &self.broker.puts), now(tables.gets, &self.broker.gets))
+        let [puts, gets] = tables.without_system_topics(&self.broker);
+        let until = |now: u64, totals: DayTotals| DayTotals { now: now.max(totals.today_morning), ..totals };
+        (until(puts, tables.puts), until(gets, tables.gets))
     }
 
     fn tables(&self) -> MutexGuard<'_, Tables> {
@@ -277,12 +327,21 @@ pub fn local_day(wall: Millis, utc_offset_seconds: i32) -> i64 {
 }
 
 impl Tables {
+    /// Messages stored and read since the start. Subtracting here spares sends and pulls a second counter.
+    fn without_system_topics(&self, broker: &BrokerCounters) -> [u64; 2] {
+        let puts = self.topics.values().filter(|topic| topic.is_system).map(|topic| topic.counters.puts.sum());
+        let gets = self.groups.values().filter(|group| group.is_system).map(|group| group.counters.gets.sum());
+        let (puts, gets) = (puts.sum::<u64>(), gets.sum::<u64>() + self.deleted_system_gets);
+        [broker.puts.sum().saturating_sub(puts), broker.gets.sum().saturating_sub(gets)]
+    }
+
     fn new_day(&mut self, broker: &BrokerCounters, day: i64) {
         // The first tick only learns which day it is: everything was counted today.
         if self.day != 0 {
-            for (totals, counter) in [(&mut self.puts, &broker.puts), (&mut self.gets, &broker.gets)] {
+            let [puts, gets] = self.without_system_topics(broker);
+            for (totals, now) in [(&mut self.puts, puts), (&mut self.gets, gets)] {
                 totals.yesterday_morning = totals.today_morning;
-                totals.today_morning = counter.sum();
+                totals.today_morning = now;
             }
         }
         self.day = day;

@@ -80,14 +80,26 @@ impl Window {
         };
         let end = self.due.plus(-self.step_ms);
         let begin = first.at.max(end.plus(-self.step_ms * self.steps));
-        let (sum, calls, elapsed_ms) = (last.sum - first.sum, last.calls - first.calls, end.since(begin));
-        let ratio = |part: f64, whole: u64| if whole == 0 { 0.0 } else { part / whole as f64 };
-        BrokerStatsItem {
-            avgpt: ratio(sum as f64, calls),
-            sum: sum as i64,
-            tps: ratio(sum as f64 * 1000.0, elapsed_ms),
-        }
+        item(last.sum - first.sum, last.calls - first.calls, end.since(begin))
     }
+
+    /// The same for a window that ends `now`, between two samples. Of the oldest step, the share that has left the window is
+    /// taken off.
+    fn item_until(&self, now: Sample) -> BrokerStatsItem {
+        let begin = now.at.plus(-self.step_ms * self.steps);
+        let Some(first) = self.samples.front() else { return BrokerStatsItem::default() };
+        let second = self.samples.get(1).unwrap_or(first);
+        let left_ms = begin.since(second.at.plus(-self.step_ms)).min(self.step_ms as u64);
+        let left = |step: u64| (u128::from(step) * u128::from(left_ms) / self.step_ms as u128) as u64;
+        let sum = now.sum - first.sum - left(second.sum - first.sum);
+        let calls = now.calls - first.calls - left(second.calls - first.calls);
+        item(sum, calls, now.at.since(first.at.max(begin)))
+    }
+}
+
+fn item(sum: u64, calls: u64, elapsed_ms: u64) -> BrokerStatsItem {
+    let ratio = |part: f64, whole: u64| if whole == 0 { 0.0 } else { part / whole as f64 };
+    BrokerStatsItem { avgpt: ratio(sum as f64, calls), sum: sum as i64, tps: ratio(sum as f64 * 1000.0, elapsed_ms) }
 }
 
 /// The last minute, hour and day of a counter, sampled every 10 s, 10 min and hour as RocketMQ does.
@@ -115,8 +127,11 @@ impl Series {
         self.day.note(now);
     }
 
-    pub fn data(&self) -> BrokerStatsData {
-        BrokerStatsData { stats_day: self.day.item(), stats_hour: self.hour.item(), stats_minute: self.minute.item() }
+    /// The hour and the day end now, so they include what was counted since their last sample.
+    pub fn data(&self, now: Millis, counter: &Counter) -> BrokerStatsData {
+        let now = sample(now, counter);
+        let (stats_day, stats_hour) = (self.day.item_until(now), self.hour.item_until(now));
+        BrokerStatsData { stats_day, stats_hour, stats_minute: self.minute.item() }
     }
 
     /// Per second in the last minute.
@@ -155,9 +170,12 @@ mod tests {
         let mut series = Series::new(Millis(0), &counter);
         assert_eq!(series.rate(), 0.0);
         run(&mut series, &counter, &mut now, 3, 100);
-        assert_eq!(series.data().stats_minute, BrokerStatsItem { avgpt: 100.0, sum: 300, tps: 10.0 });
+        assert_eq!(
+            series.data(Millis(now), &counter).stats_minute,
+            BrokerStatsItem { avgpt: 100.0, sum: 300, tps: 10.0 }
+        );
         run(&mut series, &counter, &mut now, 1000, 100);
-        let data = series.data();
+        let data = series.data(Millis(now), &counter);
         assert_eq!(data.stats_minute, BrokerStatsItem { avgpt: 100.0, sum: 600, tps: 10.0 });
         assert_eq!(data.stats_hour, BrokerStatsItem { avgpt: 100.0, sum: 36_000, tps: 10.0 });
         assert_eq!(data.stats_day.tps, 10.0);
@@ -170,12 +188,27 @@ mod tests {
         run(&mut series, &counter, &mut now, 10, 5);
         run(&mut series, &counter, &mut now, 6, 0);
         assert_eq!(series.rate(), 0.0, "a minute of silence");
-        assert_eq!(series.data().stats_minute.sum, 0);
+        assert_eq!(series.data(Millis(now), &counter).stats_minute.sum, 0);
         run(&mut series, &counter, &mut now, 10_000, 0);
-        assert_eq!(series.data(), BrokerStatsData::default());
+        assert_eq!(series.data(Millis(now), &counter), BrokerStatsData::default());
         assert_eq!(series.samples(), 3, "an idle counter costs one sample each");
         run(&mut series, &counter, &mut now, 1, 60);
-        assert_eq!(series.data().stats_minute, BrokerStatsItem { avgpt: 60.0, sum: 60, tps: 1.0 });
+        assert_eq!(series.data(Millis(now), &counter).stats_minute, BrokerStatsItem { avgpt: 60.0, sum: 60, tps: 1.0 });
+    }
+
+    #[test]
+    fn opn_26_the_day_includes_the_current_hour() {
+        let (counter, mut now) = (Counter::default(), 0);
+        let mut series = Series::new(Millis(0), &counter);
+        for _ in 0..2 {
+            counter.add(12);
+            let data = series.data(Millis(now), &counter);
+            assert_eq!((data.stats_hour.sum, data.stats_day.sum), (12, 12));
+            run(&mut series, &counter, &mut now, 23 * 360, 0);
+            let data = series.data(Millis(now), &counter);
+            assert_eq!((data.stats_hour.sum, data.stats_day.sum), (0, 12));
+            run(&mut series, &counter, &mut now, 2 * 360 + 7, 0);
+        }
     }
 
     #[test]

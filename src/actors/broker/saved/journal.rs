@@ -1,146 +1,148 @@
-//! `topics.json`, and beside it the changes since it was written: with many topics, to write all of them whenever one is
-//! made would take ever longer.
+//! Tables whose changes are appended to a journal beside their file. Rewriting the whole file for each change would cost
+//! the square of the table's size.
 
+use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
 
-use super::saved::Saved;
-use crate::broker::topics::TopicTable;
+use super::Saved;
 use crate::env::{Canary, Env};
-use crate::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigSerializeWrapper};
+use crate::proto::body::config_files::ConfigFile as Content;
+use crate::proto::body::{from_slice, to_vec, DataVersion};
 use crate::store::config_journal::{Change, ConfigJournal, ContentId};
 
-/// With fewer topics the file itself is written each time, as RocketMQ does.
-const JOURNAL_FROM: usize = 1024;
 /// Bytes of changes above which the file is written again.
 const JOURNAL_LEN_MAX: u64 = 1 << 20;
 /// Saves of offsets after which changes go into the file itself, so that RocketMQ finds them there too.
 const TICKS_MAX: u32 = 6;
-/// The name under which a change of the table's version stands: no topic can have it.
+/// The name under which a change of the table's version stands: no entry can have it.
 const VERSION: &str = "";
 
-/// See the module's text.
-pub struct TopicsFile {
-    whole: Saved,
-    journal: ConfigJournal,
+/// A table that can list its recent changes.
+pub(crate) trait Journaled {
+    /// Its file.
+    type Content: Content + Default;
+
+    /// With fewer entries the file itself is written each time, as RocketMQ does.
+    const JOURNAL_FROM: usize;
+    /// The planted bug that skips its journal at a start.
+    const FORGETS: Canary;
+
+    fn entry_count(&self) -> usize;
+
+    /// The number of changes so far.
+    fn change_count(&self) -> u64;
+
+    fn data_version(&self) -> DataVersion;
+
+    fn content(&self) -> Self::Content;
+
+    /// The entries changed after the first `seen` changes, as they are now; `None` if that was too long ago.
+    fn encode_changes(&self, seen: u64) -> Option<Vec<Change>>;
+
+    /// Applies one entry of [`Journaled::encode_changes`] to what the file held.
+    fn replay(content: &mut Self::Content, change: Change) -> Result<()>;
+
+    fn set_data_version(content: &mut Self::Content, version: DataVersion);
+}
+
+/// The journal of a [`Saved`].
+pub(super) struct Journal {
+    file: ConfigJournal,
     /// The changes of the table up to this number are on disk.
     saved: u64,
+    /// Ticks since the first change in it.
     ticks: u32,
-    journal_from: usize,
+    /// See [`Journaled::JOURNAL_FROM`].
+    entries_min: usize,
 }
 
-/// What one save has to write.
-enum Due {
-    Whole(TopicConfigSerializeWrapper),
-    Changes(ContentId, Vec<Change>),
-}
-
-impl TopicsFile {
-    /// Loads `topics.json` and what has changed since.
+impl Saved {
+    /// Loads a table's file and replays its journal.
     ///
     /// # Errors
     /// If there is something that cannot be read: to start without would forget it.
-    pub fn open(env: &Env, root: &Path) -> Result<(TopicsFile, TopicConfigSerializeWrapper)> {
-        TopicsFile::open_with(env, root, JOURNAL_FROM)
-    }
-
-    fn open_with(env: &Env, root: &Path, journal_from: usize) -> Result<(TopicsFile, TopicConfigSerializeWrapper)> {
-        let (whole, mut topics) = Saved::open::<TopicConfigSerializeWrapper>(env, root)?;
-        let (path, content) = (whole.path().to_owned(), whole.content());
-        let (journal, changes) = ConfigJournal::open(Arc::clone(&env.disk), &path, content, 16 * JOURNAL_LEN_MAX)
-            .with_context(|| format!("cannot read the changes of {}", path.display()))?;
-        let changes = if env.canary(Canary::TopicChangesForgotten) { Vec::new() } else { changes };
-        apply(&mut topics, changes).with_context(|| format!("cannot read a change of {}", path.display()))?;
-        Ok((TopicsFile { whole, journal, saved: 0, ticks: 0, journal_from }, topics))
-    }
-
-    /// Saves what has changed. `topics` shows the table to a function.
-    ///
-    /// # Errors
-    /// A text for the answer's remark.
-    pub async fn save(&mut self, topics: impl Fn(&mut dyn FnMut(&TopicTable))) -> Result<(), String> {
-        let (mut due, mut count) = (None, 0);
-        topics(&mut |table| {
-            count = table.changes();
-            due = Some(self.due(table));
-        });
-        let saved = match due {
-            Some(Due::Changes(content, changes)) => self.journal.add(content, changes).await.is_ok(),
-            Some(Due::Whole(snapshot)) => {
-                self.save_snapshot(&snapshot).await?;
-                true
+    pub(crate) fn open_journaled<T: Journaled>(env: &Env, root: &Path) -> Result<(Saved, T::Content)> {
+        let (mut saved, mut content) = Saved::open::<T::Content>(env, root)?;
+        let unreadable = || format!("cannot read the changes of {}", saved.path().display());
+        let (file, changes) =
+            ConfigJournal::open(Arc::clone(&env.disk), saved.path(), saved.content(), 16 * JOURNAL_LEN_MAX)
+                .with_context(unreadable)?;
+        for change in changes.into_iter().filter(|_| !env.canary(T::FORGETS)) {
+            match change {
+                (name, Some(version)) if name == VERSION => {
+                    T::set_data_version(&mut content, from_slice(&version).with_context(unreadable)?);
+                }
+                change => T::replay(&mut content, change).with_context(unreadable)?,
             }
-            None => false,
-        };
-        if !saved {
-            return self.save_whole(topics).await;
         }
-        self.saved = count;
-        Ok(())
+        saved.journal = Some(Journal { file, saved: 0, ticks: 0, entries_min: T::JOURNAL_FROM });
+        Ok((saved, content))
     }
 
-    /// Saves everything in `topics.json` itself.
+    /// Saves what has changed in a table: in the journal if it can, else by rewriting the file. `table` locks the table, which
+    /// is not held while the disk is waited for.
     ///
     /// # Errors
-    /// A text for the answer's remark.
-    pub async fn save_whole(&mut self, topics: impl Fn(&mut dyn FnMut(&TopicTable))) -> Result<(), String> {
-        let (mut snapshot, mut count) = (TopicConfigSerializeWrapper::default(), 0);
-        topics(&mut |table| (snapshot, count) = (table.snapshot(), table.changes()));
-        self.save_snapshot(&snapshot).await?;
-        self.saved = count;
+    /// A text for the response's remark.
+    pub(crate) async fn save_changes<T: Journaled, L: Deref<Target = T>>(
+        &mut self,
+        table: impl Fn() -> L,
+    ) -> Result<(), String> {
+        let due = self.changes_due(&*table());
+        if let (Some((follows, changes, count)), Some(journal)) = (due, &mut self.journal) {
+            if journal.file.add(follows, changes).await.is_ok() {
+                journal.saved = count;
+                return Ok(());
+            }
+        }
+        self.save_table(table).await
+    }
+
+    /// Rewrites a table's file and empties its journal.
+    ///
+    /// # Errors
+    /// A text for the response's remark.
+    pub(crate) async fn save_table<T: Journaled, L: Deref<Target = T>>(
+        &mut self,
+        table: impl Fn() -> L,
+    ) -> Result<(), String> {
+        let (content, count) = {
+            let table = table();
+            (table.content(), table.change_count())
+        };
+        self.save(&content).await?;
+        if let Some(journal) = &mut self.journal {
+            (journal.saved, journal.ticks) = (count, 0);
+            if !journal.file.is_empty() {
+                journal.file.forget();
+            }
+        }
         Ok(())
     }
 
     /// So many changes of the table are on disk.
-    pub fn saved(&self) -> u64 {
-        self.saved
+    pub(crate) fn saved_changes(&self) -> u64 {
+        self.journal.as_ref().map_or(0, |journal| journal.saved)
     }
 
-    /// Called every few seconds: whether changes have stood beside the file for long enough.
-    pub fn on_tick(&mut self) -> bool {
-        self.ticks = if self.journal.is_empty() { 0 } else { self.ticks + 1 };
-        self.ticks >= TICKS_MAX
+    /// Called every few seconds: whether changes have stood in the journal for long enough.
+    pub(crate) fn on_tick(&mut self) -> bool {
+        let Some(journal) = &mut self.journal else { return false };
+        journal.ticks = if journal.file.is_empty() { 0 } else { journal.ticks + 1 };
+        journal.ticks >= TICKS_MAX
     }
 
-    async fn save_snapshot(&mut self, snapshot: &TopicConfigSerializeWrapper) -> Result<(), String> {
-        self.whole.save(snapshot).await?;
-        self.ticks = 0;
-        if !self.journal.is_empty() {
-            self.journal.forget();
-        }
-        Ok(())
+    /// The content that the next block follows, its changes, and the table's change count; `None` if the file is to be rewritten.
+    fn changes_due<T: Journaled>(&self, table: &T) -> Option<(ContentId, Vec<Change>, u64)> {
+        let journal = self.journal.as_ref().filter(|journal| journal.file.len() < JOURNAL_LEN_MAX)?;
+        let follows = self.content().filter(|_| table.entry_count() >= journal.entries_min)?;
+        let mut changes = table.encode_changes(journal.saved)?;
+        changes.push((VERSION.to_owned(), Some(to_vec(&table.data_version()))));
+        Some((follows, changes, table.change_count()))
     }
-
-    fn due(&self, table: &TopicTable) -> Due {
-        let content = self.whole.content().filter(|_| table.len() >= self.journal_from);
-        let content = content.filter(|_| self.journal.len() < JOURNAL_LEN_MAX);
-        match (content, table.changes_since(self.saved)) {
-            (Some(content), Some(changed)) => {
-                let version = (VERSION.to_owned(), Some(to_vec(&table.version())));
-                let changed = changed.into_iter().map(|(name, config)| (name.to_string(), config.map(to_vec)));
-                Due::Changes(content, changed.chain([version]).collect())
-            }
-            _ => Due::Whole(table.snapshot()),
-        }
-    }
-}
-
-/// Makes changes to the topics of the file.
-fn apply(topics: &mut TopicConfigSerializeWrapper, changes: Vec<Change>) -> Result<()> {
-    for (name, value) in changes {
-        match value {
-            Some(version) if name == VERSION => topics.data_version = from_slice(&version)?,
-            Some(config) => {
-                topics.topic_config_table.insert(name, from_slice::<TopicConfig>(&config)?);
-            }
-            None => {
-                topics.topic_config_table.remove(&name);
-            }
-        }
-    }
-    Ok(())
 }
 
 #[cfg(all(test, feature = "tokio"))]
@@ -150,9 +152,10 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::broker::topics::TopicRules;
+    use crate::broker::topics::{TopicRules, TopicTable};
     use crate::broker::Effect;
     use crate::env::{real, Millis, OpenMode};
+    use crate::proto::body::TopicConfig;
     use crate::proto::message::system::BootOptions;
 
     fn block_on<T>(future: impl std::future::Future<Output = T>) -> T {
@@ -160,8 +163,9 @@ mod tests {
     }
 
     /// Journals from the first topic on.
-    fn open(root: &TempDir) -> (TopicsFile, RefCell<TopicTable>) {
-        let (file, loaded) = TopicsFile::open_with(&real::env(), root.path(), 1).unwrap();
+    fn open(root: &TempDir) -> (Saved, RefCell<TopicTable>) {
+        let (mut file, loaded) = Saved::open_journaled::<TopicTable>(&real::env(), root.path()).unwrap();
+        file.journal.as_mut().unwrap().entries_min = 1;
         let rules = TopicRules { auto_create: true, validate_system: true, topics_max: 10_000 };
         let mut effects: Vec<Effect> = Vec::new();
         let boot = BootOptions {
@@ -180,8 +184,8 @@ mod tests {
         (file, RefCell::new(table))
     }
 
-    fn save(file: &mut TopicsFile, table: &RefCell<TopicTable>) {
-        block_on(file.save(|show| show(&table.borrow()))).unwrap();
+    fn save(file: &mut Saved, table: &RefCell<TopicTable>) {
+        block_on(file.save_changes(|| table.borrow())).unwrap();
     }
 
     fn make(table: &RefCell<TopicTable>, topic: &str, queues: i32) {
@@ -226,7 +230,7 @@ mod tests {
         assert_eq!(expected.topic_config_table["T7"].read_queue_nums, 9);
 
         assert_eq!((0..6).map(|_| file.on_tick()).collect::<Vec<_>>(), [false, false, false, false, false, true]);
-        block_on(file.save_whole(|show| show(&table.borrow()))).unwrap();
+        block_on(file.save_table(|| table.borrow())).unwrap();
         assert_eq!(text(&root, "topics.json.changes"), None);
         assert_eq!(open(&root).1.borrow().snapshot(), expected);
         assert!(!file.on_tick());
@@ -242,7 +246,7 @@ mod tests {
         save(&mut file, &table);
         let left = text(&root, "topics.json.changes").unwrap();
         delete(&table, "Old");
-        block_on(file.save_whole(|show| show(&table.borrow()))).unwrap();
+        block_on(file.save_table(|| table.borrow())).unwrap();
         put_changes(&root, &left);
         let (mut file, table) = open(&root);
         assert!(!table.borrow().snapshot().topic_config_table.contains_key("Old"));

@@ -1,0 +1,34 @@
+//! metaq's own keys of GET_BROKER_RUNTIME_INFO that say why a broker refuses writes or cannot save.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Followed by a number: why writes are refused, or what cannot be saved.
+pub(crate) const ERROR_PREFIX: &str = "healthError_";
+/// Followed by a number: a restriction that an operator has set, or that concerns only some sends.
+pub(crate) const WARNING_PREFIX: &str = "healthWarning_";
+/// `true` at a master that takes no messages because another one was promoted, or because it lost a part of its log.
+pub(crate) const FENCED: &str = "fenced";
+/// At a master: the ids of the slaves that it remembers, separated by commas.
+pub(crate) const KNOWN_SLAVES: &str = "haKnownSlaves";
+
+/// What a broker knows to be wrong with itself.
+#[derive(Debug, Default)]
+pub(crate) struct Health {
+    pub errors: Vec<String>,
+    pub warnings: Vec<String>,
+    pub fenced: bool,
+    pub known_slaves: BTreeSet<u64>,
+}
+
+impl Health {
+    pub(super) fn write_to(&self, table: &mut BTreeMap<String, String>) {
+        for (prefix, texts) in [(ERROR_PREFIX, &self.errors), (WARNING_PREFIX, &self.warnings)] {
+            table.extend(texts.iter().enumerate().map(|(at, text)| (format!("{prefix}{at:02}"), text.clone())));
+        }
+        table.insert(FENCED.to_owned(), self.fenced.to_string());
+        if !self.known_slaves.is_empty() {
+            let ids: Vec<String> = self.known_slaves.iter().map(u64::to_string).collect();
+            table.insert(KNOWN_SLAVES.to_owned(), ids.join(","));
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! The entries of a table that changed last, so that a journal or a NameServer need not get all others each time.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+/// Changes that are told one by one.
+pub(super) const RECENT_CHANGES_MAX: usize = 128;
+
+/// The names of the last entries that were changed or deleted.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    count: u64,
+    /// Oldest first; the last one is number `count`.
+    recent: VecDeque<Arc<str>>,
+}
+
+impl Changes {
+    pub(super) fn add(&mut self, name: Arc<str>) {
+        self.count += 1;
+        self.recent.push_back(name);
+        if self.recent.len() > RECENT_CHANGES_MAX {
+            self.recent.pop_front();
+        }
+    }
+
+    /// The number of changes so far.
+    pub(crate) fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// The names of all changes after number `seen`; `None` if that is too long ago.
+    pub(crate) fn since(&self, seen: u64) -> Option<BTreeSet<&Arc<str>>> {
+        let missed = usize::try_from(self.count.checked_sub(seen)?).ok()?;
+        (missed <= self.recent.len()).then(|| self.recent.iter().rev().take(missed).collect())
+    }
+}

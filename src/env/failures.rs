@@ -1,0 +1,25 @@
+//! The background work of one node that fails at present.
+
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+/// A list of failures, shared by all clones. A failure is listed until its owner drops it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Failures(Arc<Mutex<Vec<Weak<str>>>>);
+
+impl Failures {
+    /// Lists `what` for as long as the returned value lives.
+    #[must_use]
+    pub(crate) fn add(&self, what: String) -> Arc<str> {
+        let what = Arc::from(what);
+        let mut listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        listed.retain(|failure| failure.strong_count() > 0);
+        listed.push(Arc::downgrade(&what));
+        what
+    }
+
+    /// The failures that last, oldest first.
+    pub(crate) fn current(&self) -> Vec<String> {
+        let listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        listed.iter().filter_map(Weak::upgrade).map(|what| what.to_string()).collect()
+    }
+}

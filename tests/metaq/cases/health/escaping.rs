@@ -1,0 +1,67 @@
+//! Clients' text on terminals, in hints and in the log.
+
+use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData};
+use metaq::proto::filter::SubscriptionData;
+use metaq::proto::remoting::{request, Command};
+
+use super::{client_of, Cluster};
+use crate::cluster::support::{heartbeat, until};
+
+const HOSTILE: &str = "\x1b[31mRED\x1b]0;title\x07\nFORGED\u{202e}it's`x`$(y)\\";
+
+#[track_caller]
+fn assert_harmless(text: &str) {
+    assert!(!text.contains(['\x1b', '\x07', '\u{202e}']), "{text:?}");
+    assert!(!text.lines().any(|line| line.starts_with("FORGED")), "{text:?}");
+}
+
+#[tokio::test]
+async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
+    let cluster = Cluster::start();
+    let broker = cluster.broker("").await;
+    let client = broker.client().await;
+    client.send("a|b", HOSTILE, &[("UNIQ_KEY", HOSTILE), ("KEYS", "k")]).await;
+    let find = ["message", "find", "a|b", "-k", "k"];
+    let found = until(&client.env, async || Some(cluster.run(&find).await).filter(|ran| ran.code == Some(0))).await;
+    assert_harmless(&format!("{}{}", found.out, found.err));
+
+    let hint = found.err.lines().find_map(|line| line.strip_prefix("hint: see all of one with `")).unwrap();
+    let script = format!("metaq() {{ printf '%s\\0' \"$@\"; }}; {}", hint.strip_suffix('`').unwrap());
+    let words = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
+    assert_eq!(String::from_utf8(words).unwrap(), format!("message\0show\0{HOSTILE}\0--topic\0a|b\0"));
+
+    for args in [&find[..], &["tail", "a|b", "--from", "begin", "--max", "1"]] {
+        let json = cluster.run(&[args, &["--json"]].concat()).await.out;
+        assert_harmless(&json);
+        let value: serde_json::Value = serde_json::from_str(&json).unwrap();
+        assert_eq!(value.get(0).unwrap_or(&value)["body"], HOSTILE, "programs get the text whole");
+    }
+    let error = cluster.run(&["group", "show", HOSTILE]).await;
+    assert!(error.err.contains("RED"), "{error:?}");
+    assert_harmless(&error.err);
+}
+
+#[tokio::test]
+async fn op_15_each_event_is_one_bounded_line_of_the_log() {
+    let cluster = Cluster::start();
+    let (broker, address) = cluster.process("a", &[]);
+    let (first, second) = (client_of(&address).await, client_of(&address).await);
+    first.get(heartbeat(HOSTILE, "cg", "Orders", ("*", 1))).await;
+    let topic = |n| SubscriptionData { topic: format!("Topic{n}"), sub_string: "*".into(), ..Default::default() };
+    let subscription_data_set = (0..2000).map(topic).collect();
+    let consumer = ConsumerData { group_name: "cg".into(), subscription_data_set, ..Default::default() };
+    let data =
+        HeartbeatData { client_id: "long".repeat(5000), consumer_data_set: vec![consumer], ..Default::default() };
+    second.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
+    let unknown = "\x1b[31mRED\\nFORGED\u{202e}=1";
+    client_of(&cluster.address).await.ask(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body(unknown)).await;
+    for process in [broker, cluster.nameserver] {
+        process.signal(libc::SIGTERM);
+        let ended = process.ended();
+        assert!(ended.says("RED"), "{ended:?}");
+        for line in ended.lines_with("") {
+            assert_harmless(line);
+            assert!(line.len() < 4400, "{} bytes", line.len());
+        }
+    }
+}
