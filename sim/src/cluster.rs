@@ -201,6 +201,12 @@ impl Cluster {
         run_broker(&self.world, node, self.config_of(index));
     }
 
+    /// Starts a dead machine with the settings of this slave, whatever it is meant to be and will be at its next start.
+    pub fn boot_once_as_slave(&self, slave: Slave) {
+        self.world.restart(slave.node);
+        run_broker(&self.world, slave.node, self.config_of_slave(&slave));
+    }
+
     /// Addresses of the NameServers, by name or by number.
     pub fn nameserver_addresses(&self) -> Vec<String> {
         let host = |node: &NodeId| match self.named {

@@ -70,6 +70,8 @@ mod resets;
 mod retried;
 #[path = "../scenarios/promotion_fails.rs"]
 mod promotion_fails;
+#[path = "../scenarios/reconfigured.rs"]
+mod reconfigured;
 #[path = "../scenarios/registers.rs"]
 mod registers;
 #[path = "../scenarios/replication.rs"]
@@ -182,6 +184,10 @@ pub const ALL: &[Scenario] = &[
     promoted::WAITING,
     promoted::RETENTION,
     promotion_fails::PROMOTION_FAILS,
+    reconfigured::STALE,
+    reconfigured::SAME_ADDRESS,
+    reconfigured::QUORUM,
+    reconfigured::NAMESERVERS,
     clock_jumps::JUMPS,
     bit_rot::ROT,
     bit_rot::LAST,
