@@ -43,6 +43,9 @@ pub const EXIT_UNREACHABLE: u8 = 3;
 /// A bug of ours.
 pub const EXIT_BUG: u8 = 70;
 
+/// `build.rs` finds the commit.
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("METAQ_COMMIT"), ")");
+
 /// A message broker for RocketMQ's clients, and a command line for its clusters
 ///
 /// The first five minutes:
@@ -66,7 +69,7 @@ pub const EXIT_BUG: u8 = 70;
 /// Any RocketMQ client (4.x or 5.x, remoting protocol) works with it, too:
 /// NAMESRV_ADDR=127.0.0.1:9876
 #[derive(Debug, Parser)]
-#[command(name = "metaq", version, verbatim_doc_comment, arg_required_else_help = true)]
+#[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -13,7 +13,7 @@ mod file_cache;
 mod log_limit;
 mod marks;
 mod net;
-#[cfg(feature = "tokio")]
+#[cfg(feature = "client")]
 pub mod real;
 mod rng;
 
