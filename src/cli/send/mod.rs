@@ -3,13 +3,14 @@
 mod input;
 
 use std::cell::Cell;
+use std::future::ready;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use serde_json::json;
 use tokio::io::BufReader;
 
@@ -253,7 +254,9 @@ impl Sender<'_> {
             }
             return Ok(());
         }
-        let mut lines = Box::pin(lines(BufReader::new(tokio::io::stdin())));
+        // Without `--split` a line of white space is a body like any other.
+        let counts = |line: &Line| ready(self.args.split.is_none() || !line.text.trim_ascii().is_empty());
+        let mut lines = Box::pin(lines(BufReader::new(tokio::io::stdin())).try_filter(counts));
         // The first may have to make the topic, and the others would overtake it.
         let Some(first) = lines.next().await else { return Ok(()) };
         told.sent(&self.send_one(self.line(first?)?).await?)?;

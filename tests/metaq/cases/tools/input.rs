@@ -8,7 +8,7 @@ fn op_10_line_ends_and_byte_order_marks_are_not_sent() {
     let _broker = site.broker("C", "a", 0, &[]);
     site.done("topic create T -q 1");
     let send = |input: &[u8]| site.run_with(&["send", "T", "--split", ":", "--ordered"], input);
-    assert_eq!(send(b"\xEF\xBB\xBFk1:a\r\n\r\nk2:b\rc\r\nk3:d").code, Some(0));
+    assert_eq!(send(b"\xEF\xBB\xBFk1:a\r\n\r\n \t\r\nk2:b\rc\r\nk3:d").code, Some(0));
     for (input, says) in [
         (&b"\xFF\xFEk\0:\0a\0\n\0"[..], "is UTF-16"),
         (b"k:a\rk:b\r", "end with CR alone"),
