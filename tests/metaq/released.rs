@@ -1,8 +1,10 @@
 //! What a release stored opens whole. `tests/released/write_store.py` says what the fixtures hold.
 
+use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
+use flate2::read::GzDecoder;
 use metaq::env::real;
 use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
 use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse, UpdateConsumerOffset};
@@ -27,16 +29,26 @@ const SETTINGS: [&str; 7] = [
 
 #[tokio::test]
 async fn a_store_of_version_1_that_was_stopped_opens_whole() {
-    opens_whole("1/stopped.tar.gz").await;
+    opens_whole(1, "stopped").await;
 }
 
 #[tokio::test]
 async fn a_store_of_version_1_that_was_killed_opens_whole() {
-    opens_whole("1/killed.tar.gz").await;
+    opens_whole(1, "killed").await;
 }
 
-async fn opens_whole(fixture: &str) {
-    let folder = unpack(fixture);
+#[tokio::test]
+async fn a_store_of_version_2_that_was_stopped_opens_whole() {
+    opens_whole(2, "stopped").await;
+}
+
+#[tokio::test]
+async fn a_store_of_version_2_that_was_killed_opens_whole() {
+    opens_whole(2, "killed").await;
+}
+
+async fn opens_whole(version: u32, ending: &str) {
+    let folder = unpack(&format!("{version}/{ending}.tar.gz"));
     let data = folder.path().to_str().unwrap();
     let stores = [data.to_owned(), format!("{data}/slave-1")];
     check_stores(&stores);
@@ -44,6 +56,10 @@ async fn opens_whole(fixture: &str) {
     let cluster = Cluster::start(data).await;
     cluster.has_roles_and_settings().await;
     cluster.has_topics_and_messages().await;
+    match version {
+        1 => cluster.has_topics_with_unserved_attributes().await,
+        _ => cluster.has_overrides_and_journaled_groups().await,
+    }
     cluster.has_groups_and_locks().await;
     cluster.has_transactions().await;
     cluster.delivers_what_waited().await;
@@ -59,7 +75,7 @@ async fn opens_whole(fixture: &str) {
 fn unpack(fixture: &str) -> TempDir {
     let folder = TempDir::new().unwrap();
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(fixture);
-    assert!(std::process::Command::new("tar").arg("xf").arg(archive).current_dir(&folder).status().unwrap().success());
+    tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(&folder).unwrap();
     folder
 }
 
@@ -148,9 +164,7 @@ impl Cluster {
         let orders = self.queue("Orders").await;
         assert_eq!(bodies(&orders), (0..100).map(|n| format!("{:.<300}", format!("order {n} "))).collect::<Vec<_>>());
         assert_eq!((orders[7].property("TAGS"), orders[7].property("n")), (Some("paid"), Some("7")));
-        for (topic, body) in [("Compacted", "Compacted"), ("Batched", "Batched"), ("Last", "last")] {
-            assert_eq!(bodies(&self.queue(topic).await), [body]);
-        }
+        assert_eq!(bodies(&self.queue("Last").await), ["last"]);
         assert_eq!(
             self.tool(&["tail", "Compressed", "--from", "begin", "--format", "{body}"]).trim(),
             "x".repeat(5000)
@@ -161,6 +175,24 @@ impl Cluster {
         }
         assert_eq!(self.broker.send("Deleted", "new", &[]).await.queue_offset, 0, "its old message stays deleted");
         assert_eq!(self.broker.send("Orders", "new", &[]).await.queue_offset, 100);
+    }
+
+    /// Version 1 accepted `cleanup.policy=COMPACTION` and `queue.type=BatchCQ`.
+    async fn has_topics_with_unserved_attributes(&self) {
+        for topic in ["Compacted", "Batched"] {
+            assert_eq!(bodies(&self.queue(topic).await), [topic]);
+        }
+    }
+
+    async fn has_overrides_and_journaled_groups(&self) {
+        let settings = self.broker.get(Command::request(request::GET_BROKER_CONFIG)).await;
+        assert!(String::from_utf8_lossy(&settings.body).contains("transactionCheckMax=7\n"));
+        let settings = self.nameserver.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
+        assert!(String::from_utf8_lossy(&settings.body).contains("maxBrokers=77\n"));
+        let groups = self.broker.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await;
+        let groups = &serde_json::from_slice::<Value>(&groups.body).unwrap()["subscriptionGroupTable"];
+        assert!((0..266).all(|n| groups[format!("many{n}")].is_object()));
+        assert_eq!(groups["last"]["retryMaxTimes"], 5);
     }
 
     async fn has_groups_and_locks(&self) {

@@ -3,7 +3,7 @@
 Usage: write_store.py METAQ OUT_DIR
 
 Writes stopped.tar.gz and killed.tar.gz. Each is the data folder of `metaq up --slaves 1`
-after a promotion, with every kind of state that metaq stores.
+after a promotion, with every kind of state that the current format version has.
 """
 
 import json
@@ -32,8 +32,8 @@ flushDelayOffsetInterval=100
 transactionTimeOut=3600000
 """
 COMMIT, ROLLBACK = 8, 12
-# Above this number of topics, changes go to topics.json.changes.
-JOURNAL_FROM = 1024
+# More than the numbers from which changes go to a journal beside the table's file.
+TOPICS, GROUPS = 1034, 266
 
 
 class Connection:
@@ -76,7 +76,9 @@ class Server:
 
     def __init__(self, metaq: str, *arguments: str) -> None:
         self.metaq = metaq
-        self.process = subprocess.Popen([metaq, *arguments], stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([metaq, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        if self.process.stdin:
+            self.process.stdin.close()
         self.printed: dict[str, str] = {}
         for line in self.process.stdout or []:
             if line.startswith("ready"):
@@ -132,11 +134,15 @@ def promote_the_slave(metaq: str, data: Path) -> None:
     server = up(metaq, data, 0)
     Connection(server.printed["broker"]).send("Payments", "only on the old master")
     server.stop()
-    nameserver = Server(metaq, "nameserver", "--listen", ANY, "--data", str(data))
+    # A pipe cannot be written, so changed settings go to the overrides.
+    unwritable = ["-c", "/dev/stdin"]
+    nameserver = Server(metaq, "nameserver", *unwritable, "--listen", ANY, "--data", str(data))
     place = ["-n", nameserver.printed["nameserver"], "--listen", ANY, "--data", str(data / "slave-1")]
-    slave = Server(metaq, "broker", *place, "--broker-id", "1", *sets("brokerName=broker-a"))
+    slave = Server(metaq, "broker", *unwritable, *place, "--broker-id", "1", *sets("brokerName=broker-a"))
     time.sleep(2)
     nameserver.tool("broker", "promote", "broker-a", "--yes", "--force")
+    Connection(slave.printed["broker"]).call(25, b"transactionCheckMax=7")
+    Connection(nameserver.printed["nameserver"]).call(318, b"maxBrokers=77")
     slave.stop()
     nameserver.stop()
 
@@ -150,9 +156,6 @@ def fill(server: Server, data: Path) -> None:
     server.tool("audit", "run", "--topic", "Audit", "--history", str(data / "history"), "--seconds", "1", "--rate", "5")
 
     server.tool("topic", "create", "Orders", "-q", "2", "--order", "-a", "deduplication.window=600000")
-    for topic, attribute in [("Compacted", "cleanup.policy=COMPACTION"), ("Batched", "queue.type=BatchCQ")]:
-        server.tool("topic", "create", topic, "-q", "1", "-a", attribute)
-        broker.send(topic, topic, KEYS="key")
     orders = [
         broker.send("Orders", f"order {n} ".ljust(300, "."), TAGS="paid", KEYS=f"key-{n}", UNIQ_KEY=f"U{n}", n=n)
         for n in range(100)
@@ -187,11 +190,14 @@ def fill(server: Server, data: Path) -> None:
     broker.call(370, producerGroup="pg", topic="Later", recallHandle=recalled["recallHandle"])
 
     topic = {"defaultTopic": "TBW102", "readQueueNums": 1, "writeQueueNums": 1, "perm": 6, "order": "false"}
-    for n in range(JOURNAL_FROM + 10):
+    for n in range(TOPICS):
         broker.call(17, topic=f"Many{n}", topicFilterType="SINGLE_TAG", **topic)
+    for n in range(GROUPS):
+        broker.call(200, json.dumps({"groupName": f"many{n}"}).encode())
     # Offsets and delay progress are saved, and the slave has copied them.
     time.sleep(3)
     broker.call(17, topic="Last", topicFilterType="SINGLE_TAG", **topic)
+    server.tool("group", "create", "last", "--retries", "5")
     broker.send("Last", "last", KEYS="last")
 
 

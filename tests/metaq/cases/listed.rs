@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The areas whose every case is listed, with their last numbers.
-const AREAS: [(&str, u32); 17] = [
+const AREAS: [(&str, u32); 20] = [
     ("STO", 11),
     ("DSK", 5),
     ("IDX", 6),
@@ -22,6 +22,9 @@ const AREAS: [(&str, u32); 17] = [
     ("REP", 8),
     ("ROL", 10),
     ("OTH", 7),
+    ("OPN", 29),
+    ("OP", 17),
+    ("MM", 18),
 ];
 
 fn functions(directory: &Path, found: &mut BTreeSet<String>) {
