@@ -97,7 +97,8 @@ fn opn_10_connections_take_no_files_from_the_store_or_from_other_ports() {
 fn open_queue_files(directory: &Path) -> usize {
     let queues = directory.canonicalize().unwrap().join("consumequeue");
     let targets = std::fs::read_dir("/proc/self/fd").unwrap().flatten().flat_map(|fd| std::fs::read_link(fd.path()));
-    targets.filter(|target| target.starts_with(&queues)).count()
+    // The folder itself is open for its lock.
+    targets.filter(|target| target.starts_with(&queues) && *target != queues).count()
 }
 
 #[tokio::test]
