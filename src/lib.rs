@@ -12,6 +12,7 @@
 //! 8. [`cli`]: the commands of the one binary.
 
 pub mod env;
+#[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]
 pub mod config;
 pub mod proto;
 pub mod store;
@@ -20,6 +21,10 @@ pub mod nameserver;
 pub mod broker;
 pub mod actors;
 pub mod audit;
+#[cfg_attr(
+    not(feature = "tokio"),
+    allow(dead_code, unused_imports, reason = "some private items serve only the command line")
+)]
 pub mod client;
 #[cfg(feature = "tokio")]
 pub mod cli;
