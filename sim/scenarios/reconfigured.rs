@@ -91,7 +91,9 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
     let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
     let node = cluster.brokers[0];
     for id in 7..=random.between(7, 8) {
-        end_process(&world, node, &mut random).await;
+        // No power cut: it may take records that a slave has, and then the promotion is rightly refused.
+        world.sleep(Duration::from_millis(random.below(8_000))).await;
+        world.kill(node);
         cluster.boot_once_as_slave(Slave { node, broker: 0, id });
         let promote = Command::request(own_request::PROMOTE_BROKER)
             .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
