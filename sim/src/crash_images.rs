@@ -13,7 +13,7 @@ use metaq::store::{open, Opened};
 
 use crate::client::properties_of;
 use crate::disk::{Choose, Odometer};
-use crate::scenarios::store_crash::{read_one, TOPIC};
+use crate::scenarios::store::store_crash::{read_one, TOPIC};
 use crate::small_store::{append, by_key, maintain, options, KEY};
 use crate::testing::simulate;
 use crate::world::{NodeId, World};

@@ -7,6 +7,7 @@ use metaq::config::broker::FlushDiskType;
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::plan::{Client, Expect, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
+use crate::triggers::{Moment, Trigger};
 
 /// A plan in the making. A scenario first says who is there, then what clients do, then what goes wrong.
 pub struct Draft {
@@ -17,6 +18,11 @@ pub struct Draft {
     /// Nothing is drawn that the scenario has not asked for.
     is_usual: bool,
 }
+
+/// Limits of the time between an event and a fault that is aimed at it: at once, within an fsync, within a flush interval.
+const AIM_US: [u64; 6] = [1, 300, 3_000, 20_000, 500_000, 2_000_000];
+/// How long a run waits for the event that a fault is aimed at: longer than the intervals of saves.
+const AIM_WITHIN_US: u64 = 30_000_000;
 
 /// Limits of bodies' sizes.
 const BYTES: [u64; 3] = [20, 200, 2_000];
@@ -300,6 +306,59 @@ impl Draft {
         self
     }
 
+    /// So many faults of these kinds, each shortly after one of these events.
+    pub fn aimed(&mut self, times: RangeInclusive<u64>, names: &[&str], moments: &[Moment]) -> &mut Draft {
+        let first = self.plan.faults.len();
+        let purpose = format!("aimed {names:?} {moments:?}");
+        for index in 0..self.between(&purpose, times) {
+            let mut random = self.random(&format!("{purpose} {index}"));
+            let name: &&str = random.pick(names);
+            self.add(random, kind(name).expect("a kind of fault").draw);
+        }
+        self.aim_from(first, moments)
+    }
+
+    /// So many faults that the scenario draws itself, each shortly after one of these events.
+    pub fn aimed_fault(
+        &mut self,
+        times: RangeInclusive<u64>,
+        purpose: &str,
+        moments: &[Moment],
+        draw: fn(&mut Draw<'_>) -> Fault,
+    ) -> &mut Draft {
+        let first = self.plan.faults.len();
+        self.fault(times, purpose, draw).aim_from(first, moments)
+    }
+
+    /// Gives triggers to the faults from `first` on. A fault of a broker waits for an event at that same broker.
+    fn aim_from(&mut self, first: usize, moments: &[Moment]) -> &mut Draft {
+        for index in first..self.plan.faults.len() {
+            let mut random = self.random(&format!("aim {index}"));
+            let (timed, event) = (&mut self.plan.faults[index], random.pick(moments).clone());
+            let on = timed.fault.machine().filter(|machine| event.is_at_server() && machine.starts_with("broker"));
+            let (nth, most_us) = (*random.pick(&[1, 1, 1, 2, 3]), *random.pick(&AIM_US));
+            timed.after = Some(Trigger { event, on, nth, delay_us: random.below(most_us), within_us: AIM_WITHIN_US });
+        }
+        self
+    }
+
+    /// One fault, exactly as given.
+    pub fn push(&mut self, at_us: u64, after: Option<Trigger>, fault: Fault) -> &mut Draft {
+        self.plan.faults.push(Timed { at_us, after, fault });
+        self
+    }
+
+    /// The scenario starts clients on these machines itself, and they work for so long. Faults are drawn within that time.
+    pub fn own_clients(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
+        self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
+        self
+    }
+
+    /// The plan so far.
+    pub fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
     fn add(&mut self, mut random: Stream, draw: fn(&mut Draw<'_>) -> Fault) {
         let window = match self.plan.workload_us() {
             0 => self.own_clients.1,
@@ -311,7 +370,7 @@ impl Draft {
         let mut roster = self.plan.roster();
         roster.clients.extend_from_slice(&self.own_clients.0);
         let fault = draw(&mut Draw::new(random, &roster));
-        self.plan.faults.push(Timed { at_us, fault });
+        self.plan.faults.push(Timed { at_us, after: None, fault });
     }
 
     /// Noise: every kind of fault is on or off; how many are on is drawn first, from nearly none to nearly half. Kinds
@@ -332,8 +391,12 @@ impl Draft {
     /// A swarm of what SYNC_FLUSH promises to survive, for `seconds`, around clients that the scenario starts itself on these
     /// machines. Their links suffer, their processes do not.
     pub fn swarm_around(&mut self, machines: &[&str], seconds: u64) -> &mut Draft {
-        self.own_clients = (machines.iter().map(ToString::to_string).collect(), seconds * 1_000_000);
-        self.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess]);
+        self.own_clients(machines, seconds).swarm(&[
+            Harm::Delay,
+            Harm::Unsynced,
+            Harm::Process,
+            Harm::UnsyncedAndProcess,
+        ]);
         // The protocol has no checksum: what a damaged send stores is nothing that a library could answer for.
         let unfit = |fault: &Fault| matches!(fault, Fault::Client(_) | Fault::Wire(WireFault::DamageFrames(_)));
         self.plan.faults.retain(|timed| !unfit(&timed.fault));

@@ -45,6 +45,7 @@ mod crash_images;
 #[cfg(test)]
 mod testing;
 pub mod trace;
+pub mod triggers;
 pub mod why;
 pub mod workload;
 pub mod world;

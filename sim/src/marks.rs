@@ -1,11 +1,13 @@
 //! Marks: rare states that a sweep must have reached. A green sweep that never got there proves nothing about it.
 //!
-//! A mark is global to the process, and a process is one run. Marks are no events: they do not enter the trace's hash.
+//! A mark is global to the process, and a process is one run. The product's marks are also events of the trace.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// All marks. `sometimes!` takes no others, which the compiler checks, so a sweep also knows those it never reached.
+use crate::scenarios::MARKS;
+
+/// The marks of any scenario; each subject lists its own. `sometimes!` takes no others, which the compiler checks, so a sweep also knows those it never reached.
 pub const ALL: &[&str] = &[
     "a group commits at a slave",
     "a store was checked at the end of a run",
@@ -34,6 +36,7 @@ pub const ALL: &[&str] = &[
     "all NameServers were down at once",
     "a broker served again",
     "a fault struck while another was on",
+    "a fault struck at the event that it was aimed at",
     "a connection was given up",
     "a connection was reset",
     "bytes came for a connection that nobody holds",
@@ -65,11 +68,11 @@ static MATTERED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new()
 static FIRED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
 
 /// Notes that a rare state was reached, if the condition holds: `sometimes!("a send was refused")` or
-/// `sometimes!(waiting > 100, "…")`. Names stand in [`ALL`].
+/// `sometimes!(waiting > 100, "…")`. Names stand in [`ALL`] or in a subject's `MARKS`.
 #[macro_export]
 macro_rules! sometimes {
     ($name:literal) => {{
-        const { assert!(metaq::env::is_listed($crate::marks::ALL, $name), "this mark is not in marks::ALL") };
+        const { assert!($crate::marks::is_listed($name), "this mark is not in marks::ALL or a subject") };
         $crate::marks::reach($name);
     }};
     ($condition:expr, $name:literal) => {{
@@ -82,7 +85,19 @@ macro_rules! sometimes {
 
 /// The marks of the simulator and of the product ([`metaq::env::MARKS`]).
 pub fn all() -> impl Iterator<Item = &'static str> {
-    ALL.iter().chain(metaq::env::MARKS).copied()
+    ALL.iter().chain(MARKS.iter().copied().flatten()).chain(metaq::env::MARKS).copied()
+}
+
+/// True if `name` is a mark of the simulator.
+pub const fn is_listed(name: &str) -> bool {
+    let mut index = 0;
+    while index < MARKS.len() {
+        if metaq::env::is_listed(MARKS[index], name) {
+            return true;
+        }
+        index += 1;
+    }
+    metaq::env::is_listed(ALL, name)
 }
 
 /// What `sometimes!` calls.

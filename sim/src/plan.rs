@@ -19,6 +19,7 @@ use serde_json::Value;
 use crate::draft::usual_settings;
 use crate::faults::{Fault, Harm, ProcessFault, Roster};
 use crate::scenarios::{self, Scenario};
+use crate::triggers::Trigger;
 
 /// A run as data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,8 +81,11 @@ pub enum Quality {
 /// A fault and its time after the workload's begin, in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timed {
-    /// When it happens.
+    /// When it happens, or begins to wait for its trigger.
     pub at_us: u64,
+    /// The event that it waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<Trigger>,
     /// What happens.
     #[serde(flatten)]
     pub fault: Fault,
@@ -258,9 +262,13 @@ impl Plan {
         self.clients.iter().map(|client| client.sends().iter().map(|send| send.after_us).sum()).max().unwrap_or(0)
     }
 
-    /// When the last fault has ended.
+    /// When the last fault with a fixed time has ended, and the last trigger has had its time.
     pub fn faults_end(&self) -> Duration {
-        let end = |timed: &Timed| Duration::from_micros(timed.at_us) + timed.fault.lasts();
+        let lasts = |timed: &Timed| match &timed.after {
+            Some(trigger) => Duration::from_micros(trigger.within_us),
+            None => timed.fault.lasts(),
+        };
+        let end = |timed: &Timed| Duration::from_micros(timed.at_us) + lasts(timed);
         self.faults.iter().map(end).max().unwrap_or_default()
     }
 

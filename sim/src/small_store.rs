@@ -7,7 +7,7 @@ use metaq::store::index::KeyQuery;
 use metaq::store::{AppendBatch, AppendResult, FlushMode, LogWriter, Progress, Store, StoreError, StoreOptions};
 
 use crate::client::body_of;
-use crate::scenarios::store_crash::TOPIC;
+use crate::scenarios::store::store_crash::TOPIC;
 
 /// Properties of most messages.
 pub const KEY: &str = "KEYS\u{1}k\u{2}";

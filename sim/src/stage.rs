@@ -12,6 +12,7 @@ use crate::judge::judge;
 use crate::plan::{Client, Plan};
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
+use crate::triggers;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
@@ -60,6 +61,7 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let faults_end = world.now() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
     workload.finished().await;
     world.sleep(faults_end.saturating_sub(world.now())).await;
+    triggers::end(&world).await;
     let acknowledged = workload.acknowledged();
 
     world.note(NodeId::WORLD, "healing", &[], "");
@@ -100,6 +102,7 @@ fn catch_up_clocks(world: &World, plan: &Plan) {
 pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
     begin_faults(&cluster.world, plan);
     cluster.world.sleep(plan.faults_end()).await;
+    triggers::end(&cluster.world).await;
     faults::heal(&cluster.world);
     routes_are_true(cluster, Bounds::of(plan).registered).await
 }
@@ -109,8 +112,13 @@ pub fn begin_faults(world: &World, plan: &Plan) {
     world.note(NodeId::WORLD, "workload begins", &[], "");
     world.begun();
     for timed in &plan.faults {
-        let fault = timed.fault.clone();
-        world.later(Duration::from_micros(timed.at_us), move |world| fault.apply(world));
+        let (at, fault) = (Duration::from_micros(timed.at_us), timed.fault.clone());
+        match timed.after.clone() {
+            None => world.later(at, move |world| fault.apply(world)),
+            // At once, or it would miss a step that the scenario takes next.
+            Some(trigger) if at.is_zero() => triggers::arm(world, trigger, fault),
+            Some(trigger) => world.later(at, move |world| triggers::arm(world, trigger, fault)),
+        }
     }
 }
 

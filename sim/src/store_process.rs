@@ -15,7 +15,7 @@ use crate::checkers::Violation;
 use crate::client::{body_of, properties_of};
 use crate::history::{Event, Message, Queue};
 use crate::plan::Send;
-use crate::scenarios::store_crash::{read_one, GROUP, QUEUES, TOPIC};
+use crate::scenarios::store::store_crash::{read_one, GROUP, QUEUES, TOPIC};
 use crate::world::{NodeId, World};
 
 /// Messages of one batch at most.

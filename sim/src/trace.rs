@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 use std::io::Write as _;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use madsim::time::TimeHandle;
@@ -102,14 +102,22 @@ pub struct Trace {
     time: TimeHandle,
     print: bool,
     inner: Mutex<Inner>,
+    watcher: OnceLock<Watcher>,
 }
+
+type Watcher = Box<dyn Fn(&Noted) + Send + Sync>;
 
 impl Trace {
     /// A trace without events; `print` writes each event to standard output as a line.
     pub fn new(print: bool) -> Trace {
         let recording = Recording { names: vec!["world".to_owned()], events: Vec::new() };
         let inner = Inner { hash: Rolling(0), events: 0, recording };
-        Trace { time: TimeHandle::current(), print, inner: Mutex::new(inner) }
+        Trace { time: TimeHandle::current(), print, inner: Mutex::new(inner), watcher: OnceLock::new() }
+    }
+
+    /// Shows each further event to `watcher`, which must not use the trace. The first call counts.
+    pub(crate) fn watch(&self, watcher: impl Fn(&Noted) + Send + Sync + 'static) {
+        let _ = self.watcher.set(Box::new(watcher));
     }
 
     /// Gives the next node its name in readable lines.
@@ -130,6 +138,9 @@ impl Trace {
         }
         inner.hash.text(words);
         let noted = Noted { at: now, node, what, numbers: numbers.into(), words: words.into() };
+        if let Some(watcher) = self.watcher.get() {
+            watcher(&noted);
+        }
         if self.print {
             // Who reads has seen enough when the pipe is closed.
             if writeln!(std::io::stdout(), "{}", noted.line(&inner.recording.names)).is_err() {

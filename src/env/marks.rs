@@ -44,6 +44,9 @@ pub const MARKS: &[&str] = &[
     "a message could not be handed back",
     "a client lost the lock of a queue",
     "a producer could not end a transaction",
+    "a producer is asked about a transaction",
+    "due messages are delivered",
+    "a promotion takes a step",
 ];
 
 static LISTENER: OnceLock<fn(&'static str)> = OnceLock::new();

@@ -2,6 +2,7 @@
 
 mod links;
 mod machines;
+mod product_marks;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,7 @@ use crate::net::{LinkSettings, Network, SimNet};
 use crate::plan::Quality;
 use crate::random::{SimRng, Stream};
 use crate::trace::{Noted, Recording, Trace};
+use crate::triggers::Triggers;
 
 /// A machine of the simulated world. 0 is the world itself, on which scenarios run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -128,6 +130,8 @@ struct Shared {
     atlas: Mutex<Atlas>,
     verdict: Mutex<verdict::Verdict>,
     begun: Mutex<Duration>,
+    triggers: Triggers,
+    branched: AtomicBool,
 }
 
 /// The simulated world, cheap to clone.
@@ -138,9 +142,9 @@ impl World {
     /// A world without machines. Call it inside the simulation, once.
     pub fn start(options: &Options) -> World {
         let seed = options.seed;
-        metaq::env::listen(crate::marks::reach);
         let agenda = Agenda::start();
         let trace = Arc::new(Trace::new(options.print));
+        product_marks::note_in(&trace);
         let drawn = *Stream::new(seed, "network quality").pick(&[Quality::Lan, Quality::Mixed]);
         let settings = (options.network.unwrap_or(drawn) == Quality::Lan).then_some(LinkSettings::LAN);
         let network = Network::new(seed, settings, agenda.clone(), trace.clone());
@@ -167,6 +171,8 @@ impl World {
             atlas: Mutex::default(),
             verdict: Mutex::default(),
             begun: Mutex::default(),
+            triggers: Triggers::default(),
+            branched: AtomicBool::new(false),
         }));
         if let Some((at, number)) = options.branch {
             world.later(at, move |world| world.branch(number));
@@ -176,6 +182,7 @@ impl World {
 
     /// Lets everything random from now on be another.
     fn branch(&self, number: u64) {
+        self.0.branched.store(true, Ordering::Relaxed);
         // Few draws would not do: streams that differ by a little run together again.
         for _ in 0..10_000 + 7_919 * number {
             let _ = madsim::rand::random::<u64>();
@@ -184,6 +191,24 @@ impl World {
         for node in self.nodes().values() {
             node.drive.branch(number);
         }
+    }
+
+    /// True once the run has left its path. No further fault of the plan strikes then.
+    pub(crate) fn has_branched(&self) -> bool {
+        self.0.branched.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn triggers(&self) -> &Triggers {
+        &self.0.triggers
+    }
+
+    pub(crate) fn trace(&self) -> &Trace {
+        &self.0.trace
+    }
+
+    /// Names a point of the scenario that faults of the plan can wait for: [`crate::triggers::Moment::Step`].
+    pub fn step(&self, name: &str) {
+        self.note(NodeId::WORLD, "step", &[], name);
     }
 
     /// Adds a machine. Its disk is empty, its clock up to half a second wrong.
@@ -200,6 +225,7 @@ impl World {
         let ip = shared.network.add_host(node, name);
         let machine = shared.runtime.create_node().name(name).build().id();
         pace_timers(machine, oscillator.clone());
+        product_marks::add_machine(machine, node);
         let (life, name) = (Life::default(), name.to_owned());
         self.nodes().insert(
             node,

@@ -171,6 +171,7 @@ impl Deliveries {
         held: &mut BTreeSet<i32>,
         outcomes: &mut Vec<(D, Outcome)>,
     ) {
+        crate::sometimes!("due messages are delivered");
         let appended = self.shared.writer.append(delivery.batch, true).await.ok();
         let durability = appended.as_ref().map_or(Durability::SyncFailed, |appended| appended.durability);
         let mut trouble = Ok(());

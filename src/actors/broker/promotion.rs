@@ -134,6 +134,7 @@ impl PromotionArguments {
         let (mut end, mut slaves) = (PhysicalOffset(0), BTreeSet::new());
         loop {
             let step = promotion.step();
+            crate::sometimes!("a promotion takes a step");
             let result = self.carry_out(step, despite_others, &mut slaves).await;
             if let Err(why) = &result {
                 tracing::error!(?step, why, "a step on the way to the master failed");

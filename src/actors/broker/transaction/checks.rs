@@ -142,6 +142,7 @@ impl State {
         }
         let asked = self.producers(&id.group);
         let counts = !asked.is_empty() || self.shared.env.canary(Canary::UnaskedCounts);
+        crate::sometimes!(!asked.is_empty(), "a producer is asked about a transaction");
         if asked.is_empty() {
             // TXN-6: what nobody hears is no question. Its group may come back, and decide then.
             crate::sometimes!("nobody was there to be asked about a transaction");

@@ -1,0 +1,102 @@
+//! Routes that change under clients of the library: a topic grows, a broker falls silent.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::client::{Client, Message};
+use metaq::config::broker::FlushDiskType::SyncFlush;
+
+use super::client_producers::produce;
+use super::client_support::{Listening, Member, SETTLE};
+use crate::checkers::{everything_consumed, Violation};
+use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
+use crate::history::Event;
+use crate::plan::Plan;
+use crate::routes::routes_are_true;
+use crate::scenarios::replication::slaves::{begin_in_sync, promote_newest};
+use crate::scenarios::{Scenario, Verdict};
+use crate::stage::Bounds;
+use crate::world::World;
+
+/// Scenario 33.
+pub const GROWS: Scenario = Scenario {
+    name: "topic_grows",
+    mark: "",
+    story:
+        "SYNC_MASTER: a topic gets more queues under load, then a slave takes over; the new queues stay and are used, \
+            and the group gets everything",
+    draft: |d| {
+        d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");
+    },
+    play: |world, plan| grows(world, plan).boxed_local(),
+};
+
+/// NSR-6.
+pub const SILENT: Scenario = Scenario {
+    name: "client_silent_broker",
+    mark: "",
+    story: "a broker falls silent under a client with 20 topics; one period and one time-out after the NameServer has \
+            forgotten it, it is in none of the client's routes",
+    draft: |d| {
+        d.nameservers(1..=1).brokers(2..=2);
+    },
+    play: |world, plan| nsr_6_a_silent_broker_leaves_all_routes_in_time(world, plan).boxed_local(),
+};
+
+/// The client's period of 30 s, a heartbeat that is not answered, and the way of twenty questions.
+const DROPPED_WITHIN: Duration = Duration::from_secs(36);
+
+fn client(cluster: &Cluster) -> Client {
+    Client::new(&cluster.world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("good addresses")
+}
+
+fn failed(error: impl ToString) -> Violation {
+    Violation::new("an administrator's request is carried out", error.to_string())
+}
+
+async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
+    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("growth"));
+    let mut member = Member::start(&world, &cluster, "member", &Listening::Concurrently(0));
+    let sending = produce(&world, &cluster, "producer", 150, Duration::from_secs(2));
+    world.sleep(Duration::from_millis(random.below(10_000))).await;
+    let queues = QUEUES + random.between(1, 4) as u32;
+    client(&cluster).admin().create_topic(TOPIC, queues as i32).await.map_err(failed)?;
+    // Slaves have a change within a second or two.
+    world.sleep(Duration::from_millis(random.between(2_000, 40_000))).await;
+    world.kill(cluster.brokers[0]);
+    promote_newest(&mut cluster).await?;
+    let before = world.history().events().len();
+    sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
+    world.sleep(SETTLE).await;
+    member.stop(&world).await;
+    let events = world.history().events();
+    if !events[before..].iter().any(|event| matches!(event, Event::Acknowledged(_, (to, _)) if to.id == queues - 1)) {
+        return Err(Violation::new("topics are kept", format!("the new master has no queue {}", queues - 1)));
+    }
+    everything_consumed(&events, GROUP)
+}
+
+async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
+    let (client, topics) = (client(&cluster), (0..20).map(|number| format!("topic-{number}")));
+    let producer = client.producer("producers").start().expect("the only one");
+    for topic in topics.clone() {
+        client.admin().create_topic(&topic, 1).await.map_err(failed)?;
+        producer.send(Message::new(topic, "a")).await.map_err(failed)?;
+    }
+    world.sleep(Duration::from_millis(world.random("silence").below(30_000))).await;
+    world.pause(cluster.brokers[1]);
+    while cluster.brokers_known_to(0).await.is_none_or(|known| known.len() > 1) {
+        world.sleep(Duration::from_secs(1)).await;
+    }
+    world.sleep(DROPPED_WITHIN).await;
+    for topic in topics {
+        let queues = producer.queues(&topic).await.map_err(failed)?;
+        if queues.iter().any(|queue| queue.broker_name == cluster.broker_name(1)) {
+            return Err(Violation::new("routes become true", format!("the client still sends {topic} to {queues:?}")));
+        }
+    }
+    Ok(())
+}

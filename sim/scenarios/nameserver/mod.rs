@@ -1,0 +1,22 @@
+//! NameServers, registration and routes.
+
+mod goodbyes;
+mod nameserver_disk;
+mod nameservers;
+
+use super::Subject;
+
+pub const SUBJECT: Subject = Subject {
+    name: "nameserver",
+    about: "NameServers, registration and routes",
+    scenarios: &[
+        (nameservers::HEARTBEAT_TIME_OUT, 2),
+        (nameservers::DISAGREEMENT, 2),
+        (nameservers::MINORITY_LOST, 2),
+        (nameserver_disk::KV_CONFIG, 2),
+        (goodbyes::GOODBYES, 2),
+    ],
+};
+
+/// The marks that only these scenarios reach.
+pub const MARKS: &[&str] = &[];

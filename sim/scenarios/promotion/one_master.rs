@@ -1,0 +1,49 @@
+//! Sends to all members of a broker, whatever routes say, while a slave takes its master's place.
+
+use std::time::Duration;
+
+use futures::future::{join_all, FutureExt, RemoteHandle};
+use metaq::proto::remoting::response;
+
+use crate::checkers::Violation;
+use crate::cluster::Cluster;
+use crate::scenarios::replication::slaves::send_to;
+use crate::sometimes;
+use crate::world::NodeId;
+
+/// Between two sends to a member.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Sends go on until this is dropped.
+#[must_use]
+pub(crate) struct OneMaster {
+    _sends: RemoteHandle<()>,
+}
+
+impl OneMaster {
+    /// For a cluster of one broker whose old master can be told of a promotion, or waits for slaves.
+    pub(crate) fn watch(cluster: &Cluster) -> OneMaster {
+        let each = cluster.members().into_iter().map(|node| keep_sending(cluster.clone(), node));
+        let (sends, handle) = join_all(each).map(drop).remote_handle();
+        cluster.world.spawn_here(sends);
+        OneMaster { _sends: handle }
+    }
+}
+
+async fn keep_sending(cluster: Cluster, node: NodeId) {
+    loop {
+        send_once(&cluster, node).await;
+        cluster.world.sleep(PAUSE).await;
+    }
+}
+
+/// One such send, to the topic that has the broker's name and that no history tells of.
+pub(crate) async fn send_once(cluster: &Cluster, node: NodeId) {
+    let term = cluster.masters(0).term();
+    let is_acknowledged = send_to(cluster, node, &cluster.broker_name(0)).await == Some(response::SUCCESS);
+    sometimes!(is_acknowledged, "a master acknowledged what was sent to all members");
+    if is_acknowledged && !cluster.masters(0).may_acknowledge(node, term) {
+        let finding = format!("{} has acknowledged a message, and is not the master", cluster.world.name(node));
+        cluster.world.violated(Violation::new("a broker has one master", finding));
+    }
+}

@@ -1,0 +1,208 @@
+//! Settings that change while brokers run, and settings that a promotion has made stale.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType;
+use metaq::proto::remoting::requests::PromoteBroker;
+use metaq::proto::remoting::{own_request, request, response, Command};
+
+use super::one_master::OneMaster;
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, Slave, GROUP, START_LIMIT};
+use crate::plan::Plan;
+use crate::random::Stream;
+use crate::routes::routes_are_true;
+use crate::scenarios::replication::slaves::{
+    ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to,
+};
+use crate::scenarios::{Scenario, Verdict};
+use crate::workload::Workload;
+use crate::world::{NodeId, World};
+
+/// OPN-27.
+pub const STALE: Scenario = Scenario {
+    name: "promotion_stale_settings",
+    mark: "",
+    story: "SYNC_MASTER: a promoted slave restarts with its old settings and stays the master, until another one is promoted; \
+            nothing acknowledged is lost",
+    draft: |d| {
+        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 150..=250, &[300]);
+        d.set("brokerRole", "SYNC_MASTER");
+    },
+    play: |world, plan| stale(world, plan).boxed_local(),
+};
+
+/// OPN-27.
+pub const SAME_ADDRESS: Scenario = Scenario {
+    name: "promotion_same_address",
+    mark: "",
+    story: "SYNC_MASTER: the master comes back as a slave and is promoted; its slaves follow it within seconds",
+    draft: STALE.draft,
+    play: |world, plan| same_address(world, plan).boxed_local(),
+};
+
+/// OPN-13.
+pub const QUORUM: Scenario = Scenario {
+    name: "quorum_changed",
+    mark: "",
+    story:
+        "requests change under load how many nodes the master waits for; once it waits for a slave again, a promotion \
+            loses nothing",
+    draft: STALE.draft,
+    play: |world, plan| quorum(world, plan).boxed_local(),
+};
+
+/// OPN-13.
+pub const NAMESERVERS: Scenario = Scenario {
+    name: "nameservers_changed",
+    mark: "",
+    story: "requests change a broker's list of NameServers, also while it registers; exactly those on the list name it",
+    draft: |d| {
+        d.nameservers(3..=3);
+    },
+    play: |world, plan| nameservers(world, plan).boxed_local(),
+};
+
+/// How long a group may take to acknowledge again: well below the 60 s for which slaves avoid a master that they have left.
+const RECOVERED: Duration = Duration::from_secs(20);
+
+async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
+    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
+    let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
+    let (first, slaves) = (cluster.brokers[0], cluster.slaves.clone());
+    end_process(&world, first, &mut random).await;
+    promote_newest(&mut cluster).await?;
+    let as_it_was = *slaves.iter().find(|slave| slave.node == cluster.brokers[0]).expect("one of them was promoted");
+    world.boot(first);
+    for _ in 0..random.between(1, 2) {
+        end_process(&world, as_it_was.node, &mut random).await;
+        cluster.boot_once_as_slave(as_it_was);
+        acknowledges(&cluster, "a promoted broker stays the master").await?;
+    }
+    in_sync(&cluster).await?;
+    end_process(&world, as_it_was.node, &mut random).await;
+    promote_newest(&mut cluster).await?;
+    acknowledges(&cluster, "a promoted broker takes messages").await?;
+    // If it took itself for the master again it would be fenced, and never get the log.
+    cluster.boot_once_as_slave(as_it_was);
+    workload.finished().await;
+    drop(watch);
+    end_without_loss(&cluster, &plan).await
+}
+
+async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
+    let (cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
+    let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
+    let node = cluster.brokers[0];
+    for id in 7..=random.between(7, 8) {
+        // No power cut: it may take records that a slave has, and then the promotion is rightly refused.
+        world.sleep(Duration::from_millis(random.below(8_000))).await;
+        world.kill(node);
+        cluster.boot_once_as_slave(Slave { node, broker: 0, id });
+        let promote = Command::request(own_request::PROMOTE_BROKER)
+            .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
+        let deadline = world.now() + START_LIMIT;
+        while !replication_at(&cluster, node).await.is_some_and(|told| told.master) {
+            if world.now() > deadline {
+                return Err(Violation::new("a slave can be promoted", "the old master is not"));
+            }
+            world.sleep(Duration::from_millis(random.between(100, 2_000))).await;
+            ask(&cluster, node, promote.clone()).await;
+        }
+        acknowledges(&cluster, "slaves follow a newer master at once").await?;
+    }
+    workload.finished().await;
+    drop(watch);
+    end_without_loss(&cluster, &plan).await
+}
+
+async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
+    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
+    let workload = Workload::start(&cluster, &plan);
+    let (master, away) = (cluster.brokers[0], random.pick(&cluster.slaves).node);
+    world.kill(away);
+    let changes = [
+        "inSyncReplicas=1",
+        "inSyncReplicas=2",
+        "inSyncReplicas=3",
+        "brokerRole=ASYNC_MASTER",
+        "brokerRole=SYNC_MASTER",
+    ];
+    for _ in 0..random.between(2, 8) {
+        world.sleep(Duration::from_millis(random.below(3_000))).await;
+        cluster.ask(0, update(random.pick(&changes).to_string())).await?;
+    }
+    cluster.ask(0, update("brokerRole=SYNC_MASTER\ninSyncReplicas=2".to_owned())).await?;
+    // A slave that has this message has all before it.
+    acknowledges(&cluster, "a master takes messages").await?;
+    world.boot(away);
+    end_process(&world, master, &mut random).await;
+    promote_newest(&mut cluster).await?;
+    let needed = replication_at(&cluster, cluster.brokers[0]).await.and_then(|told| told.nodes_needed);
+    if needed != Some(2) {
+        return Err(Violation::new(
+            "a promotion keeps the quorum",
+            format!("the new master waits for {needed:?} nodes"),
+        ));
+    }
+    world.boot(master);
+    workload.finished().await;
+    end_without_loss(&cluster, &plan).await
+}
+
+async fn nameservers(world: World, plan: Arc<Plan>) -> Verdict {
+    let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("reconfigured"));
+    routes_are_true(&cluster, START_LIMIT).await?;
+    let addresses = cluster.nameserver_addresses();
+    for _ in 0..8 {
+        let mut listed = Vec::new();
+        // The later ones overtake the registrations of the earlier ones, which a NameServer that hangs holds up.
+        let hangs = *random.pick(&cluster.nameservers);
+        world.pause(hangs);
+        for _ in 0..random.between(1, 3) {
+            let chosen = random.between(1, 7);
+            listed = (0..3).filter(|index| chosen & (1 << index) != 0).map(|index| addresses[index].as_str()).collect();
+            cluster.ask(0, update(format!("namesrvAddr={}", listed.join(";")))).await?;
+        }
+        world.resume_fully(hangs);
+        world.sleep(Duration::from_secs(10)).await;
+        for (index, address) in addresses.iter().enumerate() {
+            let known = cluster.brokers_known_to(index).await;
+            if known.as_ref().map(|known| !known.is_empty()) != Some(listed.contains(&address.as_str())) {
+                let finding = format!("{address} names {known:?}, and the list is {listed:?}");
+                return Err(Violation::new("a broker registers with the NameServers on its list", finding));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn update(text: String) -> Command {
+    Command::request(request::UPDATE_BROKER_CONFIG).with_body(text)
+}
+
+/// After a while, kills the machine's process or cuts its power.
+async fn end_process(world: &World, node: NodeId, random: &mut Stream) {
+    world.sleep(Duration::from_millis(random.below(8_000))).await;
+    match random.chance(500) {
+        true => world.kill(node),
+        false => world.power_cut(node),
+    }
+}
+
+/// The master answers a send with SEND_OK within [`RECOVERED`].
+async fn acknowledges(cluster: &Cluster, promise: &'static str) -> Verdict {
+    let (world, master) = (&cluster.world, cluster.brokers[0]);
+    let deadline = world.now() + RECOVERED;
+    loop {
+        match send_to(cluster, master, &cluster.broker_name(0)).await {
+            Some(response::SUCCESS) => return Ok(()),
+            code if world.now() > deadline => {
+                return Err(Violation::new(promise, format!("{} answers a send with {code:?}", world.name(master))));
+            }
+            _ => world.sleep(Duration::from_millis(200)).await,
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! Topics, groups and other tables of a broker.
+
+mod deleted_topic;
+mod many_groups;
+mod many_topics;
+mod model;
+mod registers;
+mod told_again;
+
+use super::Subject;
+
+pub const SUBJECT: Subject = Subject {
+    name: "topics",
+    about: "Topics, groups and other tables of a broker",
+    scenarios: &[
+        (many_topics::MANY_TOPICS, 2),
+        (many_groups::MANY_GROUPS, 2),
+        (model::MODEL, 2),
+        (registers::REGISTERS, 2),
+        (told_again::TOLD_AGAIN, 2),
+        (deleted_topic::DELETED, 2),
+    ],
+};
+
+/// The marks that only these scenarios reach.
+pub const MARKS: &[&str] = &[];

@@ -1,0 +1,198 @@
+//! A tool's change that fails at the disk, or with its broker, and is asked for again.
+//!
+//! The second request finds the change in memory, or in a file that nobody has synced, and may seem to have nothing to do.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join;
+use futures::FutureExt;
+use metaq::config::properties;
+use metaq::proto::body::{from_slice, to_vec, GroupForbidden, SubscriptionGroupConfig};
+use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, DeleteTopicInBroker, UpdateAndCreateTopic};
+use metaq::proto::remoting::{request, response, Command};
+
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, TOPIC};
+use crate::disk::Drive;
+use crate::inspect::Tables;
+use crate::plan::Plan;
+use crate::random::Stream;
+use crate::scenarios::replication::lost_masters::started;
+use crate::scenarios::replication::slaves::{ask, send_to, tables};
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+/// Topics, groups and settings.
+pub const TOLD_AGAIN: Scenario = Scenario {
+    name: "told_again",
+    mark: "",
+    story: "SYNC_FLUSH: a tool's change fails at the disk or with its broker, and is asked for again; the power goes as soon \
+            as that is answered, and the change stays",
+    draft: |d| {
+        d.lan();
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const STAYS: &str = "what a tool was told is done stays";
+const CHANGES: usize = 10;
+/// More than calls fail.
+const TRIES: usize = 8;
+const NAMES: [&str; 2] = ["one", "other"];
+/// A setting that changes nothing here.
+const SETTING: &str = "topicsMax";
+
+/// What the broker has been told.
+struct Told {
+    tables: Tables,
+    /// Messages in the first queue of the topics of [`NAMES`] that are there.
+    messages: BTreeMap<&'static str, u64>,
+    /// Groups that may not read.
+    forbidden: BTreeSet<&'static str>,
+    setting: Option<String>,
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("tool"));
+    let broker = cluster.brokers[0];
+    let tables = tables(&cluster, broker).await.ok_or_else(silent)?;
+    let mut told = Told { tables, messages: BTreeMap::new(), forbidden: BTreeSet::new(), setting: None };
+    for _ in 0..CHANGES {
+        for (topic, messages) in &mut told.messages {
+            *messages += u64::from(send_to(&cluster, broker, topic).await == Some(response::SUCCESS));
+        }
+        let change = told.change(&mut random);
+        insist(&cluster, broker, &change, &mut random).await?;
+        world.power_cut(broker);
+        started(&cluster, broker).await;
+        told.holds(&cluster, broker)
+            .await
+            .map_err(|what| Violation::new(STAYS, format!("after {} it {what}", words(&change))))?;
+    }
+    Ok(())
+}
+
+fn words(change: &Command) -> String {
+    format!("request {} {:?}", change.code, change.ext.iter().take(1).collect::<Vec<_>>())
+}
+
+fn silent() -> Violation {
+    Violation::new("a broker without faults answers", "it does not tell its tables")
+}
+
+/// Asks until the answer is that it is done. The first time goes wrong, as far as that can be arranged.
+async fn insist(cluster: &Cluster, broker: NodeId, change: &Command, random: &mut Stream) -> Verdict {
+    let (world, disk) = (&cluster.world, cluster.world.disk(broker));
+    let fail = *random.pick(&[Drive::fail_writes, Drive::fail_renames, Drive::fail_dir_syncs, Drive::fail_syncs]);
+    let (delay, count, dies) = (random.below(3) * random.below(8_000), random.between(1, 3) as u32, random.chance(400));
+    let trouble = async {
+        world.sleep(Duration::from_micros(delay)).await;
+        match dies {
+            true => world.kill(broker),
+            false => fail(&disk, count),
+        }
+    };
+    world.excuse(broker);
+    let (mut answer, ()) = join(ask(cluster, broker, change.clone()), trouble).await;
+    sometimes!(answer.is_none() && !dies, "a tool's change failed at the disk");
+    for tried in 0..TRIES {
+        if answer.is_some() {
+            disk.repair();
+            world.end_excuse(broker);
+            return Ok(());
+        }
+        if dies || tried == TRIES / 2 {
+            // A store whose sync has failed needs that.
+            world.kill(broker);
+            disk.repair();
+            started(cluster, broker).await;
+        }
+        answer = ask(cluster, broker, change.clone()).await;
+    }
+    Err(Violation::new(STAYS, format!("{} is refused on a disk that is well", words(change))))
+}
+
+/// Asks whether a group may read.
+fn forbidden(group: &str) -> Command {
+    Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with("group", group).with("topic", TOPIC)
+}
+
+impl Told {
+    /// Draws a change, and notes it as done.
+    fn change(&mut self, random: &mut Stream) -> Command {
+        let (name, number) = (*random.pick(&NAMES), random.between(1, 4) as i32);
+        match random.below(10) {
+            0 | 1 => {
+                self.tables.topics.insert(name.to_owned(), number);
+                self.messages.entry(name).or_default();
+                Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
+                    topic: name.into(),
+                    default_topic: None,
+                    read_queue_nums: number,
+                    write_queue_nums: number,
+                    perm: 6,
+                    topic_filter_type: Some("SINGLE_TAG".into()),
+                    topic_sys_flag: 0,
+                    order: false,
+                    attributes: None,
+                    force: false,
+                })
+            }
+            2 | 3 => {
+                self.tables.topics.remove(name);
+                self.messages.remove(name);
+                Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&DeleteTopicInBroker { topic: name.into() })
+            }
+            4..=6 if self.tables.groups.contains_key(name) && number > 1 => {
+                let readable = self.forbidden.remove(name) || !self.forbidden.insert(name);
+                forbidden(name).with("readable", &readable.to_string())
+            }
+            4..=6 => {
+                self.tables.groups.insert(name.to_owned(), number);
+                let group = SubscriptionGroupConfig { retry_max_times: number, ..SubscriptionGroupConfig::new(name) };
+                Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&group))
+            }
+            7 | 8 => {
+                self.tables.groups.remove(name);
+                self.forbidden.remove(name);
+                let header = DeleteSubscriptionGroup { group_name: name.into(), clean_offset: true };
+                Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)
+            }
+            _ => {
+                let value = self.setting.insert((1_000 + number).to_string());
+                Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("{SETTING}={value}\n"))
+            }
+        }
+    }
+
+    /// Compares the broker with it.
+    async fn holds(&self, cluster: &Cluster, broker: NodeId) -> Result<(), String> {
+        let asked = |command| async { ask(cluster, broker, command).await.ok_or("does not answer") };
+        tables(cluster, broker).await.ok_or("does not answer")?.are_those_of(&self.tables)?;
+        for (topic, messages) in &self.messages {
+            let end =
+                asked(Command::request(request::GET_MAX_OFFSET).with("topic", topic).with("queueId", "0")).await?;
+            if end.ext("offset") != Some(&messages.to_string()) {
+                return Err(format!("has {:?} messages of {topic}, and {messages} were sent", end.ext("offset")));
+            }
+        }
+        for group in NAMES.into_iter().filter(|name| self.tables.groups.contains_key(*name)) {
+            let told = from_slice::<GroupForbidden>(&asked(forbidden(group)).await?.body)
+                .map_err(|error| error.to_string())?;
+            if told.readable == self.forbidden.contains(group) {
+                return Err(format!("says {} to whether {group} may read", told.readable));
+            }
+        }
+        let settings = asked(Command::request(request::GET_BROKER_CONFIG)).await?.body;
+        let settings = properties::parse(&String::from_utf8_lossy(&settings));
+        match &self.setting {
+            Some(value) if !settings.contains(&(SETTING.to_owned(), value.clone())) => {
+                Err(format!("lacks {SETTING}={value}"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
