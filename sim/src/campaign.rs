@@ -14,6 +14,8 @@ use crate::faults;
 use crate::files::Stopwatch;
 use crate::marks;
 use crate::report::commit;
+use crate::scenarios;
+use crate::settings::Varied;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::trace::Fnv;
 
@@ -45,6 +47,10 @@ pub struct Part {
     pub failed: u64,
     /// Simulated seconds.
     pub simulated_s: f64,
+    /// Runs that reached the scenario's mark.
+    pub reached: u64,
+    /// Processor time, in milliseconds.
+    pub cpu_ms: u64,
 }
 
 /// A failed run.
@@ -98,6 +104,10 @@ pub struct Summary {
     pub never_reached: Vec<String>,
     /// All kinds of faults.
     pub faults: BTreeMap<String, Effect>,
+    /// Settings that had the same value in all runs.
+    pub never_varied: Vec<String>,
+    #[serde(skip)]
+    varied: Varied,
 }
 
 /// The first seed of a commit, short enough to be typed.
@@ -145,13 +155,19 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Summary {
-    fn add(&mut self, run: &ChildRun, again: Option<&ChildRun>) {
+    /// Counts a run, which was made `again` for comparison.
+    pub fn add(&mut self, run: &ChildRun, again: Option<&ChildRun>) {
         let simulated_s = run.report.simulated_us as f64 / 1e6;
         self.runs += 1;
         self.simulated_s += simulated_s;
         let part = self.scenarios.entry(run.scenario.clone()).or_default();
         part.runs += 1;
         part.simulated_s += simulated_s;
+        part.cpu_ms += run.report.cpu_ms;
+        if let Some(scenario) = scenarios::find(&run.scenario) {
+            part.reached += u64::from(run.report.marks.contains_key(scenario.mark));
+            self.varied.add(&scenario.plan(run.seed));
+        }
         if !run.passed {
             part.failed += 1;
             self.failures.push(Failure {
@@ -179,7 +195,9 @@ impl Summary {
         }
     }
 
-    fn finish(&mut self) {
+    /// Fills in what no run reached or varied.
+    pub fn finish(&mut self) {
+        self.never_varied = self.varied.never();
         let never = marks::all().filter(|mark| !self.marks.contains_key(*mark));
         self.never_reached = never.map(str::to_owned).collect();
         for kind in faults::kinds() {
@@ -199,6 +217,19 @@ impl Summary {
         format!("{} runs, {failed} failed, {hours:.1} simulated hours, {speed:.0} times real time", self.runs)
     }
 
+    /// For each scenario: its runs, the share of them that reached its mark, and the processor time of one.
+    pub fn scenario_table(&self) -> String {
+        let mut text = format!(
+            "{:<32} {:>6} {:>6} {:>11} {:>6} {:>6}\n",
+            "scenario", "runs", "failed", "simulated h", "mark", "ms/run"
+        );
+        for (name, Part { runs, failed, simulated_s, reached, cpu_ms }) in &self.scenarios {
+            let (hours, percent, each_ms) = (simulated_s / 3_600.0, reached * 100 / runs, cpu_ms / runs);
+            let _ = writeln!(text, "{name:<32} {runs:>6} {failed:>6} {hours:>11.2} {percent:>4} % {each_ms:>6}");
+        }
+        text
+    }
+
     /// For people.
     pub fn text(&self) -> String {
         let mut text = String::new();
@@ -208,11 +239,7 @@ impl Summary {
         for line in &self.mismatched {
             let _ = writeln!(text, "  differs: {line}");
         }
-        let _ = writeln!(text, "\n{:<24} {:>7} {:>7} {:>12}", "scenario", "runs", "failed", "simulated h");
-        for (name, part) in &self.scenarios {
-            let hours = part.simulated_s / 3_600.0;
-            let _ = writeln!(text, "{name:<24} {:>7} {:>7} {hours:>12.2}", part.runs, part.failed);
-        }
+        let _ = write!(text, "\n{}", self.scenario_table());
         let _ = writeln!(text, "\n{:<24} {:>7} {:>9}", "fault", "fired", "mattered");
         for (name, effect) in &self.faults {
             let _ = writeln!(text, "{name:<24} {:>7} {:>9}", effect.fired, effect.mattered);
@@ -221,6 +248,7 @@ impl Summary {
         for mark in &self.never_reached {
             let _ = writeln!(text, "  never: {mark}");
         }
+        let _ = writeln!(text, "\nsettings never varied: {}", self.never_varied.join(", "));
         for failure in &self.failures {
             let Failure { scenario, seed, checker, finding, .. } = failure;
             let _ = writeln!(text, "\nFAIL {scenario} {seed}: {checker}: {finding}");

@@ -126,7 +126,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::UnsavedKvCounts, "nameserver_disk", &["registers are linearizable"]),
     row(Canary::LateGoodbye, "late_goodbyes", &[STAYS]),
     row(Canary::OldConnectionCounts, "late_goodbyes", &[STAYS]),
-    row(Canary::LivingBrokerExpires, "heartbeat_time_out", &[STAYS, "routes become true"]),
+    row(Canary::LivingBrokerExpires, "heartbeat_timeout", &[STAYS, "routes become true"]),
     row(Canary::HandBackErrorIgnored, "handed_back_failing", &[AGAIN]),
     row(Canary::RetryForEver, "dead_letters", &[LETTERS, AGAIN]),
     row(Canary::NoDeadLetter, "dead_letters", &[LETTERS]),

@@ -127,8 +127,8 @@ impl Cluster {
         let cluster =
             Cluster { world: world.clone(), admin, nameservers, brokers, slaves, config, groups, named, masters };
         for node in &cluster.nameservers {
-            let node = *node;
-            world.set_program(node, move |world| run_nameserver(world, node));
+            let (node, settings) = (*node, plan.nameserver_config().expect("a plan has good settings"));
+            world.set_program(node, move |world| run_nameserver(world, node, settings.clone()));
             world.run_program(node);
         }
         for (index, node) in cluster.brokers.iter().enumerate() {
@@ -365,11 +365,10 @@ impl Cluster {
     }
 }
 
-fn run_nameserver(world: &World, node: NodeId) {
+fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
     let (world, env) = (world.clone(), world.env(node));
     let address = SocketAddr::new(world.ip(node).into(), NAMESERVER_PORT);
     world.clone().spawn(node, async move {
-        let settings = NameServerSettings::default();
         match NameServerHandle::start(&env, settings, address, Path::new("/data/nameserver")).await {
             Ok(_running) => {
                 world.note(node, "nameserver serves", &[], "");

@@ -7,6 +7,7 @@ use metaq::config::broker::FlushDiskType;
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::plan::{Client, Expect, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
+use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
 
 /// A plan in the making. A scenario first says who is there, then what clients do, then what goes wrong.
@@ -27,37 +28,16 @@ const AIM_WITHIN_US: u64 = 30_000_000;
 /// Limits of bodies' sizes.
 const BYTES: [u64; 3] = [20, 200, 2_000];
 
-/// Settings that a broker must live with, however they are combined: key and values. The first is the usual one here,
-/// which a plan does not name. Files are small, so that their ends come soon.
-const SETTINGS: &[(&str, &[u64])] = &[
-    ("mappedFileSizeCommitLog", &[32 << 10, 16 << 10, 64 << 10, 1 << 20]),
-    ("mappedFileSizeConsumeQueue", &[20 * 64, 20 * 16, 20 * 512]),
-    ("maxHashSlotNum", &[64, 16]),
-    ("maxIndexNum", &[256, 64]),
-    ("maxMessageSize", &[8 << 10, 4 << 10]),
-    ("flushIntervalCommitLog", &[500, 10, 100, 2_000]),
-    ("maxTransferBytesOnMessageInDisk", &[256 << 10, 1, 4 << 10]),
-    ("flushConsumerOffsetInterval", &[5_000, 100, 1_000, 20_000]),
-    ("flushDelayOffsetInterval", &[10_000, 100, 1_000]),
-    ("cleanResourceInterval", &[10_000, 1_000]),
-    ("registerNameServerPeriod", &[30_000, 10_000, 60_000]),
-    ("maxTransferCountOnMessageInMemory", &[32, 1, 3]),
-    ("maxTransferBytesOnMessageInMemory", &[256 << 10, 1, 4 << 10]),
-    ("maxTransferCountOnMessageInDisk", &[32, 1]),
-    ("inFlightBytesPerSession", &[64 << 20, 64 << 10, 16 << 10]),
-    ("accessMessageInMemoryMaxRatio", &[40, 0]),
-];
-
 /// Whether a setting is one of those that every plan draws. Others are part of a scenario's story.
 pub fn is_drawn(key: &str) -> bool {
-    SETTINGS.iter().any(|(drawn, _)| *drawn == key)
+    DRAWN.iter().any(|(drawn, _)| *drawn == key)
 }
 
 /// What brokers are set to unless a plan says otherwise.
 pub fn usual_settings() -> impl Iterator<Item = (&'static str, String)> {
     // A full disk must not cost messages that are not old.
     let fixed = [("cleanFileForciblyEnable", "false".to_owned())];
-    fixed.into_iter().chain(SETTINGS.iter().map(|(key, values)| (*key, values[0].to_string())))
+    fixed.into_iter().chain(DRAWN.iter().map(|(key, values)| (*key, values[0].to_owned())))
 }
 
 impl Draft {
@@ -77,6 +57,7 @@ impl Draft {
             quirks: random.below(2) == 0,
             named: Stream::new(seed, "names").below(2) == 0,
             settings: Default::default(),
+            nameserver_settings: Default::default(),
             clients: Vec::new(),
             faults: Vec::new(),
             lasting: Vec::new(),
@@ -85,7 +66,7 @@ impl Draft {
         };
         let mut draft = Draft { plan, seed, own_clients: (Vec::new(), 1_500_000), is_usual: false };
         draft.flush(&[FlushDiskType::SyncFlush]);
-        for (key, values) in SETTINGS {
+        for (key, values) in DRAWN {
             let mut random = draft.random(key);
             // Half of all settings are the usual ones, so that unusual ones also meet a usual neighbourhood.
             if random.below(2) == 0 {
@@ -189,6 +170,19 @@ impl Draft {
     /// A setting of all brokers.
     pub fn set(&mut self, key: &str, value: impl ToString) -> &mut Draft {
         self.plan.settings.insert(key.to_owned(), value.to_string());
+        self
+    }
+
+    /// A setting of all brokers, drawn from these values.
+    pub fn draw(&mut self, key: &str, values: &[impl ToString]) -> &mut Draft {
+        let value = self.random(&format!("draw {key}")).pick(values).to_string();
+        self.set(key, value)
+    }
+
+    /// A setting of all NameServers, drawn from these values.
+    pub fn draw_for_nameservers(&mut self, key: &str, values: &[impl ToString]) -> &mut Draft {
+        let value = self.random(&format!("draw {key}")).pick(values).to_string();
+        self.plan.nameserver_settings.insert(key.to_owned(), value);
         self
     }
 

@@ -32,6 +32,7 @@ pub mod rot;
 pub mod routes;
 pub mod runner;
 pub mod scenarios;
+mod settings;
 pub mod show;
 pub mod shrink;
 mod small_store;

@@ -37,7 +37,7 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Names the scenarios.
+    /// Names the scenarios, by subject.
     List,
     /// Prints the plan of a scenario and a seed: machines, settings, what clients do, what goes wrong.
     Plan(Which),
@@ -181,8 +181,11 @@ fn main() -> ExitCode {
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Action::List => {
-            for scenario in scenarios::ALL {
-                println!("{:<24} {}", scenario.name, scenario.story);
+            for subject in scenarios::SUBJECTS {
+                println!("# {}/: {}", subject.name, subject.about);
+                for (scenario, _) in subject.scenarios {
+                    println!("{:<24} {}", scenario.name, scenario.story);
+                }
             }
             Ok(ExitCode::SUCCESS)
         }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use metaq::config::broker::{BrokerConfig, FlushDiskType};
+use metaq::config::nameserver::NameServerSettings;
 use metaq::env::Canary;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -53,6 +54,9 @@ pub struct Plan {
     pub named: bool,
     /// Settings of all brokers, by RocketMQ's keys, where they are not the usual ones of simulations.
     pub settings: BTreeMap<String, String>,
+    /// Settings of all NameServers, where they are not the defaults.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub nameserver_settings: BTreeMap<String, String>,
     /// Producers and consumers.
     pub clients: Vec<Client>,
     /// What goes wrong, and when.
@@ -202,6 +206,7 @@ impl Plan {
         let plan: Plan = serde_json::from_str(text).context("this is no plan")?;
         plan.scenario()?;
         plan.config()?;
+        plan.nameserver_config()?;
         anyhow::ensure!(plan.brokers > 0 && plan.nameservers > 0, "a plan needs a NameServer and a broker");
         Ok(plan)
     }
@@ -238,6 +243,17 @@ impl Plan {
         }
         LAST.set(Some((self.settings.clone(), config.clone())));
         Ok(config)
+    }
+
+    /// The NameServers' settings.
+    pub fn nameserver_config(&self) -> anyhow::Result<NameServerSettings> {
+        let mut settings = NameServerSettings::default();
+        for (key, value) in &self.nameserver_settings {
+            if let Some(ignored) = settings.apply(&format!("{key}={value}"))?.pop() {
+                return Err(ignored.into());
+            }
+        }
+        Ok(settings)
     }
 
     /// True if a send is answered only after a sync.

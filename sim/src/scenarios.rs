@@ -10,6 +10,15 @@ use crate::plan::Plan;
 use crate::stage;
 use crate::world::World;
 
+#[path = "../scenarios/broker_death.rs"]
+mod broker_death;
+#[path = "../scenarios/heartbeat_timeout.rs"]
+mod heartbeat_timeout;
+#[path = "../scenarios/slave_lag.rs"]
+mod slave_lag;
+#[path = "../scenarios/half_message_back_check.rs"]
+mod half_message_back_check;
+
 #[path = "../scenarios/groups/mod.rs"]
 mod groups;
 #[path = "../scenarios/library/mod.rs"]
@@ -79,8 +88,24 @@ pub struct Subject {
     pub scenarios: &'static [(Scenario, u64)],
 }
 
+/// The four scenarios to read first. Their files lie at the top of `scenarios/`.
+const FIRST: Subject = Subject {
+    name: "first",
+    about: "Start here",
+    scenarios: &[
+        (broker_death::SCENARIO, 6),
+        (heartbeat_timeout::SCENARIO, 6),
+        (slave_lag::SCENARIO, 6),
+        (half_message_back_check::SCENARIO, 6),
+    ],
+};
+
+/// Scenarios that were renamed: the former name and the present one.
+const FORMER_NAMES: &[(&str, &str)] = &[("heartbeat_time_out", "heartbeat_timeout")];
+
 /// All subjects, in reading order.
 pub const SUBJECTS: &[Subject] = &[
+    FIRST,
     store::SUBJECT,
     topics::SUBJECT,
     nameserver::SUBJECT,
@@ -131,7 +156,30 @@ const fn count() -> usize {
     count
 }
 
-/// The scenario of a name.
+/// The scenario of a name, present or former.
 pub fn find(name: &str) -> Option<&'static Scenario> {
+    let name = FORMER_NAMES.iter().find(|(former, _)| *former == name).map_or(name, |(_, present)| present);
     ALL.iter().find(|scenario| scenario.name == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn every_scenario_has_a_name_of_its_own_and_a_known_mark() {
+        let names = ALL.iter().map(|scenario| scenario.name).chain(FORMER_NAMES.iter().map(|(former, _)| *former));
+        assert_eq!(names.collect::<BTreeSet<_>>().len(), ALL.len() + FORMER_NAMES.len());
+        for scenario in ALL {
+            assert!(crate::marks::all().any(|mark| mark == scenario.mark), "{}: `{}`", scenario.name, scenario.mark);
+        }
+    }
+
+    #[test]
+    fn former_names_are_found() {
+        for (former, present) in FORMER_NAMES {
+            assert_eq!(find(former).map(|scenario| scenario.name), Some(*present));
+        }
+    }
 }

@@ -1,4 +1,4 @@
-//! What the simulator promises, each run in a process of its own.
+//! What the simulator itself promises, each run in a process of its own. `scenarios.rs` runs the scenarios.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -61,28 +61,6 @@ fn planted_bugs_are_found() {
     for name in ["AcknowledgeBeforeSync", "NoDirectorySync", "TrustFileLength", "FailOnPurpose", "RealEntropy"] {
         let hunts = canaries::hunt_all(binary(), name, canaries::KEPT_TABLE, JOBS, &|_| {});
         assert!(!hunts.is_empty() && hunts.iter().all(|hunt| hunt.found), "{name}\n{}", canaries::table(&hunts));
-    }
-}
-
-#[test]
-fn a_cluster_keeps_its_promises() {
-    for scenario in ["calm", "broker_power_cut", "broker_kill", "heartbeat_time_out", "nameservers_disagree", "swarm"] {
-        assert_passed(&runs(scenario, 2));
-    }
-}
-
-/// A planted bug that is found proves nothing unless the same story holds without it. `busy` is `calm` with a hundred times
-/// the messages, and is left to sweeps.
-#[test]
-fn every_scenario_holds() {
-    let names: Vec<&str> = scenarios::ALL.iter().map(|scenario| scenario.name).filter(|name| *name != "busy").collect();
-    sweep(binary(), &names, 10..11, JOBS, &BTreeSet::new(), &|run| assert_passed(std::slice::from_ref(run)));
-}
-
-#[test]
-fn the_store_survives_crashes() {
-    for scenario in ["store_power_cut", "store_kill", "store_async_power_cut"] {
-        assert_passed(&runs(scenario, 20));
     }
 }
 

@@ -2,7 +2,7 @@
 
 mod goodbyes;
 mod nameserver_disk;
-mod nameservers;
+pub(crate) mod nameservers;
 
 use super::Subject;
 
@@ -10,7 +10,6 @@ pub const SUBJECT: Subject = Subject {
     name: "nameserver",
     about: "NameServers, registration and routes",
     scenarios: &[
-        (nameservers::HEARTBEAT_TIME_OUT, 2),
         (nameservers::DISAGREEMENT, 2),
         (nameservers::MINORITY_LOST, 2),
         (nameserver_disk::KV_CONFIG, 2),

@@ -7,15 +7,6 @@ use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::plan::Expect;
 use crate::scenarios::Scenario;
 
-/// A living broker that is taken for dead.
-pub const HEARTBEAT_TIME_OUT: Scenario = Scenario::new(
-    "heartbeat_time_out",
-    "a NameServer hears nothing of a living broker, around its expiry time; the route comes back and stays",
-    |d| {
-        d.consumer(GROUP, 0).producers(1..=1, 200..=200, &[3_000]).fault(1..=1, "silence", silence);
-    },
-);
-
 /// Two NameServers that disagree.
 pub const DISAGREEMENT: Scenario = Scenario::new(
     "nameservers_disagree",
@@ -50,7 +41,7 @@ pub const MINORITY_LOST: Scenario = Scenario::new(
 );
 
 /// Cuts one direction or both, or stops the broker's process, for a time around a NameServer's patience.
-fn silence(d: &mut Draw<'_>) -> Fault {
+pub(crate) fn silence(d: &mut Draw<'_>) -> Fault {
     let (broker, nameserver) = (d.broker(), d.random.pick(&d.roster.nameservers).clone());
     let for_us = *d.random.pick(&[20, 118, 122, 126, 150, 240]) * 1_000_000;
     match d.random.below(4) {

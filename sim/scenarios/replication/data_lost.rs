@@ -25,10 +25,10 @@ pub const SLAVE_DISK: Scenario = Scenario {
     mark: "",
     story: "a slave's machine comes back with an empty disk, and the slave gets everything again, byte for byte",
     draft: |d| {
-        replication::members(d);
+        copies::members(d);
         d.faults(1..=3, &["disk_lost"]).faults(0..=3, &["kill", "power_cut", "clog", "pause"]);
     },
-    play: |world, plan| replication::play(world, plan).boxed_local(),
+    play: |world, plan| copies::play(world, plan).boxed_local(),
 };
 
 /// Whatever a slave's disk does, its master has everything; the disk of a master without slaves only loses what follows.
@@ -38,7 +38,7 @@ pub const REPLICATED: Scenario = Scenario {
     story: "any faults at once, to disks of slaves also such that destroy what they have: lies, rot, loss, exchange; in the end \
             slaves are their masters, byte for byte, and what the flush mode promises is there",
     draft: |d| {
-        replication::members(d);
+        copies::members(d);
         d.set("cleanResourceInterval", 1_000);
         // Without SYNC_FLUSH such a master needs a person after a power cut: `master_cut_unsynced` plays that.
         if d.random("role").chance(400) {
@@ -47,5 +47,5 @@ pub const REPLICATED: Scenario = Scenario {
         d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Data]);
         d.faults(0..=2, &["disk_lost", "lying_disk", "disks_swapped", "bit_rot"]);
     },
-    play: |world, plan| replication::play(world, plan).boxed_local(),
+    play: |world, plan| copies::play(world, plan).boxed_local(),
 };

@@ -1,7 +1,7 @@
 //! Masters and slaves.
 
 mod bit_rot;
-mod copies;
+pub(crate) mod copies;
 mod data_lost;
 pub(crate) mod lost_masters;
 mod slave_disks;

@@ -3,8 +3,8 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::{replication, slaves};
 use crate::cluster::GROUP;
+use crate::scenarios::replication::{copies, slaves};
 use crate::scenarios::Scenario;
 
 /// What the simulator's own speed is measured with: a thousand messages a second for ten seconds.
@@ -46,7 +46,7 @@ pub const LARGE: Scenario = Scenario {
         d.faults(1..=5, &["kill", "power_cut", "stall", "cut", "clog", "client_dies", "client_stalls"]);
         d.fault(0..=3, "members", slaves::trouble);
     },
-    play: |world, plan| replication::play(world, plan).boxed_local(),
+    play: |world, plan| copies::play(world, plan).boxed_local(),
 };
 
 /// Scenario 26: clients that are gone without a word.

@@ -1,7 +1,7 @@
 //! Half messages, decisions and back-checks.
 
 mod client_transactions;
-mod decisions;
+pub(crate) mod decisions;
 pub(crate) mod transaction_support;
 
 use super::Subject;

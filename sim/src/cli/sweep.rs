@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
 use std::ops::Range;
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::bail;
@@ -13,7 +12,7 @@ use metaq::env::Canary;
 use sim::campaign::{seed_of, Campaign, Summary};
 use sim::files;
 use sim::report::{commit, failure, flags};
-use sim::scenarios;
+use sim::scenarios::{self, SUBJECTS};
 use sim::sweep::{sweep, ChildRun};
 
 use crate::{canary, find, seeds};
@@ -21,7 +20,7 @@ use crate::{canary, find, seeds};
 /// The command's arguments.
 #[derive(clap::Args)]
 pub struct Sweep {
-    /// A scenario's name, or `all`.
+    /// Scenarios (`slave_lag`) or subjects (`replication/`), joined by commas, or `all`.
     #[arg(default_value = "all")]
     scenario: String,
     /// How long, in minutes of real time. Seeds then come from the commit.
@@ -44,13 +43,10 @@ pub struct Sweep {
 impl Sweep {
     /// Sweeps.
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        let scenarios: Vec<&'static str> = match self.scenario.as_str() {
-            "all" => scenarios::ALL.iter().map(|scenario| scenario.name).collect(),
-            name => vec![find(name)?.name],
-        };
+        let scenarios = chosen(&self.scenario)?;
         let canaries: BTreeSet<Canary> = self.canary.iter().copied().collect();
         let good = match self.minutes {
-            Some(minutes) => self.for_minutes(minutes, with_swarms(scenarios), canaries)?,
+            Some(minutes) => self.for_minutes(minutes, turns(&scenarios), canaries)?,
             None => self.for_seeds(&scenarios, &canaries)?,
         };
         Ok(if good { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -61,17 +57,22 @@ impl Sweep {
             bail!("no seeds in {}..{}", self.seeds.start, self.seeds.end);
         }
         let binary = std::env::current_exe()?;
-        let (passed, failed) = (AtomicU64::new(0), AtomicU64::new(0));
+        let summary = Mutex::new(Summary::default());
         sweep(&binary, scenarios, self.seeds.clone(), self.jobs, canaries, &|run| {
-            if run.passed {
-                passed.fetch_add(1, Ordering::Relaxed);
-            } else {
-                failed.fetch_add(1, Ordering::Relaxed);
+            summary.lock().unwrap_or_else(PoisonError::into_inner).add(run, None);
+            if !run.passed {
                 println!("{} {}: {}", run.scenario, run.seed, run.line);
                 println!("    cargo run -p sim -- replay {} {}{}", run.scenario, run.seed, flags(canaries));
             }
         });
-        let (passed, failed) = (passed.into_inner(), failed.into_inner());
+        let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
+        summary.finish();
+        print!("{}", summary.scenario_table());
+        if self.scenario == "all" {
+            println!("settings never varied: {}", summary.never_varied.join(", "));
+        }
+        let failed = summary.failures.len() as u64;
+        let passed = summary.runs - failed;
         println!("{passed} passed, {failed} failed");
         Ok(failed == 0)
     }
@@ -116,13 +117,31 @@ impl Sweep {
     }
 }
 
-/// Every other turn is one of those stories in which anything can happen: kinds of faults come together only there.
-fn with_swarms(scenarios: Vec<&'static str>) -> Vec<&'static str> {
-    if scenarios.len() < 2 {
-        return scenarios;
+/// The scenarios that a list of names stands for. A scenario goes before a subject of the same name; `transactions/` is the subject.
+fn chosen(names: &str) -> anyhow::Result<Vec<&'static str>> {
+    let mut chosen = Vec::new();
+    for name in names.split(',') {
+        let subject = SUBJECTS.iter().find(|subject| subject.name == name.trim_end_matches('/'));
+        match subject.filter(|_| scenarios::find(name).is_none()) {
+            Some(subject) => chosen.extend(subject.scenarios.iter().map(|(scenario, _)| scenario.name)),
+            None if name == "all" => chosen.extend(scenarios::ALL.iter().map(|scenario| scenario.name)),
+            None => chosen.push(find(name)?.name),
+        }
     }
-    let swarms = ["swarm", "everything", "swarm_slaves", "swarm_transactions", "swarm_clients"].into_iter().cycle();
-    scenarios.into_iter().zip(swarms).flat_map(|(one, any)| [one, any]).collect()
+    Ok(chosen)
+}
+
+/// One round of a sweep: each scenario has as many turns as it has seeds in the tests, spread evenly over the round.
+fn turns(chosen: &[&str]) -> Vec<&'static str> {
+    let all = SUBJECTS.iter().flat_map(|subject| subject.scenarios);
+    let mut turns = Vec::new();
+    for (index, (scenario, count)) in all.filter(|(scenario, _)| chosen.contains(&scenario.name)).enumerate() {
+        // A place between 0 and 1 for each scenario, so that subjects are mixed in a sweep that ends within a round.
+        let phase = (index as f64 * 0.618).fract();
+        turns.extend((0..*count).map(|turn| ((turn as f64 + phase) / *count as f64, scenario.name)));
+    }
+    turns.sort_by(|a, b| a.0.total_cmp(&b.0));
+    turns.into_iter().map(|(_, name)| name).collect()
 }
 
 fn progress(summary: &Summary) {
