@@ -14,12 +14,20 @@ pub struct History {
     events: Mutex<Vec<Timed>>,
     /// The queues so far, with their words in the trace. They share their names, which makes comparing them cheap.
     queues: Mutex<BTreeMap<Queue, String>>,
+    watchers: Mutex<Vec<Watcher>>,
 }
+
+type Watcher = Box<dyn FnMut(&Event) + Send>;
 
 impl History {
     /// An empty history; what is added goes to `trace` too.
     pub fn new(trace: Arc<Trace>) -> History {
-        History { trace, events: Mutex::default(), queues: Mutex::default() }
+        History { trace, events: Mutex::default(), queues: Mutex::default(), watchers: Mutex::default() }
+    }
+
+    /// Shows each further event to `watcher` as it is added. It may use the world, but must not add an event.
+    pub(crate) fn watch(&self, watcher: impl FnMut(&Event) + Send + 'static) {
+        self.watchers.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(watcher));
     }
 
     /// Adds what `client` did or saw.
@@ -44,6 +52,9 @@ impl History {
             Event::Consumed(_, message, place) => self.note_place(client, "consumed", *message, place),
             Event::Found(message, place) => self.note_place(client, "found", *message, place),
             other => self.trace.note(client, "history", &[], &format!("{other:?}")),
+        }
+        for watcher in self.watchers.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
+            watcher(&event);
         }
         self.events.lock().unwrap_or_else(PoisonError::into_inner).push((self.trace.now(), event));
     }

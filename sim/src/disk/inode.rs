@@ -34,7 +34,7 @@ pub(super) struct Inode {
     pub(super) id: u64,
     pub(super) cache: Pages,
     pub(super) modified: Millis,
-    durable: Pages,
+    pub(super) durable: Pages,
     /// Unsynced changes in order; `settled` counts the ones before them.
     changes: Vec<Change>,
     settled: u64,

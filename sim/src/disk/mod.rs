@@ -21,6 +21,7 @@ mod fault_tests;
 mod faults;
 mod inode;
 mod pages;
+mod peek;
 #[cfg(test)]
 mod tests;
 mod tree;

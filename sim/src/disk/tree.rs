@@ -156,6 +156,17 @@ impl Tree {
         }
     }
 
+    /// The file that a path names on the device, without changes of names that were not synced.
+    pub(super) fn durable_file(&self, path: &Path) -> Option<FileRef> {
+        let mut entry = Entry::Directory(0);
+        for part in parts(path).ok()? {
+            let Entry::Directory(id) = entry else { return None };
+            entry = *self.directories.get(&id)?.durable.get(part)?;
+        }
+        let Entry::File(id) = entry else { return None };
+        self.files.get(&id).cloned()
+    }
+
     pub(super) fn create(&mut self, path: &Path, now: Millis) -> io::Result<FileRef> {
         let (parent, name) = self.parent(path)?;
         let id = self.number();

@@ -1,0 +1,41 @@
+//! Reads for checkers. They take no time, note no event and meet no fault, so they do not change the run.
+
+use std::path::Path;
+
+use super::drive::{Drive, DriveSettings};
+use super::tree::lock;
+
+impl Drive {
+    /// The names in a directory as a process sees them, in order; none if it does not exist.
+    pub(crate) fn peek_names(&self, directory: &Path) -> Vec<String> {
+        self.lock().tree.list(directory).unwrap_or_default().into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// Up to `len` bytes of a file from `at` on, as the page cache has them; `None` if there is no such file.
+    pub(crate) fn peek_cached(&self, path: &Path, at: u64, len: usize) -> Option<Vec<u8>> {
+        let file = self.lock().tree.file(path).ok()?;
+        let bytes = lock(&file).cache.slice(at, len);
+        Some(bytes)
+    }
+
+    /// The same after a power cut that keeps only what was synced: of the file, and of the names on its path.
+    pub(crate) fn peek_durable(&self, path: &Path, at: u64, len: usize) -> Option<Vec<u8>> {
+        let file = self.lock().tree.durable_file(path)?;
+        let bytes = lock(&file).durable.slice(at, len);
+        Some(bytes)
+    }
+
+    /// From now on an fsync takes less than a millisecond unless a fault delays it, so a scenario can check tight deadlines.
+    pub(crate) fn make_steady(&self) {
+        let settings = &mut self.lock().settings;
+        *settings = DriveSettings { stalls_per_mille: 0, capacity: settings.capacity, ..DriveSettings::SSD };
+    }
+}
+
+impl super::pages::Pages {
+    fn slice(&self, at: u64, len: usize) -> Vec<u8> {
+        let mut bytes = vec![0; self.len().saturating_sub(at).min(len as u64) as usize];
+        self.read(at, &mut bytes);
+        bytes
+    }
+}
