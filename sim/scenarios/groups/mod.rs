@@ -1,8 +1,14 @@
 //! Consumer groups at the broker: members, offsets, locks, retries.
 
+pub(crate) mod bench;
 mod clients;
 mod filters;
+mod heartbeats;
+mod leases;
+mod offsets;
 mod order;
+pub(crate) mod peer;
+mod pulls;
 mod requests;
 mod resets;
 
@@ -12,6 +18,11 @@ pub const SUBJECT: Subject = Subject {
     name: "groups",
     about: "Consumer groups at the broker: members, offsets, locks, retries",
     scenarios: &[
+        (heartbeats::HEARTBEATS, 4),
+        (offsets::COMMITS, 4),
+        (offsets::TOOLS, 3),
+        (leases::LEASES, 4),
+        (pulls::PULLS, 4),
         (clients::LOCKS, 2),
         (clients::MEMBERS, 2),
         (clients::DEAD_LETTERS, 2),
@@ -25,4 +36,10 @@ pub const SUBJECT: Subject = Subject {
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a member without heartbeats expired while the others stayed",
+    "a restart had to keep exactly the last commit",
+    "a restart came right after a tool changed offsets",
+    "a lock was refused just before its lease ended",
+    "a held pull stayed held behind a message of another tag",
+];

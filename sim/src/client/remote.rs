@@ -1,5 +1,6 @@
 //! Requests to one server, and their answers.
 
+use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::io;
 use std::time::Duration;
@@ -17,18 +18,34 @@ pub struct Remote {
     chunk: Box<[u8; 8192]>,
     opaque: i32,
     connections: u64,
+    /// Codes of the requests that the server has sent.
+    requests: BTreeSet<i32>,
 }
 
 impl Remote {
     /// The server at `address`, not connected yet.
     pub fn new(env: Env, address: impl Into<String>) -> Remote {
         let (received, chunk) = (Vec::new(), Box::new([0; 8192]));
-        Remote { env, address: address.into(), stream: None, received, chunk, opaque: 0, connections: 0 }
+        Remote {
+            env,
+            address: address.into(),
+            stream: None,
+            received,
+            chunk,
+            opaque: 0,
+            connections: 0,
+            requests: BTreeSet::new(),
+        }
     }
 
     /// How many connections it has made.
     pub fn connections(&self) -> u64 {
         self.connections
+    }
+
+    /// The codes of the server's own requests that came before the last response, since this was last called.
+    pub(crate) fn take_requests(&mut self) -> BTreeSet<i32> {
+        std::mem::take(&mut self.requests)
     }
 
     /// Lets go of the connection.
@@ -89,7 +106,10 @@ impl Remote {
                 let command = Command::decode(&frame).map_err(io::Error::other)?;
                 let len = frame.len;
                 self.received.drain(..len);
-                // Servers may ask something too; these clients do not listen.
+                // Servers may ask something too; these clients do not answer.
+                if !command.is_response() {
+                    self.requests.insert(command.code);
+                }
                 let asked = |request: &Command| command.is_response() && command.opaque == request.opaque;
                 if let Some(index) = requests.iter().position(asked) {
                     answers[index] = Some(command);

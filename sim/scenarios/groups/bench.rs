@@ -1,0 +1,95 @@
+//! One broker on a good network, for stories that know the exact response to each request.
+//!
+//! Their faults wait for the step [`CRASH_POINT`], so no request is in flight when the broker goes down.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::peer::Peer;
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, STOP_LIMIT};
+use crate::draft::Draft;
+use crate::faults::{Fault, ProcessFault};
+use crate::plan::Plan;
+use crate::random::Stream;
+use crate::stage::begin_faults;
+use crate::triggers::{Moment, Trigger};
+use crate::world::World;
+
+/// What a disk without faults may add to anything that waits behind a save: a few slow fsyncs in a row.
+pub(crate) const DISK_SLACK: Duration = Duration::from_secs(3);
+const CRASH_POINT: &str = "crash point";
+
+/// Fires at once when the story reaches `step` for the `nth` time.
+pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
+    Some(Trigger { event: Moment::Step(step.to_owned()), on: None, nth, delay_us: 0, within_us: 0 })
+}
+
+/// Plans a kill, a power cut or a clean stop at `per_mille` of the first `points` crash points.
+pub(super) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
+    let mut random = draft.random("crashes");
+    for nth in 1..=points {
+        let (machine, down_us) = ("broker-0".to_owned(), random.between(20_000, 500_000));
+        let fault = match random.below(4) {
+            0 => ProcessFault::Kill { machine, down_us },
+            1 => ProcessFault::CleanStop { machine, down_us },
+            _ => ProcessFault::PowerCut { machine, down_us },
+        };
+        if random.chance(per_mille) {
+            draft.push(0, at_step(CRASH_POINT, nth), Fault::Process(fault));
+        }
+    }
+}
+
+/// The broker went down and serves again.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Restart {
+    pub down_at: Duration,
+    pub up_at: Duration,
+    pub was_clean: bool,
+}
+
+/// See the module's text.
+pub(super) struct Bench {
+    pub world: World,
+    pub cluster: Cluster,
+    pub random: Stream,
+}
+
+impl Bench {
+    pub async fn start(world: &World, plan: &Arc<Plan>) -> Bench {
+        let cluster = Cluster::start(world, plan).await;
+        begin_faults(world, plan);
+        Bench { world: world.clone(), cluster, random: world.random("bench") }
+    }
+
+    /// A new connection from the machine `name`, which is also the client id.
+    pub fn peer(&self, name: &str) -> Peer {
+        let node = self.world.find(name).unwrap_or_else(|| self.world.add_node(name));
+        Peer::new(&self.world, node, &format!("{}:{BROKER_PORT}", self.world.ip(self.cluster.brokers[0])))
+    }
+
+    /// How long a change of offsets or locks may stay unsaved.
+    pub fn saved_within(&self) -> Duration {
+        Duration::from_millis(self.cluster.config.flush_consumer_offset_interval) + DISK_SLACK
+    }
+
+    /// Lets the plan take the broker down, and waits until it is back. All connections are dead after a restart.
+    pub async fn crash_point(&self) -> Result<Option<Restart>, Violation> {
+        let (world, broker) = (&self.world, self.cluster.brokers[0]);
+        let (down_at, life) = (world.now(), world.incarnation(broker));
+        world.step(CRASH_POINT);
+        world.sleep(Duration::from_millis(2)).await;
+        if world.is_serving(broker) && world.incarnation(broker) == life {
+            return Ok(None);
+        }
+        let was_clean = world.is_alive(broker) && world.incarnation(broker) == life;
+        while world.incarnation(broker) == life || self.peer("probe").max_offset(0).await.is_err() {
+            if world.now() > down_at + STOP_LIMIT + START_LIMIT {
+                return Err(Violation::new("a broker starts", "broker-0 does not answer after its restart"));
+            }
+            world.sleep(Duration::from_millis(100)).await;
+        }
+        Ok(Some(Restart { down_at, up_at: world.now(), was_clean }))
+    }
+}

@@ -1,0 +1,254 @@
+//! Pulls, judged request by request: what they return, how long they are held, and what wakes them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join3;
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use metaq::proto::body::{to_vec, ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
+use metaq::proto::remoting::{request, response, Command};
+
+use super::bench::Bench;
+use super::peer::{subscriber, Peer, Pull, Pulled};
+use crate::checkers::Violation;
+use crate::cluster::{GROUP, TOPIC};
+use crate::plan::Plan;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::World;
+
+/// Long polling to the millisecond.
+pub const PULLS: Scenario = Scenario {
+    name: "held_pulls",
+    mark: "a held pull stayed held behind a message of another tag",
+    story: "no fault: pulls with tags are held until a matching message comes or their time is up, and no longer",
+    draft: |d| {
+        d.lan().flush(&[SyncFlush, AsyncFlush]).draw("longPollingEnable", &[true, true, false]);
+        d.draw("shortPollingTimeMills", &[8_000, 11_000]);
+        // As many as are held at a time: a leaked entry fills the table.
+        d.draw("parkedPullsMax", &[2, 100_000]);
+        for switch in ["litePullMessageEnable", "rejectPullConsumerEnable", "autoCreateSubscriptionGroup"] {
+            d.draw(switch, &[true, false]);
+        }
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const HELD: &str = "a pull is held until a match or its deadline";
+const READS: &str = "a pull returns exactly the matching messages";
+const ALLOWED: &str = "groups and pulls are refused exactly as configured";
+/// Member 0 subscribes to the first tag, member 1 to the second.
+const TAGS: [&str; 2] = ["a", "b"];
+/// A round trip on a good network, with its rare slow packets.
+const ROUND_TRIP: Duration = Duration::from_millis(250);
+
+struct Pulls {
+    bench: Bench,
+    members: [Peer; 2],
+    producer: Peer,
+    /// Number and tag of each message in queue 0.
+    stored: Vec<(u64, &'static str)>,
+    /// Of the members' subscriptions.
+    version: i64,
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = Bench::start(&world, &plan).await;
+    let (members, producer) = (["member-0", "member-1"].map(|name| bench.peer(name)), bench.peer("producer"));
+    let mut pulls = Pulls { bench, members, producer, stored: Vec::new(), version: 0 };
+    pulls.put_group(true).await?;
+    // The first pulls wait at a queue that does not exist yet.
+    let first = pulls.bench.random.below(3);
+    for round in first..first + 9 {
+        pulls.subscribe().await?;
+        match round % 3 {
+            0 => pulls.time_out().await?,
+            1 => pulls.wake().await?,
+            _ => pulls.resubscribe().await?,
+        }
+        for _ in 0..6 {
+            pulls.read().await?;
+        }
+    }
+    pulls.switches().await
+}
+
+fn heartbeat(member: &Peer, consumer: ConsumerData) -> Command {
+    member.heartbeat(HeartbeatData { consumer_data_set: vec![consumer], ..HeartbeatData::default() })
+}
+
+/// Whether a pull at `from` for `most` messages, of a tag or of any, may get this from a queue that holds `stored`.
+fn is_right(pulled: &Pulled, stored: &[(u64, &str)], (from, most): (u64, u32), tag: Option<&str>) -> bool {
+    let end = stored.len() as u64;
+    if from >= end {
+        let code = if from == end { response::PULL_NOT_FOUND } else { response::PULL_OFFSET_MOVED };
+        return *pulled == Pulled::empty(code, end);
+    }
+    let Some(next) = pulled.next.filter(|next| (from + 1..=end).contains(next)) else { return false };
+    let passed = (from..next).map(|offset| (offset, stored[offset as usize]));
+    let matching = passed.filter(|(_, (_, its))| tag.is_none_or(|tag| tag == *its));
+    let messages: Vec<_> = matching.map(|(offset, (number, _))| (offset, number)).collect();
+    let code = if messages.is_empty() { response::PULL_RETRY_IMMEDIATELY } else { response::SUCCESS };
+    messages.len() <= most as usize && *pulled == Pulled { code, next: Some(next), messages }
+}
+
+impl Pulls {
+    async fn put_group(&mut self, consume_enable: bool) -> Verdict {
+        let config = SubscriptionGroupConfig { consume_enable, ..SubscriptionGroupConfig::new(GROUP) };
+        let command = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&config));
+        self.producer.ask(command).await.map(drop)
+    }
+
+    async fn subscribe(&mut self) -> Verdict {
+        self.version += 1;
+        for (member, tag) in self.members.iter_mut().zip(TAGS) {
+            member.ask(heartbeat(member, subscriber(GROUP, &[TOPIC], tag, self.version))).await?;
+        }
+        Ok(())
+    }
+
+    /// A pull at the end of the queue by the member's own subscription, and how long the broker may hold it.
+    fn held(&mut self) -> (Pull<'static>, Duration) {
+        let (asked, config) =
+            (Duration::from_millis(self.bench.random.between(8_000, 15_000)), &self.bench.cluster.config);
+        let pull = Pull::new(GROUP, 0, self.stored.len() as u64);
+        let hold = if config.long_polling_enable { asked } else { Duration::from_millis(config.short_polling_time_ms) };
+        (Pull { tags: None, sub_version: self.version, hold: Some(asked), ..pull }, hold)
+    }
+
+    async fn time_out(&mut self) -> Verdict {
+        let ((pull, hold), began) = (self.held(), self.bench.world.now());
+        let pulled = self.members[0].pull(pull).await?;
+        let took = self.bench.world.now() - began;
+        if pulled != Pulled::empty(response::PULL_NOT_FOUND, pull.from) || took.abs_diff(hold) > ROUND_TRIP {
+            let finding = format!("a pull at {} to be held for {hold:?} got {pulled:?} after {took:.3?}", pull.from);
+            return Err(Violation::new(HELD, finding));
+        }
+        Ok(())
+    }
+
+    /// Both members wait. A message for each comes, and each member gets its own at once.
+    async fn wake(&mut self) -> Verdict {
+        let ((pull, _), world) = (self.held(), self.bench.world.clone());
+        let ([first, second], producer) = (&mut self.members, &mut self.producer);
+        let sending = async {
+            let mut sent = Vec::new();
+            for tag in TAGS {
+                world.sleep(Duration::from_millis(500)).await;
+                let message = world.next_message();
+                sent.push((producer.send(0, message, tag).await?, message, world.now()));
+            }
+            Ok::<_, Violation>(sent)
+        };
+        let timed = |pulled| (pulled, world.now());
+        let (first, second, sent) = join3(first.pull(pull).map(timed), second.pull(pull).map(timed), sending).await;
+        for (((pulled, at), (offset, message, acknowledged)), tag) in [first, second].into_iter().zip(sent?).zip(TAGS) {
+            self.stored.push((message, tag));
+            let pulled = pulled?;
+            if pulled.messages != [(offset, message)] || at > acknowledged + ROUND_TRIP {
+                let finding = format!(
+                    "{message} with tag {tag} was stored at offset {offset} by {acknowledged:.3?}; the held pull for that \
+                     tag got {pulled:?} at {at:.3?}"
+                );
+                return Err(Violation::new(HELD, finding));
+            }
+        }
+        sometimes!("a held pull stayed held behind a message of another tag");
+        Ok(())
+    }
+
+    /// Member 0 subscribes to another tag while its pull is held, which must not pass over that tag's next message.
+    async fn resubscribe(&mut self) -> Verdict {
+        let ((pull, _), world) = (self.held(), self.bench.world.clone());
+        let (member, message) = (&mut self.members[0], world.next_message());
+        let mut requests = [pull.command(), heartbeat(member, subscriber(GROUP, &[TOPIC], "a || c", self.version + 1))];
+        let mut answers = [None, None];
+        let waiting = member.remote.call_all(&mut requests, &mut answers, Duration::from_secs(30));
+        let sending = world.sleep(Duration::from_secs(1)).then(|()| self.producer.send(0, message, "c"));
+        let (_, offset) = futures::future::join(waiting, sending).await;
+        self.stored.push((message, "c"));
+        let (pulled, offset) = (answers[0].as_ref().map(Pulled::of).transpose()?, offset?);
+        if pulled.as_ref().is_none_or(|pulled| pulled.messages != [(offset, message)]) {
+            let finding =
+                format!("member-0 subscribed to the tag of {message} at offset {offset}; its pull got {pulled:?}");
+            return Err(Violation::new(HELD, finding));
+        }
+        self.subscribe().await
+    }
+
+    /// A pull that may not wait, anywhere in the queue or beyond its end.
+    async fn read(&mut self) -> Verdict {
+        let random = &mut self.bench.random;
+        let (member, most) = (random.below(2) as usize, *random.pick(&[1, 2, 32]));
+        let pull =
+            Pull { most, sub_version: self.version, ..Pull::new(GROUP, 0, random.below(self.stored.len() as u64 + 2)) };
+        let (pull, tag) = match random.below(4) {
+            0 => (pull, None),
+            1 => (Pull { tags: Some("c"), ..pull }, Some("c")),
+            2 => (Pull { tags: None, ..pull }, Some(TAGS[member])),
+            // The heartbeat with this subscription is still on its way, so the old filter must not skip anything.
+            _ => (Pull { tags: None, sub_version: self.version + 1, ..pull }, None),
+        };
+        let began = self.bench.world.now();
+        let pulled = self.members[member].pull(pull).await?;
+        let took = self.bench.world.now() - began;
+        if !is_right(&pulled, &self.stored, (pull.from, most), tag) || took > ROUND_TRIP {
+            let finding =
+                format!("{pull:?} of member-{member} got {pulled:?} after {took:.3?}; the queue is {:?}", self.stored);
+            return Err(Violation::new(READS, finding));
+        }
+        Ok(())
+    }
+
+    async fn switches(&mut self) -> Verdict {
+        let config = self.bench.cluster.config.clone();
+        let pull = Pull::new(GROUP, 0, 0).command();
+        let lite = Command { code: request::LITE_PULL_MESSAGE, ..pull.clone() };
+        self.expect("a lite pull", lite, config.lite_pull_message_enable).await?;
+        let unknown = Pull::new("unknown", 0, 0).command();
+        self.expect("a pull of an unknown group", unknown, config.auto_create_subscription_group).await?;
+        for enabled in [false, true] {
+            self.put_group(enabled).await?;
+            self.expect(&format!("a pull with consumeEnable={enabled}"), pull.clone(), enabled).await?;
+        }
+        for member in &mut self.members {
+            member.leave(GROUP).await?;
+        }
+        let active = ConsumerData { consume_type: ConsumeType::ConsumeActively, ..subscriber(GROUP, &[TOPIC], "*", 1) };
+        self.producer.ask(heartbeat(&self.producer, active)).await?;
+        let list = Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP);
+        self.expect("the list of a group of one pull consumer", list, !config.reject_pull_consumer_enable).await
+    }
+
+    async fn expect(&mut self, what: &str, command: Command, is_allowed: bool) -> Verdict {
+        let answer = self.members[0].call(command).await?;
+        if (answer.code == response::SUCCESS) != is_allowed {
+            return Err(Violation::new(ALLOWED, format!("{what} got code {} {:?}", answer.code, answer.remark)));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_holds_all_matches_before_its_next_offset() {
+        let stored = [(10, "a"), (11, "b"), (12, "a")];
+        let right = |from, most, code, next, messages: &[(u64, u64)]| {
+            is_right(&Pulled { code, next: Some(next), messages: messages.to_vec() }, &stored, (from, most), Some("a"))
+        };
+        assert!(
+            right(0, 2, response::SUCCESS, 3, &[(0, 10), (2, 12)]) && right(0, 2, response::SUCCESS, 1, &[(0, 10)])
+        );
+        assert!(right(1, 1, response::PULL_RETRY_IMMEDIATELY, 2, &[]) && right(3, 1, response::PULL_NOT_FOUND, 3, &[]));
+        assert!(right(4, 1, response::PULL_OFFSET_MOVED, 3, &[]));
+        assert!(!right(0, 2, response::SUCCESS, 3, &[(0, 10)]), "skipped");
+        assert!(!right(0, 1, response::SUCCESS, 3, &[(0, 10), (2, 12)]), "too many");
+        assert!(!right(1, 1, response::SUCCESS, 2, &[(1, 11)]), "another tag");
+        assert!(!right(1, 1, response::PULL_RETRY_IMMEDIATELY, 1, &[]), "no progress");
+        assert!(!right(4, 1, response::PULL_OFFSET_MOVED, 0, &[]), "rewound");
+    }
+}
