@@ -51,7 +51,7 @@ impl History {
             Event::Acknowledged(message, place) => self.note_place(client, "acknowledged", *message, place),
             Event::Consumed(_, message, place) => self.note_place(client, "consumed", *message, place),
             Event::Found(message, place) => self.note_place(client, "found", *message, place),
-            other => self.trace.note(client, "history", &[], &format!("{other:?}")),
+            other => self.trace.note(client, "history", &[], &words(other)),
         }
         for watcher in self.watchers.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
             watcher(&event);
@@ -88,5 +88,48 @@ impl History {
         }
         self.trace.note(client, what, &[message, *offset], &queue.to_string());
         queues.insert(queue.clone(), queue.to_string());
+    }
+}
+
+/// An event as the trace words it. Messages are written as `#10017`, which is how filters and reports find them.
+fn words(event: &Event) -> String {
+    let value = |value: &Option<u64>| value.map_or("none".to_owned(), |value| value.to_string());
+    let list = |names: &[Arc<str>]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    match event {
+        Event::TimedFor(message, due) => format!("timed #{message}, due at {:.3} s", due.as_secs_f64()),
+        Event::Recalling(message) => format!("recalling #{message}"),
+        Event::Recalled(message) => format!("recalled #{message}"),
+        Event::Tried(group, message, times) => format!("tried #{message} group={group} reconsumeTimes={times}"),
+        Event::HandingBack(group, message) => format!("handing back #{message} group={group}"),
+        Event::GivenUp(group, message) => format!("given up #{message} group={group}"),
+        Event::DeadLetter(group, message) => format!("dead letter #{message} group={group}"),
+        Event::Began(group, (queue, offset)) => format!("begins at offset {offset} of {queue} group={group}"),
+        Event::Damaged(group, queue, what) => format!("damaged message in {queue} group={group}: {what}"),
+        Event::Committing(group, (queue, offset)) => format!("committing offset {offset} of {queue} group={group}"),
+        Event::Committed(group, (queue, offset)) => format!("committed offset {offset} of {queue} group={group}"),
+        Event::Offset(group, queue, offset) => format!("told offset {} of {queue} group={group}", value(offset)),
+        Event::Locked(group, member, queue, until) => {
+            format!("locked {queue} until {:.3} s group={group} member={member}", until.as_secs_f64())
+        }
+        Event::Unlocking(group, member, queue) => format!("unlocking {queue} group={group} member={member}"),
+        Event::Joined(group, member) => format!("joined group={group} member={member}"),
+        Event::Left(group, member) => format!("left group={group} member={member}"),
+        Event::Members(group, members) => format!("told the members of {group}: {}", list(members)),
+        Event::TopicMade(topic) => format!("created topic {topic}"),
+        Event::TopicSeen(topic, true) => format!("told that topic {topic} exists"),
+        Event::TopicSeen(topic, false) => format!("told that topic {topic} does not exist"),
+        Event::Route(nameserver, brokers) => format!("route from {nameserver}: {}", list(brokers)),
+        Event::Up(machine) => format!("{machine} is up"),
+        Event::Down(machine) => format!("{machine} is down"),
+        Event::Range(queue, min, max, asked) => {
+            format!("told offsets {min}..{max} of {queue}, asked at {:.3} s", asked.as_secs_f64())
+        }
+        Event::Writing(operation, register, new) => format!("operation {operation} sets {register} to {}", value(new)),
+        Event::Wrote(operation, true) => format!("operation {operation} succeeded"),
+        Event::Wrote(operation, false) => format!("operation {operation} was refused"),
+        Event::Reading(operation, register) => format!("operation {operation} reads {register}"),
+        Event::Read(operation, read) => format!("operation {operation} read {}", value(read)),
+        Event::MayLose => "messages sent so far may be lost".to_owned(),
+        other => other.to_string(),
     }
 }

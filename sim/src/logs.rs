@@ -3,14 +3,16 @@
 //! The usual subscribers make hash maps, which shifts the order of all later ones: a replay would be another run.
 
 use std::fmt::{Debug, Write as _};
-use std::io::Write as _;
 
 use madsim::time::TimeHandle;
 use tracing::field::Field;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-/// Prints what is logged from now on, down to `info`.
+use crate::trace::tap::{self, Observed};
+use crate::world::current_machine;
+
+/// Passes what is logged from now on, down to `info`, to the reader of the run.
 pub fn print() {
     // A process makes one run.
     let _ = tracing::subscriber::set_global_default(Printer);
@@ -25,13 +27,16 @@ impl Subscriber for Printer {
 
     fn event(&self, event: &Event<'_>) {
         let Some(time) = TimeHandle::try_current() else { return };
-        let machine = format!("machine {}", madsim::plugin::node());
-        let mut line = format!("{:>14.6} {machine:<12} {:<16}", time.elapsed().as_secs_f64(), event.metadata().level());
+        let metadata = event.metadata();
+        let mut line = metadata.level().to_string();
         event.record(&mut |field: &Field, value: &dyn Debug| {
             let _ =
                 if field.name() == "message" { write!(line, " {value:?}") } else { write!(line, " {field}={value:?}") };
         });
-        let _ = writeln!(std::io::stdout(), "{line}");
+        if let (Some(file), Some(number)) = (metadata.file(), metadata.line()) {
+            let _ = write!(line, " ({file}:{number})");
+        }
+        tap::send(|| Observed::Said { at: time.elapsed(), node: current_machine().0, what: "log", text: line });
     }
 
     fn new_span(&self, _: &Attributes<'_>) -> Id {

@@ -1,5 +1,8 @@
 //! The simulator's command line.
 
+#[macro_use]
+#[path = "cli/console.rs"]
+mod console;
 #[path = "cli/audit.rs"]
 mod auditing;
 #[path = "cli/explain.rs"]
@@ -8,7 +11,6 @@ mod explain;
 mod sweeping;
 
 use std::io::Read;
-use std::io::{ErrorKind, Write};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -22,9 +24,10 @@ use metaq::env::Canary;
 use sim::canaries;
 use sim::plan::Plan;
 use sim::report::{failure, Report};
-use sim::runner::{self, Watch};
+use sim::runner::{self, Outcome, Watch};
 use sim::scenarios::{self, Scenario};
 use sim::shrink::Effort;
+use sim::trace::transcript::{self, Filter};
 use sweeping::Sweep;
 
 /// Runs metaq in simulated clusters. A plan, or a scenario and a seed, always gives the same run.
@@ -52,8 +55,13 @@ enum Action {
         #[arg(long, value_parser = branch, value_name = "AT:NUMBER")]
         branch: Option<(Duration, u64)>,
     },
-    /// Runs a plan and prints every event: time, machine, event, numbers.
-    Replay(Which),
+    /// Runs a plan and prints its trace: what clients see, requests and responses, disk writes, faults, log lines.
+    Replay {
+        #[command(flatten)]
+        which: Which,
+        #[command(flatten, next_help_heading = "Filters")]
+        filter: Filter,
+    },
     /// Makes a failing plan as small as possible and keeps it in sim/plans, where `cargo test -p sim` runs it.
     Shrink {
         #[command(flatten)]
@@ -181,24 +189,16 @@ fn main() -> ExitCode {
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Action::List => {
-            for subject in scenarios::SUBJECTS {
-                println!("# {}/: {}", subject.name, subject.about);
-                for (scenario, _) in subject.scenarios {
-                    println!("{:<24} {}", scenario.name, scenario.story);
-                }
-            }
+            list();
             Ok(ExitCode::SUCCESS)
         }
         Action::Plan(which) => {
-            match std::io::stdout().write_all(which.plan()?.text().as_bytes()) {
-                // A plan is long, and who reads may have seen enough.
-                Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
-                _ => Ok(ExitCode::SUCCESS),
-            }
+            print!("{}", which.plan()?.text());
+            Ok(ExitCode::SUCCESS)
         }
         Action::Canaries { only, jobs, json, shrink, quick } => hunt_canaries(&only, jobs, json, shrink, quick),
         Action::Run { which, json, branch } => play(&which, Watch { print: false, branch }, json),
-        Action::Replay(which) => play(&which, Watch { print: true, branch: None }, false),
+        Action::Replay { which, filter } => replay(&which, &filter),
         Action::Shrink { which, out, jobs, runs, cpu } => {
             let (binary, cpu_ms_max) = (std::env::current_exe()?, cpu * 1_000);
             explain::shrink(&which.plan()?, out, Effort { binary, jobs, runs_max: runs, cpu_ms_max, schedules: 2 })
@@ -216,16 +216,37 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     }
 }
 
+fn list() {
+    let width = scenarios::ALL.iter().map(|scenario| scenario.name.len()).max().unwrap_or(0);
+    for (index, subject) in scenarios::SUBJECTS.iter().enumerate() {
+        println!("{}{} ({}/)", if index == 0 { "" } else { "\n" }, subject.about, subject.name);
+        for (scenario, _) in subject.scenarios {
+            println!("  {:<width$}  {}", scenario.name, scenario.story);
+        }
+    }
+}
+
 fn play(which: &Which, watch: Watch, json: bool) -> anyhow::Result<ExitCode> {
     let plan = which.plan()?;
-    let outcome = runner::run(&plan, watch);
-    let report = Report::of(&outcome);
+    verdict(which, &plan, &runner::run(&plan, watch), json)
+}
+
+fn replay(which: &Which, filter: &Filter) -> anyhow::Result<ExitCode> {
+    let plan = which.plan()?;
+    println!("{}", transcript::HEADER);
+    let outcome = transcript::replay(&plan, filter, &mut |line| println!("{line}"));
+    filter.check_nodes(&outcome.recording.names)?;
+    verdict(which, &plan, &outcome, false)
+}
+
+fn verdict(which: &Which, plan: &Plan, outcome: &Outcome, json: bool) -> anyhow::Result<ExitCode> {
+    let report = Report::of(outcome);
     if json {
         println!("{}", serde_json::to_string(&report)?);
     } else if outcome.violation.is_none() {
         println!("{}", report.line);
     } else {
-        print!("{}", failure(&plan, &report, &which.words()));
+        print!("{}", failure(plan, &report, &which.words()));
     }
     Ok(if outcome.violation.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -4,6 +4,7 @@
 //! would differ from the first.
 
 use std::fmt;
+use std::io::Write as _;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::pin::pin;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -11,7 +12,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::{select, Either};
-use madsim::runtime::{Handle, Runtime};
+use madsim::runtime::Runtime;
 use madsim::time::TimeHandle;
 
 use crate::checkers::Violation;
@@ -20,8 +21,10 @@ use crate::inspect::last_look;
 use crate::plan::Plan;
 use crate::reach::reach;
 use crate::scenarios::{Scenario, Verdict};
+use crate::trace::tap::{self, Observed};
+use crate::trace::transcript::{replay_watched, Filter};
 use crate::trace::Recording;
-use crate::world::{NodeId, Options, World};
+use crate::world::{current_machine, NodeId, Options, World};
 
 /// A run that takes longer in simulated time has failed.
 const TIME_LIMIT: Duration = Duration::from_secs(3_600);
@@ -80,27 +83,17 @@ fn first_panic() -> &'static Mutex<Option<String>> {
     FIRST_PANIC.get_or_init(Mutex::default)
 }
 
-fn latch_panics(print: bool) {
+fn latch_panics() {
     first_panic();
     std::panic::set_hook(Box::new(move |info| {
         // Outside a simulation the time is unknown, inside it every panic is one of some task.
-        let place = match TimeHandle::try_current() {
-            Some(time) => {
-                let node = Handle::try_current().is_ok().then(madsim::plugin::node);
-                format!("at {:.6}s on machine {}: ", time.elapsed().as_secs_f64(), node.map_or(-1, machine_number))
-            }
-            None => String::new(),
-        };
-        let text = format!("{place}{info}");
-        if print {
-            println!("{text}");
-        }
-        first_panic().lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(text);
+        let place = TimeHandle::try_current().map_or(String::new(), |time| {
+            let (at, (node, name)) = (time.elapsed(), current_machine());
+            tap::send(|| Observed::Said { at, node, what: "panic", text: format!("PANIC {info}") });
+            format!("at {:.6} s on {name}: ", at.as_secs_f64())
+        });
+        first_panic().lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(format!("{place}{info}"));
     }));
-}
-
-fn machine_number(node: madsim::task::NodeId) -> i64 {
-    node.to_string().parse().unwrap_or(-1)
 }
 
 /// Runs a plan to its end.
@@ -108,33 +101,58 @@ fn machine_number(node: madsim::task::NodeId) -> i64 {
 /// # Panics
 /// If the plan names no scenario; a plan that was read or drawn does.
 pub fn run(plan: &Plan, watch: Watch) -> Outcome {
-    latch_panics(watch.print);
+    if !watch.print {
+        return run_observed(plan, watch, None);
+    }
+    replay_watched(plan, watch, &Filter::default(), &mut |line| drop(writeln!(std::io::stdout(), "{line}")))
+}
+
+/// Runs a plan on a thread of its own. This thread hands what happens there to `reader`, if there is one.
+pub(crate) fn run_observed(plan: &Plan, watch: Watch, mut reader: Option<&mut dyn FnMut(Observed)>) -> Outcome {
+    let watch = Watch { print: reader.is_some(), ..watch };
+    latch_panics();
     if watch.print {
         crate::logs::print();
     }
     let scenario = plan.scenario().expect("a plan of a scenario");
     let plan = plan.clone();
-    let (send, receive) = mpsc::channel();
+    let ((send, outcome), (tap, observed)) = (mpsc::channel(), mpsc::channel());
     let thread = std::thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
-    thread.spawn(move || drop(send.send(simulate(scenario, plan, watch)))).expect("a thread starts");
-    let stopwatch = Stopwatch::start();
-    loop {
-        let violation = match receive.recv_timeout(LOOK_EVERY) {
-            Ok(outcome) => return outcome,
-            Err(RecvTimeoutError::Disconnected) => judge(None),
-            Err(RecvTimeoutError::Timeout) => {
-                let (cpu, real) = (Duration::from_millis(cpu_ms()), stopwatch.elapsed());
-                if cpu < CPU_LIMIT && real < REAL_TIME_LIMIT {
-                    continue;
-                }
-                let finding =
-                    format!("no end after {} s of processor time, {} s in all", cpu.as_secs(), real.as_secs());
-                Some(Violation::new("time limit", finding))
-            }
-        };
-        let (zero, recording) = (Duration::ZERO, Recording::default());
-        return Outcome { violation, hash: 0, events: 0, simulated: zero, began: zero, recording };
-    }
+    let simulation = move || {
+        if watch.print {
+            tap::install(tap);
+        }
+        drop(send.send(simulate(scenario, plan, watch)));
+    };
+    let thread = thread.spawn(simulation).expect("a thread starts");
+    let (stopwatch, mut looked) = (Stopwatch::start(), Duration::ZERO);
+    let violation = loop {
+        match &mut reader {
+            Some(read) => match observed.recv_timeout(LOOK_EVERY) {
+                Ok(observed) => read(observed),
+                Err(RecvTimeoutError::Disconnected) => reader = None,
+                Err(RecvTimeoutError::Timeout) => {}
+            },
+            None => match outcome.recv_timeout(LOOK_EVERY) {
+                Ok(outcome) => return outcome,
+                Err(RecvTimeoutError::Disconnected) => break judge(None),
+                Err(RecvTimeoutError::Timeout) => {}
+            },
+        }
+        // A reader may take any time once the simulation has ended.
+        let real = stopwatch.elapsed();
+        if real < looked + LOOK_EVERY || thread.is_finished() {
+            continue;
+        }
+        looked = real;
+        let cpu = Duration::from_millis(cpu_ms());
+        if cpu >= CPU_LIMIT || real >= REAL_TIME_LIMIT {
+            let finding = format!("no end after {} s of processor time, {} s in all", cpu.as_secs(), real.as_secs());
+            break Some(Violation::new("time limit", finding));
+        }
+    };
+    let (zero, recording) = (Duration::ZERO, Recording::default());
+    Outcome { violation, hash: 0, events: 0, simulated: zero, began: zero, recording }
 }
 
 fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {

@@ -1,9 +1,13 @@
 //! Makes a failing plan small: fewer faults, messages, clients, machines and settings, shorter times, as long as the same
 //! checker still finds a broken promise.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Mutex;
+
+use metaq::config::broker::BrokerSettings;
+use metaq::config::nameserver::NameServerSettings;
 
 use crate::draft::is_drawn;
 use crate::plan::{Client, Plan, Quality};
@@ -55,6 +59,7 @@ pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> 
         let before = shrinker.best.clone();
         for step in [
             Shrinker::fewer_faults,
+            Shrinker::earlier_triggers,
             Shrinker::fewer_clients,
             Shrinker::fewer_sends,
             Shrinker::fewer_machines,
@@ -167,6 +172,20 @@ impl Shrinker<'_> {
         });
     }
 
+    /// A fault that waits for the ninth commit needs nine transactions; one that waits for the first needs one.
+    fn earlier_triggers(&mut self) {
+        for index in 0..self.best.faults.len() {
+            let mut set_nth = |nth: &dyn Fn(u32) -> u32| {
+                self.change(|plan| {
+                    plan.faults[index].after.iter_mut().for_each(|trigger| trigger.nth = nth(trigger.nth).max(1))
+                })
+            };
+            if !set_nth(&|_| 1) {
+                while set_nth(&|nth| nth / 2) {}
+            }
+        }
+    }
+
     fn fewer_clients(&mut self) {
         self.minimise(self.best.clients.len(), &|plan, kept| {
             let mut plan = plan.clone();
@@ -202,13 +221,15 @@ impl Shrinker<'_> {
         while self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
     }
 
-    /// What a scenario sets stays: its waits count on it, and without it the same checker may object for another reason.
+    /// What a scenario always sets stays: its waits count on it, and without it the same checker may object for another reason.
     fn usual_settings(&mut self) {
-        let keys: Vec<String> = self.best.settings.keys().filter(|key| is_drawn(key)).cloned().collect();
+        let keys = optional_settings(&self.best);
         self.minimise(keys.len(), &|plan, kept| {
             let mut plan = plan.clone();
-            let gone = |key: &String| !kept.iter().any(|index| keys[*index] == *key);
-            plan.settings.retain(|key, _| !is_drawn(key) || !gone(key));
+            for (_, key) in keys.iter().enumerate().filter(|(index, _)| !kept.contains(index)) {
+                plan.settings.remove(key);
+                plan.nameserver_settings.remove(key);
+            }
             plan
         });
         if self.best.quirks {
@@ -241,6 +262,23 @@ impl Shrinker<'_> {
     }
 }
 
+/// Plans of a scenario from which its optional settings are learnt.
+const SAMPLES: u64 = 32;
+
+/// The settings of a plan that its scenario can do without: every plan draws them, or some draw the default value.
+fn optional_settings(plan: &Plan) -> Vec<String> {
+    let defaults = BrokerSettings::default().to_properties() + &NameServerSettings::default().to_properties();
+    let defaults: BTreeSet<(&str, &str)> = defaults.lines().filter_map(|line| line.split_once('=')).collect();
+    let samples: Vec<Plan> =
+        plan.scenario().iter().flat_map(|scenario| (0..SAMPLES).map(|seed| scenario.plan(seed))).collect();
+    let is_default_in = |sample: &Plan, key: &str| {
+        let value = sample.settings.get(key).or(sample.nameserver_settings.get(key));
+        value.is_some_and(|value| defaults.contains(&(key, value.as_str())))
+    };
+    let keys = plan.settings.keys().chain(plan.nameserver_settings.keys());
+    keys.filter(|key| is_drawn(key) || samples.iter().any(|sample| is_default_in(sample, key))).cloned().collect()
+}
+
 fn each_send(plan: &mut Plan, change: &dyn Fn(&mut crate::plan::Send)) {
     for client in &mut plan.clients {
         if let Client::Producer { sends, .. } = client {
@@ -253,5 +291,20 @@ fn scale(plan: &mut Plan, by: u64) {
     each_send(plan, &|send| send.after_us /= by);
     for timed in &mut plan.faults {
         timed.at_us /= by;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenarios;
+
+    #[test]
+    fn only_settings_that_the_scenario_can_do_without_are_optional() {
+        let mut plan = scenarios::find("broker_power_cut").expect("a scenario").plan(1);
+        plan.settings.insert("maxIndexNum".into(), "64".into());
+        let optional = optional_settings(&plan);
+        assert!(plan.settings.contains_key("flushDiskType") && !optional.contains(&"flushDiskType".into()));
+        assert!(optional.contains(&"maxIndexNum".into()), "{optional:?}");
     }
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 use crate::plan::Plan;
 use crate::runner::Outcome;
 use crate::sweep::{child_of_plan, in_parallel};
+use crate::trace::transcript::{strikes, Line, Strike};
 use crate::trace::Noted;
+use crate::triggers::{self, Trigger};
 
 /// How hard to try.
 #[derive(Clone, Debug)]
@@ -42,6 +44,25 @@ pub struct Answer {
     pub between: Vec<Noted>,
 }
 
+impl Answer {
+    /// Of the lines of the run, those between the two moments.
+    pub fn deciding<'a>(&'a self, lines: &'a [Line]) -> impl Iterator<Item = &'a Line> {
+        lines.iter().filter(|line| self.open.is_some_and(|open| line.at >= open) && Some(line.at) < self.inevitable)
+    }
+}
+
+/// The faults of a run that its scenario's code injected. Unlike those of the plan, a branch cannot leave them out.
+pub fn faults_in_code<'a>(plan: &Plan, outcome: &'a Outcome) -> Vec<&'a Noted> {
+    let planned = || plan.faults.iter().map(|timed| &timed.fault).chain(&plan.lasting);
+    let is_in_code =
+        |strike: &&Strike| !strike.is_reaction && !planned().any(|fault| Some(fault) == strike.fault.as_ref());
+    strikes(&outcome.recording)
+        .iter()
+        .filter(is_in_code)
+        .map(|strike| &outcome.recording.events[strike.index])
+        .collect()
+}
+
 /// Finds out about a run of `plan` that failed with `outcome`.
 pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&Moment)) -> Option<Answer> {
     let checker = outcome.violation.as_ref()?.checker;
@@ -50,7 +71,7 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
     times.dedup();
     let mut curve = Vec::new();
     let mut look = |at: Duration| {
-        let failed = branches(plan, outcome.began, at, checker, effort);
+        let failed = branches(&without_faults_from(plan, outcome, at), at, checker, effort);
         let moment = Moment { at, failed };
         progress(&moment);
         curve.push(moment);
@@ -82,16 +103,74 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
     Some(Answer { curve, open, inevitable, between })
 }
 
-/// How many ways from this moment on fail.
-fn branches(plan: &Plan, began: Duration, at: Duration, checker: &str, effort: &Effort) -> u64 {
+/// The plan of the branches that leave a run at `at`. The run is the same until then, and no fault strikes afterwards.
+///
+/// Later faults stay in the plan and wait for an event that never comes, because scenarios take the time of healing
+/// from them. A trigger that is still waiting at `at` does nothing in a branch.
+fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     let mut plan = plan.clone();
-    plan.faults.retain(|timed| began + Duration::from_micros(timed.at_us) <= at);
-    plan.lasting.clear();
+    for timed in plan.faults.iter_mut().filter(|timed| outcome.began + Duration::from_micros(timed.at_us) >= at) {
+        let (event, within_us) = (triggers::Moment::Step(String::new()), timed.fault.lasts().as_micros() as u64);
+        timed.after.get_or_insert(Trigger { event, on: None, nth: u32::MAX, delay_us: 0, within_us });
+    }
+    let mut earlier = strikes(&outcome.recording).into_iter().filter(|strike| strike.at < at);
+    if !earlier.any(|strike| strike.fault.is_some_and(|fault| plan.lasting.contains(&fault))) {
+        plan.lasting.clear();
+    }
+    plan
+}
+
+/// How many ways from this moment on fail.
+fn branches(plan: &Plan, at: Duration, checker: &str, effort: &Effort) -> u64 {
     let failed = Mutex::new(0);
     in_parallel(effort.jobs, effort.branches as usize, &|index| {
-        let run = child_of_plan(&effort.binary, &plan, Some((at.as_micros() as u64, index as u64)));
+        let run = child_of_plan(&effort.binary, plan, Some((at.as_micros() as u64, index as u64)));
         *failed.lock().expect("no run panics") += u64::from(run.checker() == Some(checker));
         true
     });
     failed.into_inner().expect("no run panics")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::{Fault, ProcessFault};
+    use crate::plan::Timed;
+    use crate::scenarios;
+    use crate::trace::Recording;
+    use crate::world::NodeId;
+
+    /// A kill of the plan at 2 s, and a power cut of the scenario's code at 5 s.
+    fn failed_run() -> (Plan, Outcome) {
+        let mut plan = scenarios::ALL[0].plan(1);
+        let fault = Fault::Process(ProcessFault::Kill { machine: "broker-0".into(), down_us: 700 });
+        let noted = |seconds, node, what, words: &str| Noted {
+            at: Duration::from_secs(seconds),
+            node: NodeId(node),
+            what,
+            numbers: Default::default(),
+            words: words.into(),
+        };
+        let json = serde_json::to_string(&fault).unwrap();
+        let events = vec![noted(2, 0, "fault", &json), noted(2, 1, "killed", ""), noted(5, 1, "power cut", "")];
+        plan.faults = vec![Timed { at_us: 1_000_000, after: None, fault }];
+        let recording = Recording { names: vec!["world".into(), "broker-0".into()], events };
+        let (began, simulated) = (Duration::from_secs(1), Duration::from_secs(9));
+        (plan, Outcome { violation: None, hash: 0, events: 3, simulated, began, recording })
+    }
+
+    #[test]
+    fn faults_in_code_are_those_that_the_plan_lacks() {
+        let (plan, outcome) = failed_run();
+        assert_eq!(Vec::from_iter(faults_in_code(&plan, &outcome).iter().map(|event| event.what)), ["power cut"]);
+    }
+
+    #[test]
+    fn a_branch_loses_later_faults_and_heals_at_the_same_time() {
+        let (plan, outcome) = failed_run();
+        let early = without_faults_from(&plan, &outcome, Duration::from_secs(2));
+        assert!(early.faults[0].after.is_some());
+        assert_eq!(early.faults_end(), plan.faults_end());
+        assert_eq!(without_faults_from(&plan, &outcome, Duration::from_secs(3)).faults, plan.faults);
+    }
 }

@@ -111,7 +111,7 @@ fn without_its_last_fault_a_run_is_the_same_up_to_it() {
     let last = shorter.faults.pop().expect("a fault");
     let (with, without) = (events(&plan), events(&shorter));
     let differs = with.iter().zip(&without).position(|(a, b)| a != b).expect("the fault is missing");
-    let text = serde_json::to_string(&last.fault).expect("a fault");
+    let text = format!("fault {}:", last.fault.kind().name);
     assert!(with[differs].contains(&text), "the first difference is {} against {}", with[differs], without[differs]);
     assert!(differs > 100, "the runs have a long beginning in common: {differs}");
 }

@@ -7,17 +7,21 @@ use anyhow::{bail, Context};
 use sim::files;
 use sim::plan::Plan;
 use sim::report::failure;
-use sim::runner::{self, Watch};
-use sim::show::{beside, page};
+use sim::show::{beside, run_as_page};
 use sim::sweep::child_of_plan;
+use sim::trace::transcript::{replay, Filter, HEADER};
 use sim::{shrink as shrinking, why as reasons};
+
+/// Lines of a trace that `why` prints in one list, at most.
+const LINES_MAX: usize = 20;
 
 /// What a plan holds, in few words.
 fn size(plan: &Plan) -> String {
     let (faults, machines) =
         (plan.faults.len() + plan.lasting.len(), plan.nameservers + plan.brokers * (1 + plan.slaves));
     let (sends, clients) = (plan.operations(), plan.clients.len());
-    format!("{faults} faults, {sends} sends, {clients} clients, {machines} servers, {} settings", plan.settings.len())
+    let settings = plan.settings.len() + plan.nameserver_settings.len();
+    format!("{faults} faults, {sends} sends, {clients} clients, {machines} servers, {settings} settings")
 }
 
 /// `sim shrink`
@@ -41,9 +45,8 @@ pub fn shrink(plan: &Plan, out: Option<PathBuf>, effort: shrinking::Effort) -> a
 
 /// `sim show`
 pub fn show(plan: &Plan, which: &str, out: Option<PathBuf>, compare: bool) -> anyhow::Result<ExitCode> {
-    let outcome = runner::run(plan, Watch::default());
+    let (outcome, mut page) = run_as_page(plan, which);
     let path = out.unwrap_or_else(|| files::pages().join(format!("{}-{}.html", plan.scenario, plan.seed)));
-    let mut page = page(plan, &outcome, which);
     if compare {
         if outcome.violation.is_none() {
             bail!("this plan passes; compare one that fails");
@@ -84,31 +87,38 @@ fn page_of_passing(plan: &Plan, path: &Path) -> anyhow::Result<String> {
 
 /// `sim why`
 pub fn why(plan: &Plan, jobs: usize, branches: u64) -> anyhow::Result<ExitCode> {
-    let outcome = runner::run(plan, Watch::default());
+    let mut lines = Vec::new();
+    let outcome = replay(plan, &Filter::default(), &mut |line| lines.push(line));
     let effort = reasons::Effort { binary: std::env::current_exe()?, jobs, branches };
     let violation = outcome.violation.clone().context("this plan does not fail")?;
     println!("{violation}");
     let answer = reasons::why(plan, &outcome, &effort, &|moment| {
-        eprintln!("{:>14.6} {} of {branches} ways from here fail", moment.at.as_secs_f64(), moment.failed);
+        eprintln!("{:>11.6} {} of {branches} ways from here fail", moment.at.as_secs_f64(), moment.failed);
     });
     let answer = answer.context("nothing was recorded")?;
     println!("\nhow likely it was, seen from moments of the run:");
     for moment in &answer.curve {
         let bar = "#".repeat((moment.failed * 40 / branches.max(1)) as usize);
-        println!("{:>14.6} {:>3} % {bar}", moment.at.as_secs_f64(), moment.failed * 100 / branches.max(1));
+        println!("{:>11.6} {:>3} % {bar}", moment.at.as_secs_f64(), moment.failed * 100 / branches.max(1));
     }
+    let in_code = reasons::faults_in_code(plan, &outcome);
     match (answer.open, answer.inevitable) {
         (_, None) => println!("\nto the end there were ways out"),
-        (None, Some(_)) => println!("\nfrom the beginning no way led out: the faults have no part in it"),
+        (None, Some(_)) => println!("\nfrom the beginning no way led out: the plan's faults have no part in it"),
         (Some(open), Some(from)) => {
             println!(
-                "\nafter {:.6} s it could still end well, from {:.6} s on it could not:",
+                "\nafter {:.6} s it could still end well, from {:.6} s on it could not:\n{HEADER}",
                 open.as_secs_f64(),
                 from.as_secs_f64()
             );
-            for event in &answer.between {
-                println!("{}", event.line(&outcome.recording.names));
-            }
+            answer.deciding(&lines).take(LINES_MAX).for_each(|line| println!("{line}"));
+        }
+    }
+    if !in_code.is_empty() {
+        println!("\nthe scenario's code injects these faults, not its plan, so no branch could leave them out:");
+        in_code.iter().take(LINES_MAX).for_each(|event| println!("{}", event.line(&outcome.recording.names)));
+        if in_code.len() > LINES_MAX {
+            println!("and {} more; `replay --faults` lists all", in_code.len() - LINES_MAX);
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -1,6 +1,12 @@
 //! Which unsynced changes a power cut keeps.
 
+use std::path::PathBuf;
+
+use super::drive::Drive;
+use super::pages::Pages;
+use super::tree::lock;
 use crate::random::Stream;
+use crate::trace::tap::{self, Observed};
 
 /// Makes the choices of a crash: a random stream, or all of them in turn.
 pub trait Choose {
@@ -111,5 +117,25 @@ impl Choose for Odometer {
         }
         self.next += 1;
         self.digits[self.next - 1].0
+    }
+}
+
+impl Drive {
+    /// Applies `crash` to this disk. The reader of a shown run is told what each file has lost.
+    pub(crate) fn showing_losses(&self, crash: impl FnOnce(&Drive)) {
+        if !self.trace.is_shown() {
+            return crash(self);
+        }
+        let content = |path: &PathBuf| self.lock().tree.file(path).ok().map(|file| lock(&file).cache.clone());
+        let before: Vec<(Option<Pages>, PathBuf)> =
+            self.paths().into_iter().map(|path| (content(&path), path)).collect();
+        crash(self);
+        for (before, path) in before {
+            let ranges = before.zip(content(&path)).map(|(before, after)| before.differences(&after));
+            if ranges.as_ref().is_none_or(|ranges| !ranges.is_empty()) {
+                let (at, path, ranges) = (self.trace.now(), path.display().to_string(), ranges.unwrap_or_default());
+                tap::send(|| Observed::Lost { at, node: self.node, path, ranges });
+            }
+        }
     }
 }

@@ -11,6 +11,7 @@ use super::drive::Drive;
 use super::faults::Call;
 use super::pages::PAGE;
 use super::tree::{lock, Entry, FileRef};
+use crate::trace::tap::{self, Observed};
 use crate::world::Life;
 
 /// The disk of one incarnation of a node.
@@ -65,6 +66,7 @@ impl Disk for SimDisk {
             (inode.id, if inode.error_told { inode.errors } else { inode.errors - 1 })
         };
         drive.opened(id)?;
+        tap::send(|| Observed::Opened { node: drive.node, file: id, path: path.display().to_string() });
         Ok(Arc::new(SimFile {
             drive,
             life,
@@ -231,6 +233,7 @@ impl File for SimFile {
         let mut inode = lock(&self.inode);
         inode.write(at, bytes);
         inode.modified = self.drive.now();
+        tap::payload(bytes, inode.mark());
         self.drive.trace.note(self.drive.node, "disk write", &[inode.id, at, bytes.len() as u64], "");
         Ok(())
     }
@@ -339,6 +342,7 @@ impl Mapping for SimMapping {
         assert!(at as u64 + bytes.len() as u64 <= inode.cache.len(), "bus error: a page behind the end of its file");
         inode.write(at as u64, bytes);
         inode.modified = self.drive.now();
+        tap::payload(bytes, inode.mark());
         self.drive.trace.note(self.drive.node, "disk store", &[inode.id, at as u64, bytes.len() as u64], "");
     }
 

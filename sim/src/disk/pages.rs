@@ -1,5 +1,7 @@
 //! Bytes of a file in pages; holes take no memory and read as zeros.
 
+use std::ops::Range;
+
 /// Size of a page, the unit of space on the simulated disk.
 pub(super) const PAGE: usize = 4096;
 /// The unit the device writes as a whole.
@@ -70,6 +72,25 @@ impl Pages {
         if let (Some(mine), Some(theirs)) = (self.pages.get_mut(index), other.pages.get(index)) {
             mine.clone_from(theirs);
         }
+    }
+
+    /// Where `other` differs: in each sector from the first such byte to the last, and the difference in length.
+    pub(super) fn differences(&self, other: &Pages) -> Vec<Range<u64>> {
+        const HOLE: &[u8; PAGE] = &[0; PAGE];
+        let mut ranges = Vec::new();
+        for (index, (mine, theirs)) in self.pages.iter().zip(&other.pages).enumerate().filter(|(_, (a, b))| a != b) {
+            let (mine, theirs) = (mine.as_deref().unwrap_or(HOLE), theirs.as_deref().unwrap_or(HOLE));
+            for start in (0..PAGE).step_by(SECTOR) {
+                let differing = || {
+                    (start..start + SECTOR).filter(|at| mine[*at] != theirs[*at]).map(|at| (index * PAGE + at) as u64)
+                };
+                ranges.extend(differing().next().zip(differing().next_back()).map(|(first, last)| first..last + 1));
+            }
+        }
+        if self.len != other.len {
+            ranges.push(self.len.min(other.len)..self.len.max(other.len));
+        }
+        ranges
     }
 
     /// Pages that take space.

@@ -107,7 +107,7 @@ impl ClockFault {
             }
             ClockFault::ClockFreeze { .. } => oscillator.freeze(true),
         }
-        world.note(node, "clock disturbed", &[self.lasts_us()], &format!("{self:?}"));
+        world.note(node, "clock disturbed", &[self.lasts_us()], Fault::Clock(self.clone()).kind().name);
         let fault = self.clone();
         world.later(Duration::from_micros(self.lasts_us()), move |_| match fault {
             ClockFault::ClockJump { .. } => {}

@@ -14,6 +14,7 @@ use super::connection::{Connection, End, Socket, WINDOW};
 use super::faults::Barred;
 use super::network::{Network, Port};
 use crate::marks;
+use crate::trace::tap::{self, Observed};
 use crate::world::{Life, NodeId};
 
 /// First pause before a connection attempt is repeated; each further one is twice as long.
@@ -118,6 +119,7 @@ impl SimNet {
         connection.ways[0].window = inner.window(peer);
         connection.ways[1].window = inner.window(self.node);
         let id = inner.connections.add(connection);
+        tap::send(|| Observed::Connected { connection: id, ends: [self.node, peer] });
         network.trace.note(self.node, "net connect", &[id, u64::from(local.port()), u64::from(address.port())], "");
         let at = network.agenda.now() + network.link(&mut inner, self.node, peer).latency();
         let server = network.clone();

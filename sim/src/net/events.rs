@@ -7,6 +7,7 @@ use super::connection::{Haste, Segment, Socket, WayId, ACKNOWLEDGE_AFTER, GIVE_U
 use super::link::LinkState;
 use super::network::{Inner, Network};
 use crate::marks;
+use crate::trace::tap;
 
 impl Network {
     /// Runs `work` on the network at `at`.
@@ -75,6 +76,9 @@ impl Network {
             connection.ways[id.1].arrived += segment.len();
             let receiver = &mut connection.ends[1 - id.1];
             let numbers = [id.0, id.1 as u64, segment.len()];
+            if let Segment::Data(bytes) = &segment {
+                tap::payload(bytes, 0);
+            }
             match segment {
                 Segment::Data(bytes) if receiver.socket == Socket::Open => {
                     self.trace.note(to, "net data", &numbers, "");

@@ -8,6 +8,7 @@ use super::frames::{FrameFault, FrameRule, Piece};
 use super::link::{LinkSettings, LinkState};
 use super::network::{Inner, Network};
 use crate::marks;
+use crate::trace::tap;
 use crate::world::NodeId;
 
 /// Connections that wait for `accept` at one port; more are not answered.
@@ -89,7 +90,7 @@ impl Network {
     /// Lets frames be dropped, delayed, doubled or damaged, until [`Network::heal`].
     pub fn add_frame_rule(&self, rule: FrameRule) {
         let node = rule.from.or(rule.to).unwrap_or(NodeId::WORLD);
-        self.trace.note(node, "frame rule", &[u64::from(rule.left)], &format!("{rule:?}"));
+        self.trace.note(node, "frame rule", &[u64::from(rule.left)], &rule.to_string());
         self.lock().rules.add(rule);
     }
 
@@ -106,8 +107,7 @@ impl Network {
             Some((settings, kind)) => (settings, Some(kind)),
             None => (link.healthy, None),
         };
-        let words = format!("{:?} {:?}", link.degraded, link.settings);
-        self.trace.note(from, "link quality", &[u64::from(to.0)], &words);
+        self.trace.note(from, "link quality", &[u64::from(to.0)], link.degraded.unwrap_or("healthy"));
     }
 
     /// How one direction was made.
@@ -118,7 +118,12 @@ impl Network {
 
     /// A firewall bars a port for new connections; `None` ends that.
     pub fn bar_port(&self, node: NodeId, port: u16, barred: Option<Barred>) {
-        self.trace.note(node, "port barred", &[u64::from(port)], &format!("{barred:?}"));
+        let state = match barred {
+            Some(Barred::Refused) => "refuses connections",
+            Some(Barred::Silent) => "ignores connections",
+            None => "open",
+        };
+        self.trace.note(node, "port barred", &[u64::from(port)], state);
         if let Some(host) = self.lock().hosts.get_mut(&node) {
             host.faults.barred.remove(&port);
             host.faults.barred.extend(barred.map(|barred| (port, barred)));
@@ -228,6 +233,7 @@ impl Network {
         };
         marks::mattered(kind);
         let numbers = [id.0, id.1 as u64, code as u64];
+        tap::payload(&frame, 0);
         match fault {
             FrameFault::Drop => self.trace.note(nodes.0, "frame dropped", &numbers, ""),
             FrameFault::Delay(wait) => {

@@ -5,11 +5,13 @@
 //! frames are held together only while rules exist.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 use metaq::proto::remoting::{frame, Head};
 
 use crate::random::Stream;
+use crate::trace::transcript::request_name;
 use crate::world::NodeId;
 
 /// Requests whose answers have not passed yet, of one connection; older ones are forgotten.
@@ -58,6 +60,20 @@ pub struct FrameRule {
     pub left: u32,
     /// The kind of fault it belongs to; that is marked when a frame is hit.
     pub kind: &'static str,
+}
+
+impl fmt::Display for FrameRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.fault {
+            FrameFault::Drop => write!(f, "drop")?,
+            FrameFault::Delay(wait) => write!(f, "delay by {} ms", wait.as_millis())?,
+            FrameFault::Duplicate(wait) => write!(f, "repeat after {} ms", wait.as_millis())?,
+            FrameFault::Damage => write!(f, "damage")?,
+        }
+        let frames = if self.frames == Frames::Requests { "requests" } else { "responses" };
+        write!(f, " {} in 1,000 {frames}", self.per_mille)?;
+        self.codes.iter().try_for_each(|code| write!(f, " {}", request_name(*code)))
+    }
 }
 
 /// What was cut off a byte stream.

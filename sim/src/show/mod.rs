@@ -7,28 +7,48 @@ use std::collections::BTreeMap;
 use serde_json::{json, Value};
 
 use crate::plan::Plan;
-use crate::report::commit;
+use crate::report::{commit, flags, matters};
 use crate::runner::Outcome;
-use crate::trace::Recording;
+use crate::trace::transcript::{lasts_and_machines, replay, Filter, Line, Transcript};
+use crate::trace::{Noted, Recording};
 
 const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 const BESIDE: &str = include_str!("beside.html");
 const SCRIPT: [&str; 3] = [include_str!("model.js"), include_str!("timeline.js"), include_str!("page.js")];
 
-/// The page of a run.
+/// Runs a plan and makes its page.
+pub fn run_as_page(plan: &Plan, which: &str) -> (Outcome, String) {
+    let mut lines = Vec::new();
+    let outcome = replay(plan, &Filter::default(), &mut |line| lines.push(line));
+    let page = page_of(plan, &outcome, &lines, which);
+    (outcome, page)
+}
+
+/// The page of a run that is over. Its bytes are gone, so frames are not decoded; [`run_as_page`] decodes them.
 pub fn page(plan: &Plan, outcome: &Outcome, which: &str) -> String {
+    let mut transcript = Transcript::new(&outcome.recording.names);
+    let lines: Vec<Line> = outcome.recording.events.iter().map(|event| transcript.event(event)).collect();
+    page_of(plan, outcome, &lines, which)
+}
+
+fn page_of(plan: &Plan, outcome: &Outcome, lines: &[Line], which: &str) -> String {
+    let recording = &outcome.recording;
+    let finding = outcome.violation.as_ref().map(|violation| violation.finding.as_str());
     let data = json!({
         "title": format!("{} {}", plan.scenario, plan.seed),
         "commit": commit(),
         "hash": format!("{:016x}", outcome.hash),
         "simulated": outcome.simulated.as_secs_f64(),
         "began": outcome.began.as_secs_f64(),
-        "which": which,
+        "which": format!("{which}{}", flags(&plan.canaries)),
         "checker": outcome.violation.as_ref().map(|violation| violation.checker),
-        "finding": outcome.violation.as_ref().map(|violation| violation.finding.as_str()),
+        "finding": finding,
+        "message": finding.and_then(|finding| matters(recording, finding).messages.first().copied()),
         "plan": plan.text(),
-        "trace": trace(&outcome.recording),
+        "trace": trace(&recording.names, lines),
+        "faults": faults(recording),
+        "offsets": offsets(recording),
     });
     // Within a script element only this could end it.
     let data = data.to_string().replace("</", "<\\/");
@@ -42,39 +62,63 @@ pub fn beside(fails: &str, passes: &str) -> String {
     BESIDE.replace("/*FAILS*/", &quoted(fails)).replace("/*PASSES*/", &quoted(passes))
 }
 
-/// Events as rows of numbers: microseconds since the event before, machine, event, words, numbers. Words stand in
-/// tables, since most of them come again.
-fn trace(recording: &Recording) -> Value {
-    let (mut whats, mut words) = (Table::default(), Table::default());
+/// Lines as rows of numbers: microseconds since the line before, machine, sender or -1, kind, event, text, messages.
+/// Names and texts stand in tables, since many come again.
+fn trace(names: &[String], lines: &[Line]) -> Value {
+    let (mut machines, mut whats, mut texts) = (Table::default(), Table::default(), Table::default());
+    for name in names {
+        machines.place(name);
+    }
     let mut before = 0;
-    let rows: Vec<Value> = recording
-        .events
+    let rows: Vec<Value> = lines
         .iter()
-        .map(|event| {
-            let at = event.at.as_micros() as u64;
+        .map(|line| {
+            let at = line.at.as_nanos().saturating_add(500) as i64 / 1_000;
+            let (step, machine) = (at - std::mem::replace(&mut before, at), machines.place(&line.machine));
+            let sender = line.sender.as_ref().map_or(-1, |sender| machines.place(sender));
             let mut row =
-                vec![at - before, u64::from(event.node.0), whats.place(event.what), words.place(&event.words)];
-            before = at;
-            row.extend_from_slice(&event.numbers);
+                vec![step, machine, sender, line.kind as i64, whats.place(line.what), texts.place(&line.text)];
+            row.extend(line.messages.iter().map(|message| *message as i64));
             json!(row)
         })
         .collect();
-    json!({ "names": recording.names, "whats": whats.rows, "words": words.rows, "rows": rows })
+    json!({ "names": machines.rows, "whats": whats.rows, "texts": texts.rows, "rows": rows })
+}
+
+/// Each fault with a duration: its kind, begin and end in seconds, and the machines that it names.
+fn faults(recording: &Recording) -> Vec<Value> {
+    let episode = |event: &Noted| {
+        let (kind, lasts, machines) = lasts_and_machines(&event.words)?;
+        Some(json!([kind, event.at.as_secs_f64(), (event.at + lasts).as_secs_f64(), machines]))
+    };
+    recording.events.iter().filter(|event| event.what == "fault").filter_map(episode).collect()
+}
+
+/// For each queue, what was acknowledged and what was consumed: microseconds and offset.
+fn offsets(recording: &Recording) -> BTreeMap<&str, [Vec<[u64; 2]>; 2]> {
+    let mut queues: BTreeMap<&str, [Vec<[u64; 2]>; 2]> = BTreeMap::new();
+    for event in &recording.events {
+        if let ("acknowledged" | "consumed", Some(offset)) = (event.what, event.numbers.get(1)) {
+            let steps = &mut queues.entry(&event.words).or_default()[usize::from(event.what == "consumed")];
+            steps.push([event.at.as_micros() as u64, *offset]);
+        }
+    }
+    queues
 }
 
 /// Texts and their places.
 #[derive(Default)]
 struct Table {
-    places: BTreeMap<String, u64>,
+    places: BTreeMap<String, i64>,
     rows: Vec<String>,
 }
 
 impl Table {
-    fn place(&mut self, text: &str) -> u64 {
+    fn place(&mut self, text: &str) -> i64 {
         if let Some(place) = self.places.get(text) {
             return *place;
         }
-        let place = self.rows.len() as u64;
+        let place = self.rows.len() as i64;
         self.places.insert(text.to_owned(), place);
         self.rows.push(text.to_owned());
         place
@@ -86,7 +130,6 @@ mod tests {
     use super::*;
     use crate::checkers::Violation;
     use crate::scenarios;
-    use crate::trace::Noted;
     use crate::world::NodeId;
     use std::time::Duration;
 
@@ -125,8 +168,8 @@ mod tests {
     }
 
     #[test]
-    fn a_hundred_thousand_events_stay_below_five_megabytes() {
+    fn a_hundred_thousand_events_stay_below_ten_megabytes() {
         let page = page(&scenarios::ALL[0].plan(1), &outcome(100_000), "ping 1");
-        assert!(page.len() < 5_000_000, "{} bytes", page.len());
+        assert!(page.len() < 10_000_000, "{} bytes", page.len());
     }
 }

@@ -11,8 +11,8 @@ function redraw() {
 }
 
 function look(from, to, tell = true) {
-  const span = Math.min(Math.max(to - from, 2e-5), end * 1.02);
-  const start = Math.min(Math.max(from, -end * 0.01), end * 1.01 - span);
+  const span = Math.min(Math.max(to - from, 2e-5), end * 1.1);
+  const start = Math.min(Math.max(from, -end * 0.05), end * 1.05 - span);
   view.from = start; view.to = start + span;
   // Beside another run, which shows the same time.
   if (tell && parent !== window) parent.postMessage([view.from, view.to], '*');
@@ -38,14 +38,16 @@ function choose(i, centre) {
 
 function refreshList() {
   const query = element('search').value.trim().toLowerCase();
-  matches = null; listed = [];
+  // `#10017` lists what `replay --message 10017` does: the lines that carry the message, and the faults.
+  const message = /^#[0-9]+$/.test(query) ? Number(query.slice(1)) : null;
+  matches = query ? [] : null; listed = [];
   for (let i = 0; i < count; i++) {
     if (!shown[kind(i)]) continue;
-    if (query && !(names[node[i]] + ' ' + text(i)).toLowerCase().includes(query)) continue;
-    listed.push(i);
+    const found = query && (message === null ? (who(i) + ' ' + text(i)).toLowerCase().includes(query) : carries(i, message));
+    if (found) matches.push(i);
+    if (found || !query || (message !== null && kind(i) === 0)) listed.push(i);
   }
-  if (query) matches = listed;
-  element('found').textContent = query ? listed.length + ' found' : count + ' events';
+  element('found').textContent = query ? matches.length + ' found' : count + ' events';
   rowsBox.style.height = listed.length * ROW + 'px';
   fillList(); redraw();
 }
@@ -66,7 +68,7 @@ function fillList() {
 
 function showState() {
   const t = chosen >= 0 ? at[chosen] : view.to;
-  element('now').textContent = seconds(t) + ' s' + (chosen >= 0 ? ' · ' + names[node[chosen]] : '');
+  element('now').textContent = seconds(t) + ' s' + (chosen >= 0 ? ' · ' + who(chosen) : '');
   element('event').textContent = chosen >= 0 ? text(chosen) : 'choose an event';
   const cell = (row, value, tag = 'td') => { const c = document.createElement(tag); c.textContent = value; row.append(c); };
   const table = element('queues'), head = document.createElement('tr');
@@ -94,8 +96,10 @@ function eventAt(x, y) {
 
 function jumpToViolation() {
   if (violated < 0) return;
-  look(Math.max(0, at[violated] - end / 200), at[violated] + end / 200);
-  choose(violated, true);
+  // From the first search result on, so that the cause is in sight too.
+  const from = Math.min(matches?.length ? at[matches[0]] : Infinity, at[violated] - end / 20), margin = (at[violated] - from) / 25;
+  look(from - margin, at[violated] + margin);
+  choose(violated, false);
 }
 
 /// The next or the last event of the list, from the chosen one on.
@@ -170,18 +174,15 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { re
 
 document.title = data.title;
 element('title').textContent = data.title;
-element('verdict').textContent = data.checker ? `${data.checker}: ${data.finding}` : 'every promise was kept';
+element('verdict').textContent = data.checker ? `violation of "${data.checker}": ${data.finding}` : 'every promise was kept';
 element('verdict').className = data.checker ? 'bad' : 'good';
 element('facts').textContent = `commit ${data.commit} · hash ${data.hash} · ${data.simulated.toFixed(3)} s simulated · ${count} events · cargo run -p sim -- replay ${data.which}`;
 element('plan').textContent = data.plan;
 
-// At first: the time in which things went wrong, and the life of the message that the violation names.
-const named = (data.finding ?? '').match(/[0-9]{5,}/);
-if (named) element('search').value = named[0];
+// The page opens at the violation, with the life of the message that it names.
+if (data.message !== null) element('search').value = '#' + data.message;
 readColours(); refreshList(); showState();
-let healing = -1;
-for (let i = 0; i < count && healing < 0; i++) if (whats[what[i]] === 'healing') healing = i;
-if (violated >= 0) choose(violated, false);
-look(0, healing >= 0 ? at[healing] * 1.05 : end);
+const healing = ofKind[0].find(i => what(i) === 'healing');
+if (violated >= 0) jumpToViolation(); else look(0, healing === undefined ? end : at[healing] * 1.05);
 // For the page that shows two runs.
 window.run = { count, line, choose: i => choose(i, true), follow: (from, to) => look(from, to, false) };

@@ -52,6 +52,7 @@ function drawTimeline() {
   const from = first(view.from), to = first(view.to + 1e-9);
   drawArrows(pen, width, lane, top, from, to);
   drawTicks(pen, width, lane, top, from, to);
+  if (violated >= 0) drawViolation(pen, width, height);
   if (chosen >= 0) drawChosen(pen, width, height, lane, top);
   pen.fillStyle = colour.ground; pen.fillRect(0, 0, left, height);
   pen.fillStyle = colour.ink; pen.font = '12px system-ui, sans-serif'; pen.textBaseline = 'middle'; pen.textAlign = 'right';
@@ -111,10 +112,8 @@ function drawArrows(pen, width, lane, top, from, to) {
   if (!shown[2] || dense) return;
   pen.strokeStyle = colour.net; pen.fillStyle = colour.net; pen.lineWidth = 1; pen.globalAlpha = 0.7;
   for (let i = from; i < to; i++) {
-    if (whats[what[i]] !== 'net data') continue;
-    const ends = peers.get(rows[i][4]);
-    if (!ends) continue;
-    const other = ends[0] === node[i] ? ends[1] : ends[0];
+    const other = sender(i);
+    if (other < 0) continue;
     const x = Math.round(toX(at[i], width)) + 0.5, a = top(other) + lane / 2, b = top(node[i]) + lane / 2;
     pen.beginPath(); pen.moveTo(x, a); pen.lineTo(x, b); pen.stroke();
     const d = Math.sign(b - a) * 5;
@@ -159,6 +158,13 @@ function drawTicks(pen, width, lane, top, from, to) {
     drawn.add(key);
     pen.beginPath(); pen.arc(x + 0.5, top(node[i]) + lane / 2, 3.5, 0, 7); pen.fill();
   }
+}
+
+function drawViolation(pen, width, height) {
+  const x = Math.round(toX(at[violated], width));
+  pen.fillStyle = colour.turn; pen.fillRect(x - 2, AXIS, 5, height);
+  pen.font = 'bold 12px system-ui, sans-serif'; pen.textBaseline = 'top'; pen.textAlign = 'right';
+  pen.fillText('violation', x - 10, AXIS + 4);
 }
 
 function drawChosen(pen, width, height, lane, top) {

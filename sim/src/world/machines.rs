@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::channel::oneshot;
 
 use super::{Life, NodeId, World};
-use crate::disk::Choose;
+use crate::disk::{Choose, Drive};
 use crate::history::Event;
 use crate::sometimes;
 
@@ -23,7 +23,7 @@ impl World {
         self.note(node, "power cut", &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
-        self.disk(node).power_cut();
+        self.disk(node).showing_losses(Drive::power_cut);
     }
 
     /// The kernel of the machine stops and it starts anew: unsynced data is gone, but no write is torn, and nobody hears a
@@ -32,7 +32,7 @@ impl World {
         self.note(node, "os crash", &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
-        self.disk(node).os_crash();
+        self.disk(node).showing_losses(Drive::os_crash);
     }
 
     /// As [`World::power_cut`], `choose` deciding what of the unsynced changes is on the disk.
@@ -40,7 +40,7 @@ impl World {
         self.note(node, "power cut", &[], "");
         self.0.network.power_off(node);
         self.end_life(node);
-        self.disk(node).power_cut_by(choose);
+        self.disk(node).showing_losses(|disk| disk.power_cut_by(choose));
     }
 
     /// Makes the machine ready for a new process, which the scenario starts.

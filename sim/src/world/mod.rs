@@ -1,5 +1,6 @@
 //! A simulated world: machines with a network, disks and clocks, and what befalls them.
 
+mod current;
 mod links;
 mod machines;
 mod product_marks;
@@ -16,6 +17,8 @@ use std::time::Duration;
 use futures::channel::oneshot;
 use madsim::runtime::Handle;
 use metaq::env::{Canary, Env};
+
+pub(crate) use current::current_machine;
 
 use crate::agenda::{Agenda, Sleep};
 use crate::clock::{pace_timers, Oscillator, SimClock};
@@ -73,7 +76,7 @@ impl Life {
 pub struct Options {
     /// The number that fixes everything.
     pub seed: u64,
-    /// Writes each event as a line.
+    /// Passes each event to the reader of the run.
     pub print: bool,
     /// Planted bugs that are on.
     pub canaries: BTreeSet<Canary>,
@@ -144,6 +147,7 @@ impl World {
         let seed = options.seed;
         let agenda = Agenda::start();
         let trace = Arc::new(Trace::new(options.print));
+        current::forget_machines();
         product_marks::note_in(&trace);
         let drawn = *Stream::new(seed, "network quality").pick(&[Quality::Lan, Quality::Mixed]);
         let settings = (options.network.unwrap_or(drawn) == Quality::Lan).then_some(LinkSettings::LAN);
@@ -225,7 +229,7 @@ impl World {
         let ip = shared.network.add_host(node, name);
         let machine = shared.runtime.create_node().name(name).build().id();
         pace_timers(machine, oscillator.clone());
-        product_marks::add_machine(machine, node);
+        current::add_machine(machine, node, name);
         let (life, name) = (Life::default(), name.to_owned());
         self.nodes().insert(
             node,

@@ -1,13 +1,16 @@
-//! What happened, as a rolling hash and, on replay, as readable lines.
+//! What happened, as a rolling hash and a list of events. [`transcript`] makes them readable.
 
-use std::fmt::Write as _;
-use std::io::Write as _;
+pub(crate) mod tap;
+pub mod transcript;
+
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use madsim::time::TimeHandle;
 use smallvec::SmallVec;
 
+use self::tap::Observed;
+use self::transcript::Transcript;
 use crate::world::NodeId;
 
 /// FNV-1a, 64 bits: fast, and the same on every machine.
@@ -71,10 +74,9 @@ pub struct Noted {
 }
 
 impl Noted {
-    /// As a line: time in seconds, machine, event, numbers, words.
+    /// As a line of a trace, without what only earlier events can tell, such as the path of a file.
     pub fn line(&self, names: &[String]) -> String {
-        let name = names.get(self.node.0 as usize).map_or("?", String::as_str);
-        line(self.at, name, self.what, &self.numbers, &self.words)
+        Transcript::new(names).event(self).to_string()
     }
 }
 
@@ -108,7 +110,7 @@ pub struct Trace {
 type Watcher = Box<dyn Fn(&Noted) + Send + Sync>;
 
 impl Trace {
-    /// A trace without events; `print` writes each event to standard output as a line.
+    /// A trace without events; with `print`, each event is also passed to the reader of the run.
     pub fn new(print: bool) -> Trace {
         let recording = Recording { names: vec!["world".to_owned()], events: Vec::new() };
         let inner = Inner { hash: Rolling(0), events: 0, recording };
@@ -120,9 +122,15 @@ impl Trace {
         let _ = self.watcher.set(Box::new(watcher));
     }
 
+    /// True if somebody reads the run.
+    pub(crate) fn is_shown(&self) -> bool {
+        self.print
+    }
+
     /// Gives the next node its name in readable lines.
     pub fn name_node(&self, name: &str) {
         self.inner.lock().expect("trace").recording.names.push(name.to_owned());
+        tap::send(|| Observed::Machine(name.to_owned()));
     }
 
     /// Notes an event: what happened, on which node, with which numbers and words.
@@ -142,10 +150,7 @@ impl Trace {
             watcher(&noted);
         }
         if self.print {
-            // Who reads has seen enough when the pipe is closed.
-            if writeln!(std::io::stdout(), "{}", noted.line(&inner.recording.names)).is_err() {
-                std::process::exit(0);
-            }
+            tap::send(|| Observed::Event(noted.clone()));
         }
         if inner.recording.events.len() < KEPT_MAX {
             inner.recording.events.push(noted);
@@ -172,17 +177,6 @@ impl Trace {
         let inner = self.inner.lock().expect("trace");
         (inner.hash.0, inner.events)
     }
-}
-
-fn line(now: Duration, node: &str, what: &str, numbers: &[u64], words: &str) -> String {
-    let mut line = format!("{:>14.6} {node:<12} {what:<16}", now.as_secs_f64());
-    for number in numbers {
-        let _ = write!(line, " {number}");
-    }
-    if !words.is_empty() {
-        let _ = write!(line, " {words}");
-    }
-    line
 }
 
 #[cfg(test)]

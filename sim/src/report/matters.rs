@@ -1,0 +1,230 @@
+//! The few events of a failed run that a report shows: the life of the messages that the finding names, and the faults
+//! that can have decided their fate.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::history::Message;
+use crate::report::numbers;
+use crate::trace::transcript::{messages_of, strikes, Strike, Transcript};
+use crate::trace::Recording;
+
+const MESSAGES_MAX: usize = 2;
+/// Events of each message's life.
+const LIFE_MAX: usize = 7;
+const FAULTS_MAX: usize = 7;
+
+/// What a report shows of a run.
+#[derive(Debug, Default)]
+pub(crate) struct Matters {
+    pub(crate) lines: Vec<String>,
+    pub(crate) messages: Vec<Message>,
+}
+
+pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
+    let events = &recording.events;
+    let lives = lives(recording, finding);
+    let life: Vec<usize> = lives.values().flat_map(|life| shortened(recording, life)).collect();
+    let strikes = strikes(recording);
+    let mut faults: Vec<usize> = Vec::new();
+    for strike in ranked(recording, &strikes, &life, finding) {
+        if faults.len() < FAULTS_MAX && !faults.contains(&strike.index) {
+            faults.push(strike.index);
+        }
+    }
+    let mut chosen: BTreeSet<usize> = life.iter().chain(&faults).copied().collect();
+    chosen.extend(events.iter().rposition(|event| event.what == "healing"));
+    chosen.extend(events.iter().position(|event| event.what == "violated"));
+    let mut transcript = Transcript::new(&recording.names);
+    let mut lines: Vec<String> = chosen.iter().map(|index| transcript.event(&events[*index]).to_string()).collect();
+    if strikes.len() > faults.len() {
+        lines.push(format!(
+            "{:>11} {} of {} faults are shown; `replay --faults` lists all",
+            "",
+            faults.len(),
+            strikes.len()
+        ));
+    }
+    Matters { lines, messages: lives.into_keys().collect() }
+}
+
+/// The events of the first messages that the finding names. An offset in it is no message: it has no events.
+fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> {
+    let mut named = numbers(finding);
+    let tagged = finding.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
+    named.extend(tagged.filter_map(|digits| digits.parse::<Message>().ok()));
+    let mut lives: BTreeMap<Message, Vec<usize>> = BTreeMap::new();
+    for (index, event) in recording.events.iter().enumerate() {
+        let may_name = event.numbers.first().is_some_and(|first| named.contains(first)) || event.words.contains('#');
+        if may_name && event.what != "violated" {
+            for message in messages_of(event).into_iter().filter(|message| named.contains(message)) {
+                lives.entry(message).or_default().push(index);
+            }
+        }
+    }
+    let mut lives = Vec::from_iter(lives);
+    lives.sort_by_key(|(message, _)| finding.find(&message.to_string()));
+    lives.into_iter().take(MESSAGES_MAX).collect()
+}
+
+/// Of a long life: the first event of each sort, and then the latest ones.
+fn shortened(recording: &Recording, life: &[usize]) -> BTreeSet<usize> {
+    let mut sorts = BTreeSet::new();
+    let is_first = |index: &&usize| {
+        let event = &recording.events[**index];
+        let decision = event.numbers.get(1).filter(|_| event.what.starts_with("decid"));
+        sorts.insert((event.what, event.words.split(' ').next(), decision))
+    };
+    let mut kept = BTreeSet::new();
+    for index in life.last().into_iter().chain(life.iter().filter(is_first)).chain(life.iter().rev()) {
+        if kept.len() < LIFE_MAX {
+            kept.insert(*index);
+        }
+    }
+    kept
+}
+
+/// All faults, those first that most likely decided the outcome. Some come more than once.
+fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], finding: &str) -> Vec<&'a Strike> {
+    let life = life.iter().map(|index| &recording.events[*index]);
+    // A message is in danger after each step of its life, and after the time at which it is due.
+    let mut moments: Vec<Duration> = times_in(finding).collect();
+    for event in life.clone() {
+        moments.push(event.at);
+        moments.extend(times_in(&event.words));
+        if let ("scheduled", Some(delay_ms)) = (event.what, event.numbers.get(1)) {
+            moments.push(event.at + Duration::from_millis(*delay_ms));
+        }
+    }
+    moments.sort_unstable_by(|a, b| b.cmp(a));
+
+    let texts: Vec<&str> = life.map(|event| &*event.words).chain([finding]).collect();
+    let is_named = |name: &str| texts.iter().flat_map(|text| text.split([' ', '/', ',', ':'])).any(|word| word == name);
+    // A queue names its broker, whose slaves hold the message too.
+    let is_home = |name: &str| is_named(name) || name.split_once("-slave-").is_some_and(|(broker, _)| is_named(broker));
+    let mut machines: Vec<&String> = recording.names.iter().filter(|name| is_home(name)).collect();
+    if !machines.iter().any(|name| name.starts_with("broker")) {
+        machines.extend(recording.names.iter().filter(|name| name.starts_with("broker")));
+    }
+    let is_near = |strike: &&Strike| strike.machines.iter().any(|name| machines.contains(&name));
+
+    let mut ranked = Vec::new();
+    let harms: [fn(&Strike) -> bool; 2] =
+        [|strike| strike.loses_data && strike.kills, |strike| strike.loses_data || strike.kills];
+    for is_harm in harms {
+        for (moment, machine) in moments.iter().flat_map(|moment| machines.iter().map(move |name| (moment, name))) {
+            let strikes_next =
+                |strike: &&Strike| strike.at >= *moment && strike.machines.contains(machine) && is_harm(strike);
+            ranked.extend(strikes.iter().find(strikes_next));
+        }
+    }
+    let first = moments.last().copied().unwrap_or_default();
+    let later = || strikes.iter().rev().filter(|strike| strike.until >= first);
+    ranked.extend(later().filter(is_near).filter(|strike| strike.loses_data).take(FAULTS_MAX / 2));
+    ranked.extend(strikes.iter().filter(|strike| moments.iter().any(|at| (strike.at..=strike.until).contains(at))));
+    ranked.extend(later().filter(is_near));
+    ranked.extend(strikes.iter().rev());
+    ranked
+}
+
+/// The times in a text: `12.345 s`.
+fn times_in(text: &str) -> impl Iterator<Item = Duration> + '_ {
+    let decimals =
+        text.split(|c: char| !c.is_ascii_digit() && c != '.').filter(|word| word.trim_matches('.').contains('.'));
+    decimals.filter_map(|word| Duration::try_from_secs_f64(word.parse().ok()?).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trace::Noted;
+    use crate::world::NodeId;
+
+    const WORLD: u32 = 0;
+    const BROKER: u32 = 1;
+    const OTHER_BROKER: u32 = 2;
+    const PRODUCER: u32 = 3;
+
+    fn noted(ms: u64, node: u32, what: &'static str, numbers: &[u64], words: &str) -> Noted {
+        Noted { at: Duration::from_millis(ms), node: NodeId(node), what, numbers: numbers.into(), words: words.into() }
+    }
+
+    /// What matters of these events among a hundred faults that decide nothing.
+    fn among_noise(mut events: Vec<Noted>, finding: &str) -> Matters {
+        events.extend((0..50).map(|index| noted(1_000 * index + 1, OTHER_BROKER, "paused", &[], "")));
+        events.extend((0..50).map(|index| noted(1_000 * index + 2, BROKER, "disk stalls", &[5], "")));
+        events.extend((0..1_000).map(|index| noted(index, BROKER, "net data", &[10_001, 0, 9], "")));
+        events.sort_by_key(|event| event.at);
+        let names = ["world", "broker-0", "broker-1", "producer-0"].map(str::to_owned).to_vec();
+        let matters = matters(&Recording { names, events }, finding);
+        assert!(matters.lines.len() <= LIFE_MAX + FAULTS_MAX + 3, "{matters:#?}");
+        matters
+    }
+
+    fn assert_has(matters: &Matters, needed: &[&str]) {
+        let lines: Vec<String> =
+            matters.lines.iter().map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect();
+        for needed in needed {
+            assert!(lines.iter().any(|line| line.contains(needed)), "`{needed}` is missing in {lines:#?}");
+        }
+    }
+
+    fn power_cuts(node: u32) -> impl Iterator<Item = Noted> {
+        (1..40).map(move |second| noted(1_000 * second + 500, node, "power cut", &[], ""))
+    }
+
+    #[test]
+    fn the_first_power_cut_of_its_broker_after_the_acknowledgement_matters() {
+        let mut events = vec![
+            noted(7_100, PRODUCER, "sending", &[10_001], ""),
+            noted(7_200, PRODUCER, "acknowledged", &[10_001, 20_000], "broker-0/orders/1"),
+            noted(7_300, PRODUCER, "sending", &[10_002], ""),
+            noted(60_000, WORLD, "violated", &[], "10001 is lost"),
+        ];
+        events.extend(power_cuts(OTHER_BROKER).chain(power_cuts(BROKER)));
+        let matters = among_noise(events, "10001 was acknowledged at 20000 of broker-0/orders/1 and is lost");
+        assert_has(
+            &matters,
+            &["sending #10001", "acknowledged #10001", "7.500000 broker-0 power cut", "VIOLATION", "of 178 faults"],
+        );
+        assert!(!matters.lines.concat().contains("10002"), "{matters:#?}");
+        assert_eq!(matters.messages, [10_001]);
+    }
+
+    #[test]
+    fn the_power_cut_after_a_commit_matters() {
+        let mut events =
+            vec![noted(100, PRODUCER, "sending", &[9_000_001], ""), noted(200, PRODUCER, "prepared", &[9_000_001], "")];
+        events.extend((0..30).map(|again| noted(20_100 + again, PRODUCER, "deciding", &[9_000_001, 1], "")));
+        events.push(noted(20_200, PRODUCER, "decided", &[9_000_001, 1], ""));
+        events.extend(power_cuts(BROKER));
+        let matters = among_noise(events, "9000001 was committed and never came");
+        assert_has(
+            &matters,
+            &["prepared #9000001", "deciding #9000001: commit", "decided #9000001", "20.500000 broker-0 power cut"],
+        );
+    }
+
+    #[test]
+    fn the_power_cut_after_a_timed_message_was_due_matters() {
+        let mut events = vec![noted(100, PRODUCER, "history", &[], "timed #10001, due at 12.300 s")];
+        events.extend(power_cuts(BROKER));
+        assert_has(
+            &among_noise(events, "10001 was accepted and is lost"),
+            &["timed #10001", "12.500000 broker-0 power cut"],
+        );
+    }
+
+    #[test]
+    fn a_fault_of_the_plan_is_one_line_and_one_of_the_code_another() {
+        let events = vec![
+            noted(1, WORLD, "fault", &[], r#"{"power_cut":{"machine":"broker-0","down_us":5000}}"#),
+            noted(1, BROKER, "power cut", &[], ""),
+            noted(6, BROKER, "restarted", &[], ""),
+            noted(9, BROKER, "clock shifted", &[-2_000i64 as u64], ""),
+        ];
+        let matters = matters(&Recording { names: vec!["world".into(), "broker-0".into()], events }, "no end");
+        assert_has(&matters, &["fault power_cut: broker-0 loses power for 5 ms", "broker-0 clock shifted by -2000 ms"]);
+        assert_eq!(matters.lines.len(), 2, "{matters:#?}");
+    }
+}

@@ -1,0 +1,211 @@
+//! Follows each machine's files: their paths, and which messages lie where in the commit log.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use metaq::broker::transaction::named_by_op;
+use metaq::proto::message::record::{self, BodyCrc, RecordView};
+use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
+
+use super::{excerpt, message_in, Phrase};
+use crate::history::Message;
+use crate::trace::Noted;
+use crate::world::NodeId;
+
+/// A consume queue entry begins with its record's position.
+const QUEUE_ENTRY_BYTES: usize = 20;
+
+/// The disks of a run.
+#[derive(Default)]
+pub(super) struct Storage(BTreeMap<NodeId, Disk>);
+
+#[derive(Default)]
+struct Disk {
+    /// By inode.
+    files: BTreeMap<u64, File>,
+    /// By position in the commit log.
+    records: BTreeMap<u64, Record>,
+    /// Half messages by queue offset, which is how an op record names them.
+    halves: BTreeMap<u64, Message>,
+}
+
+#[derive(Default)]
+struct File {
+    path: String,
+    /// The messages of each write that no fsync has covered yet, with the write's mark.
+    unsynced: Vec<(u64, Vec<Message>)>,
+}
+
+struct Record {
+    /// The position at which its segment begins.
+    segment: u64,
+    end: u64,
+    messages: Vec<Message>,
+}
+
+/// A path from the store's root, with `000…32768` for a name of twenty digits.
+pub(super) fn short(path: &str) -> String {
+    let path = path.strip_prefix("/data/store/").or(path.strip_prefix("/data/")).unwrap_or(path);
+    match path.rsplit_once('/').and_then(|(directory, name)| Some((directory, numbered(name)?))) {
+        Some((directory, number)) => format!("{directory}/000…{number}"),
+        None => path.to_owned(),
+    }
+}
+
+fn numbered(name: &str) -> Option<u64> {
+    name.parse().ok().filter(|_| name.len() == 20)
+}
+
+/// The position of a commit log segment's first byte.
+fn segment_of(path: &str) -> Option<u64> {
+    numbered(path.split_once("/commitlog/")?.1)
+}
+
+impl Storage {
+    /// A process opens each file by its path, also after a crash has undone a rename or the disk was swapped.
+    pub(super) fn opened(&mut self, node: NodeId, file: u64, path: String) {
+        self.0.entry(node).or_default().files.entry(file).or_default().path = path;
+    }
+
+    pub(super) fn name(&self, node: NodeId, file: u64) -> String {
+        let known = self.0.get(&node).and_then(|disk| disk.files.get(&file));
+        known.map_or_else(|| format!("inode {file}"), |file| short(&file.path))
+    }
+
+    /// The messages of the records that overlap these positions of a machine's commit log.
+    pub(super) fn carried(&self, node: NodeId, positions: Range<u64>) -> Vec<Message> {
+        self.0.get(&node).map_or(Vec::new(), |disk| disk.carried(positions))
+    }
+
+    /// Follows an event without bytes, and gives the messages that it makes durable or removes.
+    pub(super) fn follow(&mut self, event: &Noted) -> Vec<Message> {
+        if let ("disks swapped", Some(other)) = (event.what, event.numbers.first()) {
+            let other = NodeId(*other as u32);
+            let disks = [(other, self.0.remove(&event.node)), (event.node, self.0.remove(&other))];
+            self.0.extend(disks.map(|(node, disk)| (node, disk.unwrap_or_default())));
+        }
+        let (disk, words) = (self.0.entry(event.node).or_default(), &*event.words);
+        match (event.what, &event.numbers[..]) {
+            ("disk create", &[file]) => {
+                drop(disk.files.insert(file, File { path: words.to_owned(), unsynced: Vec::new() }))
+            }
+            ("disk rename", _) => {
+                let (from, to) = words.split_once(' ').unwrap_or_default();
+                for file in disk.files.values_mut() {
+                    let rest = file.path.strip_prefix(from).filter(|rest| rest.is_empty() || rest.starts_with('/'));
+                    if let Some(rest) = rest {
+                        file.path = format!("{to}{rest}");
+                    }
+                }
+            }
+            ("disk sync", &[file, mark]) => {
+                let unsynced =
+                    disk.files.get_mut(&file).map(|file| file.unsynced.extract_if(.., |(write, _)| *write <= mark));
+                return unsynced.into_iter().flatten().flat_map(|(_, messages)| messages).collect();
+            }
+            ("disk remove" | "disk lost a file", _) => return disk.remove_segment(words),
+            ("disk rots", &[offset, _]) | ("disk sector bad", &[_, offset]) => {
+                return segment_of(words).map_or(Vec::new(), |base| disk.carried(base + offset..base + offset + 1));
+            }
+            ("power cut" | "os crash", _) => disk.files.values_mut().for_each(|file| file.unsynced.clear()),
+            ("disk replaced", _) => return std::mem::take(disk).carried(0..u64::MAX),
+            _ => {}
+        }
+        Vec::new()
+    }
+
+    pub(super) fn written(&mut self, node: NodeId, file: u64, offset: u64, bytes: &[u8], mark: u64) -> Phrase {
+        let mut head = format!("write {}", self.name(node, file));
+        let mut tail = format!("offset={offset} bytes={}", bytes.len());
+        let disk = self.0.entry(node).or_default();
+        let path = disk.files.get(&file).map_or(String::new(), |file| file.path.clone());
+        let messages = if let Some(segment) = segment_of(&path) {
+            let erased = disk.erase(segment + offset..segment + offset + bytes.len() as u64);
+            let (messages, topics) = disk.append(segment, offset, bytes);
+            if !topics.is_empty() {
+                tail.push_str(&format!(" topic={}", Vec::from_iter(topics).join(",")));
+            } else if !erased.is_empty() {
+                head.push_str(" erasing");
+                return Phrase { head, messages: erased, tail };
+            }
+            messages
+        } else if path.contains("/consumequeue/") {
+            let entries = bytes.chunks_exact(QUEUE_ENTRY_BYTES).filter(|entry| entry.iter().any(|byte| *byte != 0));
+            let positions = entries.filter_map(|entry| entry.first_chunk().copied().map(u64::from_be_bytes));
+            positions
+                .filter_map(|position| disk.records.get(&position))
+                .flat_map(|record| record.messages.clone())
+                .collect()
+        } else {
+            tail.extend(excerpt(bytes).map(|text| format!(" {text}")));
+            Vec::new()
+        };
+        if let Some(file) = disk.files.get_mut(&file).filter(|_| !messages.is_empty()) {
+            file.unsynced.push((mark, messages.clone()));
+        }
+        Phrase { head, messages, tail }
+    }
+
+    /// A crash took these bytes of a file, or without ranges all of it.
+    pub(super) fn lost(&mut self, node: NodeId, path: &str, ranges: &[Range<u64>]) -> Phrase {
+        let disk = self.0.entry(node).or_default();
+        let (Some(first), Some(last)) = (ranges.first(), ranges.last()) else {
+            let head = format!("LOST file {}", short(path));
+            return Phrase { head, messages: disk.remove_segment(path), tail: "(directory entry not synced)".into() };
+        };
+        let erase =
+            |base: u64| ranges.iter().flat_map(|range| disk.erase(base + range.start..base + range.end)).collect();
+        let messages = segment_of(path).map_or(Vec::new(), erase);
+        let tail = format!("(not synced: offsets {}..{})", first.start, last.end);
+        Phrase { head: format!("LOST writes to {}", short(path)), messages, tail }
+    }
+}
+
+impl Disk {
+    fn overlapping(&self, positions: Range<u64>) -> Vec<u64> {
+        let before = self.records.range(..positions.end).rev().take_while(|(_, record)| record.end > positions.start);
+        let mut starts: Vec<u64> = before.map(|(start, _)| *start).filter(|_| !positions.is_empty()).collect();
+        starts.reverse();
+        starts
+    }
+
+    fn carried(&self, positions: Range<u64>) -> Vec<Message> {
+        self.overlapping(positions).iter().flat_map(|start| self.records[start].messages.clone()).collect()
+    }
+
+    fn erase(&mut self, positions: Range<u64>) -> Vec<Message> {
+        let starts = self.overlapping(positions);
+        starts.iter().filter_map(|start| self.records.remove(start)).flat_map(|record| record.messages).collect()
+    }
+
+    fn remove_segment(&mut self, path: &str) -> Vec<Message> {
+        let Some(base) = segment_of(path) else { return Vec::new() };
+        let last = self.records.range(base..).take_while(|(_, record)| record.segment == base).last();
+        let end = last.map_or(base, |(_, record)| record.end);
+        self.erase(base..end)
+    }
+
+    /// Notes the records of a write to the commit log, and gives their messages and topics.
+    fn append(&mut self, segment: u64, offset: u64, bytes: &[u8]) -> (Vec<Message>, BTreeSet<String>) {
+        let (mut all, mut topics, mut position) = (Vec::new(), BTreeSet::new(), segment + offset);
+        for record in record::iterate(bytes, BodyCrc::Trust).map_while(Result::ok) {
+            let (messages, end) = (self.messages_of(&record), position + u64::from(record.total_size()));
+            all.extend(&messages);
+            topics.insert(record.topic().into_owned());
+            self.records.insert(position, Record { segment, end, messages });
+            position = end;
+        }
+        (all, topics)
+    }
+
+    fn messages_of(&mut self, record: &RecordView<'_>) -> Vec<Message> {
+        if record.topic() == TRANS_OP_HALF_TOPIC {
+            return named_by_op(record.body()).iter().filter_map(|half| self.halves.get(&half.0).copied()).collect();
+        }
+        let message = message_in(record.body());
+        if record.topic() == TRANS_HALF_TOPIC {
+            self.halves.extend(message.map(|message| (record.queue_offset().0, message)));
+        }
+        message.into_iter().collect()
+    }
+}

@@ -1,0 +1,221 @@
+use metaq::proto::ha::switch::{self, DataHeader, Epoch, MasterHandshake, SlaveHandshake};
+use metaq::proto::message::record::MAGIC_V1;
+use metaq::proto::remoting::{request, response};
+use metaq::proto::PhysicalOffset;
+
+use super::*;
+use crate::client::body_of;
+use crate::faults::{kinds, Draw, Roster};
+use crate::random::Stream;
+use crate::trace::Recording;
+
+const BROKER: u32 = 1;
+const PRODUCER: u32 = 2;
+const SLAVE: u32 = 3;
+const SEGMENT: &str = "/data/store/commitlog/00000000000000032768";
+
+fn names() -> Vec<String> {
+    ["world", "broker-0", "producer-1", "slave"].map(str::to_owned).to_vec()
+}
+
+fn noted(ms: u64, node: u32, what: &'static str, numbers: &[u64], words: &str) -> Noted {
+    Noted { at: Duration::from_millis(ms), node: NodeId(node), what, numbers: numbers.into(), words: words.into() }
+}
+
+/// A remoting frame with a JSON header.
+fn frame(code: i32, flag: i32, fields: &str, body: &[u8]) -> Vec<u8> {
+    let header = format!(r#"{{"code":{code},"flag":{flag},"opaque":7,"extFields":{{{fields}}}}}"#);
+    let lengths = [4 + header.len() + body.len(), header.len()].map(|len| (len as u32).to_be_bytes());
+    [&lengths.concat(), header.as_bytes(), body].concat()
+}
+
+/// A stored record whose other fields are zero.
+fn record(topic: &str, body: &[u8]) -> Vec<u8> {
+    let mut bytes = vec![0; 84];
+    bytes.extend([&(body.len() as u32).to_be_bytes(), body, &[topic.len() as u8], topic.as_bytes(), &[0, 0]].concat());
+    let head = [bytes.len() as u32, MAGIC_V1].map(u32::to_be_bytes).concat();
+    bytes[..8].copy_from_slice(&head);
+    bytes
+}
+
+/// A transcript that is fed by hand. Connection 1 is the producer's, 2 the slave's; inode 9 is [`SEGMENT`].
+struct Run(Transcript);
+
+impl Run {
+    fn new() -> Run {
+        let mut run = Run(Transcript::new(&names()));
+        run.see(Observed::Connected { connection: 1, ends: [NodeId(PRODUCER), NodeId(BROKER)] });
+        run.see(Observed::Connected { connection: 2, ends: [NodeId(SLAVE), NodeId(BROKER)] });
+        run.event("disk create", &[9], SEGMENT);
+        run
+    }
+
+    /// The lines without their times and padding.
+    fn see(&mut self, observed: Observed) -> String {
+        let plain = |line: &Line| Vec::from_iter(line.to_string().split_whitespace().skip(1)).join(" ");
+        Vec::from_iter(self.0.read(observed).iter().map(plain)).join("\n")
+    }
+
+    fn event(&mut self, what: &'static str, numbers: &[u64], words: &str) -> String {
+        self.see(Observed::Event(noted(0, BROKER, what, numbers, words)))
+    }
+
+    fn arrives(&mut self, node: u32, connection: u64, bytes: &[u8]) -> String {
+        self.see(Observed::Payload { bytes: bytes.to_vec(), mark: 0 });
+        let numbers = [connection, u64::from(node != BROKER), bytes.len() as u64];
+        self.see(Observed::Event(noted(0, node, "net data", &numbers, "")))
+    }
+
+    fn write(&mut self, offset: u64, bytes: &[u8], mark: u64) -> String {
+        self.see(Observed::Payload { bytes: bytes.to_vec(), mark });
+        self.event("disk write", &[9, offset, bytes.len() as u64], "")
+    }
+}
+
+#[test]
+fn a_frame_is_one_line_however_it_is_cut_and_its_response_names_the_request() {
+    let send = frame(request::SEND_MESSAGE_V2, 0, r#""b":"orders","e":"2""#, &body_of(10_017, 30));
+    for size in [1, 5, send.len()] {
+        let mut run = Run::new();
+        let lines: String = send.chunks(size).map(|piece| run.arrives(BROKER, 1, piece)).collect();
+        assert_eq!(lines, "producer-1 -> broker-0 SEND_MESSAGE_V2 #10017 topic=orders queueId=2");
+        assert_eq!(
+            run.arrives(PRODUCER, 1, &frame(response::FLUSH_DISK_TIMEOUT, 1, r#""queueOffset":"4""#, &[])),
+            "broker-0 -> producer-1 SEND_MESSAGE_V2 response FLUSH_DISK_TIMEOUT #10017 topic=orders queueId=2 queueOffset=4"
+        );
+    }
+}
+
+#[test]
+fn a_decision_and_its_op_record_name_their_half_message() {
+    let mut run = Run::new();
+    run.write(100, &record("RMQ_SYS_TRANS_HALF_TOPIC", &body_of(10_017, 8)), 1);
+    let end = frame(request::END_TRANSACTION, 2, r#""commitLogOffset":"32868","commitOrRollback":"8""#, &[]);
+    assert_eq!(
+        run.arrives(BROKER, 1, &end),
+        "producer-1 -> broker-0 END_TRANSACTION commit #10017 commitLogOffset=32868 (one-way)"
+    );
+    let op = run.write(300, &record("RMQ_SYS_TRANS_OP_HALF_TOPIC", b"0,"), 2);
+    assert!(op.starts_with("broker-0 write commitlog/000…32768 #10017 offset=300"), "{op}");
+}
+
+#[test]
+fn replication_frames_name_the_messages_of_the_masters_log() {
+    let (mut run, stored) = (Run::new(), record("orders", &body_of(10_017, 8)));
+    run.write(0, &stored, 1);
+    let (start, end) = (PhysicalOffset(32_768), PhysicalOffset(32_768 + 105));
+    let epoch = Epoch { number: 3, start: PhysicalOffset(0) };
+    let hello = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 1 };
+    assert_eq!(run.arrives(BROKER, 2, &hello.encode()), "slave -> broker-0 HA_HANDSHAKE brokerId=1");
+    let answer = MasterHandshake { end, epochs: vec![epoch] }.encode();
+    assert_eq!(run.arrives(SLAVE, 2, &answer), "broker-0 -> slave HA_HANDSHAKE response maxOffset=32873 epochs=3@0");
+    assert_eq!(run.arrives(BROKER, 2, &switch::report(start)), "slave -> broker-0 HA_ACK slaveMaxOffset=32768");
+    assert_eq!(run.arrives(SLAVE, 2, &DataHeader { size: 105, at: start, epoch, confirmed: start }.encode()), "");
+    assert_eq!(
+        run.arrives(SLAVE, 2, &stored),
+        "broker-0 -> slave HA_TRANSFER #10017 offset=32768 bytes=105 epoch=3 confirmOffset=32768"
+    );
+    assert_eq!(run.arrives(BROKER, 2, &switch::report(end)), "slave -> broker-0 HA_ACK #10017 slaveMaxOffset=32873");
+}
+
+#[test]
+fn bytes_that_are_no_frames_are_counted() {
+    let mut run = Run::new();
+    assert!(run.arrives(BROKER, 1, &[0xff; 12]).starts_with("producer-1 -> broker-0 data bytes=12 (no frame: "));
+    assert_eq!(run.arrives(BROKER, 1, &[0; 3]), "producer-1 -> broker-0 data bytes=3");
+}
+
+#[test]
+fn an_fsync_names_what_it_covers_and_a_power_cut_what_it_loses() {
+    let mut run = Run::new();
+    run.write(0, &record("orders", &body_of(10_001, 8)), 1);
+    run.write(105, &record("orders", &body_of(10_002, 8)), 2);
+    assert_eq!(run.event("disk sync", &[9, 1], ""), "broker-0 fsync commitlog/000…32768 #10001");
+    let lost = |ranges| Observed::Lost { at: Duration::ZERO, node: NodeId(BROKER), path: SEGMENT.into(), ranges };
+    assert_eq!(
+        run.see(lost(vec![110..120, 200..208])),
+        "broker-0 LOST writes to commitlog/000…32768 #10002 (not synced: offsets 110..208)"
+    );
+    assert_eq!(run.see(lost(Vec::new())), "broker-0 LOST file commitlog/000…32768 #10001 (directory entry not synced)");
+}
+
+#[test]
+fn a_file_keeps_its_name_through_a_rename() {
+    let mut run = Run::new();
+    run.event("disk create", &[4], "/data/store/config/topics.json.tmp");
+    run.event("disk rename", &[], "/data/store/config/topics.json.tmp /data/store/config/topics.json");
+    assert_eq!(run.event("disk sync", &[4, 0], ""), "broker-0 fsync config/topics.json");
+}
+
+#[test]
+fn an_event_without_a_template_shows_all_it_has() {
+    let line = Run::new().event("lease renewed", &[3, 4], "by 10.0.0.2:10911, not 110.0.0.2 or 10.0.0.99");
+    assert_eq!(line, "broker-0 lease renewed 3 4 by producer-1:10911, not 110.0.0.2 or 10.0.0.99");
+}
+
+#[test]
+fn a_long_list_of_messages_spells_out_the_wanted_one() {
+    let mut transcript = Transcript::new(&names());
+    transcript.focus.insert(9);
+    assert_eq!(transcript.spell(&Vec::from_iter(1..=10)), "#9 #1 #2 (+7 more)");
+}
+
+#[test]
+fn every_kind_of_fault_is_a_sentence() {
+    let list = |names: &[&str]| names.iter().map(|name| name.to_string()).collect();
+    let roster = Roster {
+        nameservers: list(&["ns-0"]),
+        brokers: list(&["broker-0", "broker-1"]),
+        slaves: list(&["broker-0-slave-1"]),
+        clients: list(&["producer-0"]),
+    };
+    for kind in kinds() {
+        let fault = (kind.draw)(&mut Draw::new(Stream::new(1, kind.name), &roster));
+        let sentence = faults::sentence(&serde_json::to_string(&fault).unwrap());
+        assert!(sentence.starts_with(&format!("fault {}: ", kind.name)), "{sentence}");
+        assert!(!sentence.contains(['?', '{', '"']), "{sentence}");
+    }
+    assert_eq!(faults::sentence(r#"{"meteor":{"machine":"ns-0","tons":3}}"#), "fault meteor: machine=ns-0 tons=3");
+}
+
+#[test]
+fn later_steps_of_a_fault_are_told_from_faults_in_code() {
+    let events = vec![
+        noted(0, 0, "fault", &[], r#"{"crash_loop":{"machine":"broker-0","times":2,"life_us":5000}}"#),
+        noted(0, BROKER, "killed", &[], ""),
+        noted(10, BROKER, "killed", &[], ""),
+        noted(12, BROKER, "power cut", &[], ""),
+        noted(30, BROKER, "link", &[2], "Cut"),
+        noted(30, PRODUCER, "link", &[1], "Cut"),
+        noted(40, BROKER, "link", &[2], "Open"),
+        noted(50, BROKER, "asked to stop", &[], ""),
+    ];
+    let strikes = strikes(&Recording { names: names(), events });
+    let told = Vec::from_iter(strikes.iter().map(|strike| (strike.index, strike.fault.is_some(), strike.loses_data)));
+    assert_eq!(told, [(0, true, false), (2, true, false), (3, false, true), (4, false, false)]);
+}
+
+#[test]
+fn filters_choose_by_node_message_and_time() {
+    let mut transcript = Transcript::new(&names());
+    let events = [
+        noted(1, PRODUCER, "sending", &[10_001], ""),
+        noted(2, PRODUCER, "history", &[], "recalled #10002"),
+        noted(3, BROKER, "disk write", &[10_001, 0, 9], ""),
+        noted(4, 0, "fault", &[], r#"{"kill":{"machine":"broker-0","down_us":5}}"#),
+        noted(5, 0, "violated", &[], "something"),
+    ];
+    let lines = Vec::from_iter(events.iter().map(|event| transcript.event(event)));
+    let passing = |filter: Filter| {
+        Vec::from_iter(lines.iter().filter(|line| filter.passes(line)).map(|line| line.at.as_millis()))
+    };
+    let (all, ms) = (Filter::default, |ms| Some(Duration::from_millis(ms)));
+    assert_eq!(passing(all()), [1, 2, 3, 4, 5]);
+    assert_eq!(passing(Filter { nodes: vec!["broker-0".into()], ..all() }), [3, 4, 5]);
+    assert_eq!(passing(Filter { without: vec!["producer-1".into()], ..all() }), [3, 4, 5]);
+    assert_eq!(passing(Filter { messages: vec![10_001], ..all() }), [1, 4, 5]);
+    assert_eq!(passing(Filter { messages: vec![10_002], nodes: vec!["producer-1".into()], ..all() }), [2, 5]);
+    assert_eq!(passing(Filter { faults: true, ..all() }), [4, 5]);
+    assert_eq!(passing(Filter { from: ms(2), to: ms(3), ..all() }), [2, 3]);
+    assert!(Filter { nodes: vec!["broker-9".into()], ..all() }.check_nodes(&names()).is_err());
+}
