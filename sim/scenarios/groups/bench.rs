@@ -18,7 +18,7 @@ use crate::world::World;
 
 /// What a disk without faults may add to anything that waits behind a save: a few slow fsyncs in a row.
 pub(crate) const DISK_SLACK: Duration = Duration::from_secs(3);
-const CRASH_POINT: &str = "crash point";
+pub(super) const CRASH_POINT: &str = "crash point";
 
 /// Fires at once when the story reaches `step` for the `nth` time.
 pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {

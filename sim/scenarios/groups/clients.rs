@@ -1,6 +1,7 @@
 //! Clients that do more than to send and to consume: they lock queues, come and go, commit offsets by themselves, make
 //! topics, hand messages back until they are dead letters, wait long.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,22 +14,24 @@ use crate::checkers::{
 };
 use crate::client::{ClientError, Consumer, Member};
 use crate::cluster::{Cluster, GROUP, QUEUES};
-use crate::draft::Draft;
 use crate::faults::{self, Draw, Fault, NetFault, ProcessFault};
-use crate::history::{Event, Queue};
+use crate::history::{Event, Queue, Timed};
 use crate::judge::judge;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
+use crate::scenarios::library::client_groups::spread;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};
+use crate::triggers::{self, Moment};
 use crate::workload::Workload;
 use crate::world::{NodeId, World};
 
 /// Orderly consumers and their locks.
 pub const LOCKS: Scenario = Scenario {
     name: "locks",
-    mark: "",
+    mark: "a lock changed hands between machines",
     story: "three orderly consumers want the same queues, die, lose their connections, give up; no two hold one, none is lost",
     draft: |d| {
         d.fault(2..=6, "lockers", |d| {
@@ -41,7 +44,8 @@ pub const LOCKS: Scenario = Scenario {
             }
         });
         d.fault(0..=1, "broker", kill);
-        spread(d, 300);
+        d.aimed_fault(1..=2, "saves", &[Moment::Save("queueLocks".to_owned())], power_cut);
+        spread(d, 200);
     },
     play: |world, plan| locks(world, plan).boxed_local(),
 };
@@ -49,18 +53,16 @@ pub const LOCKS: Scenario = Scenario {
 /// Members, offsets, topics, ranges.
 pub const MEMBERS: Scenario = Scenario {
     name: "members",
-    mark: "",
+    mark: "a late commit was left out",
     story: "members come and go, hand queues over and commit late, topics are made, files are cleaned; all that was said holds",
     draft: |d| {
-        d.consumer(GROUP, 0).producers(1..=2, 200..=400, &[500]);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=150, &[800]);
         d.fault(0..=2, "joiners", |d| {
             let machine = format!("joiner-{}", d.random.below(JOINERS));
             Fault::Process(ProcessFault::Kill { machine, down_us: d.random.below(20_000_000) })
         });
         d.fault(0..=2, "broker", kill);
-        d.fault(0..=2, "power", |d| {
-            Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.random.below(3_000_000) })
-        });
+        d.aimed_fault(1..=2, "power", &[Moment::Save("consumerOffset".to_owned()), Moment::Save("topics".to_owned())], power_cut);
         d.set("flushConsumerOffsetInterval", 5_000).set("cleanResourceInterval", 1_000);
     },
     play: |world, plan| members(world, plan).boxed_local(),
@@ -69,10 +71,11 @@ pub const MEMBERS: Scenario = Scenario {
 /// Messages that fail again and again.
 pub const DEAD_LETTERS: Scenario = Scenario {
     name: "dead_letters",
-    mark: "",
+    mark: "a message was handed back for the last time",
     story: "SYNC_FLUSH: some messages fail each time, through crashes; they come twice more, then lie among the dead letters",
     draft: |d| {
-        d.producers(1..=2, 20..=80, &[100]).faults(0..=3, &["kill", "power_cut"]);
+        d.producers(1..=2, 20..=50, &[100]).faults(0..=2, &["kill", "power_cut"]);
+ d.aimed(1..=2, &["kill", "power_cut"], &[Moment::Delivery, Moment::Consumed]);
     },
     play: |world, plan| dead(world, plan).boxed_local(),
 };
@@ -80,11 +83,11 @@ pub const DEAD_LETTERS: Scenario = Scenario {
 /// Consumers that wait.
 pub const LONG_POLL: Scenario = Scenario {
     name: "long_poll",
-    mark: "",
+    mark: "a waiting pull was woken",
     story: "no fault: consumers wait for messages that come now and then, and each is told at once",
     draft: |d| {
         d.flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).consumer("shipping", 0);
-        d.producers(1..=3, 50..=200, &[20, 500]);
+        d.producers(1..=3, 50..=100, &[20, 500]);
     },
     play: |world, plan| long_poll(world, plan).boxed_local(),
 };
@@ -94,7 +97,7 @@ const JOINERS: u64 = 3;
 /// How often a message may come back.
 const TRIES: u32 = 2;
 /// How long the clients go on after the last fault.
-const AFTERWARDS: Duration = Duration::from_secs(150);
+const AFTERWARDS: Duration = Duration::from_secs(110);
 /// A lease, and the longest pause of those who wait for it.
 const LOCK_LIMIT: Duration = Duration::from_secs(60 + 30);
 /// The broker hears at once of a connection that ended; a client may need a few beats to come back.
@@ -106,10 +109,8 @@ fn kill(d: &mut Draw<'_>) -> Fault {
     Fault::Process(ProcessFault::Kill { machine: d.broker(), down_us: d.random.below(3_000_000) })
 }
 
-/// Faults come at any time of this many seconds although nobody sends.
-fn spread(d: &mut Draft, seconds: u64) {
-    let mut random = d.random("spread");
-    d.each_fault(|timed| timed.at_us = random.below(seconds * 1_000_000));
+fn power_cut(d: &mut Draw<'_>) -> Fault {
+    Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.random.below(3_000_000) })
 }
 
 /// The address of the first broker's port.
@@ -150,6 +151,7 @@ async fn heal_and_wait(cluster: &Cluster, plan: &Plan, wait: Duration) -> Result
     let world = &cluster.world;
     let end = world.began() + plan.faults_end();
     world.sleep(end.saturating_sub(world.now())).await;
+    triggers::end(world).await;
     faults::heal(world);
     routes_are_true(cluster, Bounds::of(plan).registered).await?;
     world.history().add(NodeId::WORLD, Event::Healed);
@@ -171,6 +173,12 @@ async fn locks(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     heal_and_wait(&cluster, &plan, AFTERWARDS).await?;
     let history = world.history().timed();
+    let holder = |(_, event): &Timed| match event {
+        Event::Locked(_, client, ..) => client.rsplit_once('@').map(|(_, machine)| machine.to_owned()),
+        _ => None,
+    };
+    let holders: BTreeSet<_> = history.iter().filter_map(holder).collect();
+    sometimes!(holders.len() > 1, "a lock changed hands between machines");
     one_lock_holder(&history)?;
     locks_come_free(&history, LOCK_LIMIT)
 }
@@ -334,6 +342,10 @@ async fn dead(world: World, plan: Arc<Plan>) -> Verdict {
             .map_err(|error| Violation::new("dead letters can be read", format!("{error:?}")))?;
     }
     let events = world.history().events();
+    sometimes!(
+        events.iter().any(|event| matches!(event, Event::GivenUp(..))),
+        "a message was handed back for the last time"
+    );
     dead_letters(&events, TRIES)?;
     judge(&plan, &world, workload.acknowledged())
 }

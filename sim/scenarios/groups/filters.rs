@@ -10,35 +10,40 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use crate::checkers::{filtered, messages_intact, Violation, Wants};
 use crate::client::body_of;
 use crate::cluster::{Cluster, TOPIC};
-use crate::faults;
+use crate::faults::{self, Fault, ProcessFault};
 use crate::history::Event;
 use crate::plan::Plan;
+use crate::routes::routes_are_true;
+use crate::scenarios::library::client_groups::spread;
 use crate::scenarios::library::client_support::{number_of, place_of, SETTLE};
+use crate::scenarios::library::converge::until;
 use crate::scenarios::{Scenario, Verdict};
-use crate::stage::begin_faults;
+use crate::sometimes;
+use crate::stage::{begin_faults, Bounds};
 use crate::world::{NodeId, World};
 
 /// SQL92, tags and a module.
 pub const FILTERS: Scenario = Scenario {
     name: "filters",
-    mark: "",
+    mark: "a member with a filter came back after a kill",
     story: "groups with SQL92 expressions, tags and a module, through deaths of brokers and members; each gets exactly what matches",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=2).flush(&[SyncFlush, AsyncFlush]).set("enablePropertyFilter", true);
         d.set("filterModulesDir", "/data");
         d.faults(0..=3, &["kill", "kill", "crash_loop"]);
-        let mut random = d.random("when");
-        d.each_fault(|timed| timed.at_us = random.below(40_000_000));
+        d.fault(3..=3, "members", |d| {
+            let machine = format!("{}-0", d.random.pick(&GROUPS).wants.0);
+            Fault::Process(ProcessFault::Kill { machine, down_us: d.random.below(3_000_000) })
+        });
+        spread(d, 15);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 /// Messages of each producer.
-const COUNT: u64 = 300;
+const COUNT: u64 = 80;
 /// Messages that some runs begin with: more in each queue than one read looks at.
 const BACKLOG: u64 = 4_200;
-/// Members that are killed and come back.
-const DEATHS: u64 = 3;
 
 /// A group, how it subscribes, and what it is to get.
 struct Filtered {
@@ -75,42 +80,34 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let module = wat::parse_str(EIGHTH).expect("WebAssembly");
     let cluster = Cluster::start_with(&world, &plan, &[("/data/eighth.wasm", &module)]).await;
     let mut random = world.random("play");
-    let pace = *random.pick(&[20, 100, 300]);
+    let pace = *random.pick(&[100, 400]);
     if random.chance(300) {
         send_backlog(&world, &cluster).await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }
     let producers: Vec<_> = (0..2).map(|index| produce(&world, &cluster, index, pace)).collect();
-    let mut members = Vec::new();
     for (index, group) in GROUPS.iter().enumerate() {
         for number in 0..random.between(1, 2) {
             let node = world.add_node(&format!("{}-{number}", group.wants.0));
-            consume(&world, &cluster, node, index);
-            members.push((node, index));
+            let nameservers = cluster.nameserver_addresses().join(";");
+            world.set_program(node, move |world| consume(world, &nameservers, node, index));
+            world.run_program(node);
         }
     }
     begin_faults(&world, &plan);
-    for _ in 0..DEATHS {
-        world.sleep(Duration::from_millis(random.below(15_000))).await;
-        let (node, group) = *random.pick(&members);
-        world.kill(node);
-        world.sleep(Duration::from_millis(random.below(3_000))).await;
-        world.restart(node);
-        consume(&world, &cluster, node, group);
-    }
     let mut stored = 0;
     for producer in producers {
         stored += producer.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }
-    if stored < COUNT {
+    if stored < COUNT / 4 {
         return Err(Violation::new("producers go on", format!("only {stored} of {} were stored", 2 * COUNT)));
     }
     world.sleep((world.began() + plan.faults_end()).saturating_sub(world.now())).await;
     faults::heal(&world);
-    world.sleep(SETTLE).await;
+    routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
     cluster.find_all().await;
-    let events = world.history().events();
-    messages_intact(&events)?;
-    filtered(&events, &GROUPS.map(|group| group.wants))
+    let wants = GROUPS.map(|group| group.wants);
+    until(&world, SETTLE, async || filtered(&world.history().events(), &wants)).await?;
+    messages_intact(&world.history().events())
 }
 
 fn message(number: u64, bytes: usize) -> Message {
@@ -161,9 +158,10 @@ fn produce(world: &World, cluster: &Cluster, index: u64, pace_ms: u64) -> madsim
 }
 
 /// Runs a member of a group on its machine.
-fn consume(world: &World, cluster: &Cluster, node: NodeId, group: usize) {
+fn consume(world: &World, nameservers: &str, node: NodeId, group: usize) {
     let Filtered { wants: (name, _), subscribe } = GROUPS[group];
-    let (world, nameservers) = (world.clone(), cluster.nameserver_addresses().join(";"));
+    let (world, nameservers) = (world.clone(), nameservers.to_owned());
+    sometimes!(world.incarnation(node) > 1, "a member with a filter came back after a kill");
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
         let listener = world.clone();

@@ -42,4 +42,8 @@ pub const MARKS: &[&str] = &[
     "a restart came right after a tool changed offsets",
     "a lock was refused just before its lease ended",
     "a held pull stayed held behind a message of another tag",
+    "a message was handed back for the last time",
+    "a member with a filter came back after a kill",
+    "a lock changed hands between machines",
+    "a replier came back after a kill",
 ];

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
+use super::bench::{crashes, CRASH_POINT};
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES};
@@ -14,22 +15,25 @@ use crate::history::Queue;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::library::client_producers::{key_of, produce_in_order};
-use crate::scenarios::library::client_support::{settle, Listening, Member as Participant, Owners};
+use crate::scenarios::library::client_support::{Listening, Member as Participant, Owners};
+use crate::scenarios::library::converge::converge;
 use crate::scenarios::replication::slaves::{bring_back, lose_master, promote_newest};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::begin_faults;
 use crate::workload::Workload;
 use crate::world::{NodeId, World};
 
 /// Owners that lose a queue and do not know it.
 pub const FENCED: Scenario = Scenario {
     name: "fenced_owners",
-    mark: "",
+    mark: "a former owner commits after the broker's crash",
     story:
         "owners of a queue stand still, lose their connection or their lock, while the broker dies and comes back; what \
             they commit once another one has the queue does not count",
     draft: |d| {
-        d.producers(1..=1, 200..=300, &[1]).set("flushConsumerOffsetInterval", 1_000);
+        d.producers(1..=1, 80..=100, &[1]).set("flushConsumerOffsetInterval", 1_000);
+ crashes(d, 5, 600);
     },
     play: |world, plan| fenced(world, plan).boxed_local(),
 };
@@ -37,7 +41,7 @@ pub const FENCED: Scenario = Scenario {
 /// Orderly consumers of a broker whose slave takes its place.
 pub const PROMOTED: Scenario = Scenario {
     name: "ordered_promotion",
-    mark: "",
+    mark: "a broker took another one's place",
     story:
         "SYNC_MASTER: members consume in order while the master dies, hangs or is cut off from all but its clients, a slave is \
             promoted and dies in its turn; no queue has two owners, no message is skipped, messages of one key keep their order",
@@ -55,7 +59,7 @@ const LOCK_LIMIT: Duration = Duration::from_secs(100);
 /// Offsets are saved every second, by one sync.
 const SAVED_WITHIN: Duration = Duration::from_secs(5);
 /// Messages of each producer.
-const COUNT: u64 = 80;
+const COUNT: u64 = 50;
 
 /// Two owners of one queue after the other, as clients of their own machines.
 struct Relay {
@@ -71,6 +75,7 @@ struct Relay {
 async fn fenced(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     Workload::start(&cluster, &plan).finished().await;
+    begin_faults(&world, &plan);
     let mut random = world.random("fenced");
     let address = format!("{}:10911", world.ip(cluster.brokers[0]));
     let broker_name = cluster.broker_name(0);
@@ -84,7 +89,7 @@ async fn fenced(world: World, plan: Arc<Plan>) -> Verdict {
         relay.end = owners[0].range(&relay.queue).await.map_or(0, |(_, end)| end);
         world.sleep(Duration::from_millis(100)).await;
     }
-    for _ in 0..relay.random.between(3, 8) {
+    for _ in 0..relay.random.between(3, 5) {
         let [old, new] = &mut owners;
         relay.own(old).await?;
         relay.lose(old).await;
@@ -134,14 +139,13 @@ impl Relay {
 
     /// The former owner wants the queue elsewhere, with the broker as it was or after a crash.
     async fn commit_late(&mut self, former: &mut Member) {
-        if self.random.chance(400) {
+        self.world.step(CRASH_POINT);
+        self.world.sleep(Duration::from_millis(1)).await;
+        if !self.world.is_serving(self.broker) {
             sometimes!("a former owner commits after the broker's crash");
-            match self.random.chance(500) {
-                true => self.world.kill(self.broker),
-                false => self.world.power_cut(self.broker),
+            while !self.world.is_serving(self.broker) {
+                self.world.sleep(Duration::from_millis(10)).await;
             }
-            self.world.restart(self.broker);
-            self.world.run_program(self.broker);
         } else if self.random.chance(300) {
             former.disconnect();
         }
@@ -169,7 +173,7 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let listening = Listening::Orderly(owners.clone());
     let join = |cluster: &Cluster, name: &str| Participant::start(&world, cluster, name, &listening);
     let mut members = vec![join(&cluster, "member-1"), join(&cluster, "member-2")];
-    let pace = Duration::from_millis(*random.pick(&[200, 1_000]));
+    let pace = Duration::from_millis(*random.pick(&[400, 1_600]));
     let sending: Vec<_> =
         (0..2).map(|index| produce_in_order(&world, &cluster, &format!("producer-{index}"), COUNT, pace)).collect();
     world.sleep(Duration::from_millis(random.between(20_000, 60_000))).await;
@@ -195,11 +199,14 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
         producer.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }
     owners.calm_down();
-    settle(&world, &cluster).await?;
+    // The messages that `converge` sends have no key.
+    let keyless = world.next_message();
+    world.network().heal();
+    converge(&cluster, members.len()).await?;
     for member in &mut members {
         member.stop(&world).await;
     }
-    keys_in_order(&world.history().events(), |message| Some(key_of(message)))?;
+    keys_in_order(&world.history().events(), |message| (message < keyless).then(|| key_of(message)))?;
     one_lock_holder(&world.history().timed())
 }
 

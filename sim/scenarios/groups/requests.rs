@@ -10,29 +10,33 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, TOPIC};
-use crate::faults;
+use crate::faults::{self, Fault, ProcessFault};
 use crate::plan::Plan;
+use crate::scenarios::library::client_groups::spread;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::world::{NodeId, World};
 
 /// Requests and replies.
 pub const REQUESTS: Scenario = Scenario {
     name: "requests",
-    mark: "",
+    mark: "a replier came back after a kill",
     story:
         "clients ask and a group replies while brokers and repliers die; each gets its own reply or an error in time",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=2).flush(&[SyncFlush, AsyncFlush]);
         d.faults(0..=3, &["kill", "kill", "crash_loop"]);
-        let mut random = d.random("when");
-        d.each_fault(|timed| timed.at_us = random.below(60_000_000));
+        d.fault(1..=2, "replier", |d| {
+            Fault::Process(ProcessFault::Kill { machine: "replier".to_owned(), down_us: d.random.below(3_000_000) })
+        });
+        spread(d, 15);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 const ASKERS: usize = 3;
-const REQUESTS_EACH: u64 = 60;
+const REQUESTS_EACH: u64 = 25;
 /// How long a request waits for its reply, and what the machine may add.
 const LIMIT: Duration = Duration::from_secs(5);
 const SLACK: Duration = Duration::from_millis(200);
@@ -49,18 +53,12 @@ struct Asked {
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let asked: Arc<Mutex<Asked>> = Arc::default();
-    let mut random = world.random("play");
     let replier = world.add_node("replier");
-    reply(&world, &cluster, replier, &asked);
+    let (nameservers, known) = (cluster.nameserver_addresses().join(";"), Arc::clone(&asked));
+    world.set_program(replier, move |world| reply(world, &nameservers, replier, &known));
+    world.run_program(replier);
     let askers: Vec<_> = (0..ASKERS).map(|index| ask(&world, &cluster, index, &asked)).collect();
     begin_faults(&world, &plan);
-    for _ in 0..random.below(3) {
-        world.sleep(Duration::from_millis(random.below(20_000))).await;
-        world.kill(replier);
-        world.sleep(Duration::from_millis(random.below(3_000))).await;
-        world.restart(replier);
-        reply(&world, &cluster, replier, &asked);
-    }
     for asker in askers {
         asker.await.map_err(|_| Violation::new("clients live", "an asker was killed"))?;
     }
@@ -111,8 +109,9 @@ fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>
 }
 
 /// A member that replies to each request with what it says.
-fn reply(world: &World, cluster: &Cluster, node: NodeId, asked: &Arc<Mutex<Asked>>) {
-    let (world, nameservers, asked) = (world.clone(), cluster.nameserver_addresses().join(";"), Arc::clone(asked));
+fn reply(world: &World, nameservers: &str, node: NodeId, asked: &Arc<Mutex<Asked>>) {
+    let (world, nameservers, asked) = (world.clone(), nameservers.to_owned(), Arc::clone(asked));
+    sometimes!(world.incarnation(node) > 1, "a replier came back after a kill");
     world.clone().spawn(node, async move {
         let client = Client::new(&world.env(node), &nameservers).expect("the addresses are fine");
         let producer = client.producer("repliers").start().expect("the only one");

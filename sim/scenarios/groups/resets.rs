@@ -7,6 +7,7 @@ use futures::FutureExt;
 use metaq::proto::remoting::requests::ResetOffset;
 use metaq::proto::remoting::{request, Command};
 
+use super::bench::{crashes, CRASH_POINT};
 use crate::checkers::Violation;
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES, TOPIC};
@@ -15,18 +16,20 @@ use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::begin_faults;
 use crate::workload::Workload;
 use crate::world::{NodeId, World};
 
 /// Late commits race a reset.
 pub const LATE: Scenario = Scenario {
     name: "late_commits",
-    mark: "",
+    mark: "a broker died between a reset and its taking up",
     story:
         "a tool resets a group while its old member goes on committing, over old and new connections, through crashes of \
             the broker; the group stays where it was reset to, and goes on from there",
     draft: |d| {
-        d.producers(1..=1, 200..=300, &[1]).set("flushConsumerOffsetInterval", 1_000);
+        d.producers(1..=1, 80..=100, &[1]).set("flushConsumerOffsetInterval", 1_000);
+ crashes(d, 12, 500);
     },
     play: |world, plan| late(world, plan).boxed_local(),
 };
@@ -46,6 +49,7 @@ struct Race {
 async fn late(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     Workload::start(&cluster, &plan).finished().await;
+    begin_faults(&world, &plan);
     let mut random = world.random("late commits");
     let address = format!("{}:10911", world.ip(cluster.brokers[0]));
     let broker_name = cluster.broker_name(0);
@@ -60,7 +64,7 @@ async fn late(world: World, plan: Arc<Plan>) -> Verdict {
         race.end = members[0].range(&race.queue).await.map_or(0, |(_, end)| end);
         world.sleep(Duration::from_millis(100)).await;
     }
-    for _ in 0..race.random.between(3, 8) {
+    for _ in 0..race.random.between(2, 3) {
         let [old, new] = &mut members;
         race.consume(old).await;
         let target = race.random.below(race.end - 1);
@@ -79,7 +83,7 @@ async fn late(world: World, plan: Arc<Plan>) -> Verdict {
             race.expect(new, target + 1, "after a member went there").await?;
         }
         // The reset is over, and whoever pulls has the queue.
-        world.sleep(Duration::from_secs(125)).await;
+        world.sleep(Duration::from_secs(65)).await;
         members.swap(0, 1);
     }
     Ok(())
@@ -110,14 +114,11 @@ impl Race {
     }
 
     async fn trouble(&mut self) {
-        if self.random.chance(500) {
-            sometimes!("a broker died between a reset and its taking up");
-            match self.random.chance(500) {
-                true => self.world.kill(self.broker),
-                false => self.world.power_cut(self.broker),
-            }
-            self.world.restart(self.broker);
-            self.world.run_program(self.broker);
+        self.world.step(CRASH_POINT);
+        self.world.sleep(Duration::from_millis(1)).await;
+        sometimes!(!self.world.is_serving(self.broker), "a broker died between a reset and its taking up");
+        while !self.world.is_serving(self.broker) {
+            self.world.sleep(Duration::from_millis(10)).await;
         }
         self.world.sleep(Duration::from_millis(self.random.below(3_000))).await;
     }

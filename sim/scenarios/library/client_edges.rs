@@ -1,10 +1,10 @@
-//! Single stories of the client library: a lock that is lost in the middle of a call, routes that a NameServer forgets, and
-//! a broker whose answers come late.
+//! Single stories of the client library: a lock that is lost in the middle of a call, and routes that a NameServer forgets.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures::future::join;
 use futures::FutureExt;
 use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
@@ -12,19 +12,22 @@ use metaq::proto::body::{to_vec, LockBatchRequestBody};
 use metaq::proto::remoting::{request, Command};
 
 use super::client_producers::produce;
-use super::client_support::{commits_are_consumed, settle, Listening, Member};
+use super::client_support::{Listening, Member};
+use super::converge::converge;
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{Cluster, GROUP, TOPIC};
-use crate::net::LinkState;
+use crate::draft::Draft;
+use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
+use crate::stage::weather;
 use crate::world::World;
 
 /// A lock that is lost.
 pub const LOCK_LOST: Scenario = Scenario {
     name: "client_lock_lost",
-    mark: "",
+    mark: "a client lost the lock of a queue",
     story: "another takes the lock while a call runs: the call is dropped, is not committed, and comes again",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=1).flush(&[FlushDiskType::SyncFlush]);
@@ -35,23 +38,12 @@ pub const LOCK_LOST: Scenario = Scenario {
 /// Routes that are not true.
 pub const STALE_ROUTES: Scenario = Scenario {
     name: "client_stale_routes",
-    mark: "",
+    mark: "a silent broker expired",
     story: "a NameServer forgets living brokers; clients ask the other one, and neither sends nor deliveries end",
     draft: |d| {
-        d.nameservers(2..=2).brokers(2..=2).flush(&[FlushDiskType::SyncFlush]);
+        deaf_nameserver(d.nameservers(2..=2).brokers(2..=2));
     },
     play: |world, plan| stale_routes(world, plan).boxed_local(),
-};
-
-/// Answers that come late.
-pub const LATE_ANSWERS: Scenario = Scenario {
-    name: "client_late_answers",
-    mark: "",
-    story: "pulls, commits and locks are held up for seconds and minutes on their way, and then all come at once",
-    draft: |d| {
-        d.nameservers(1..=1).brokers(2..=2).flush(&[FlushDiskType::SyncFlush]);
-    },
-    play: |world, plan| late_answers(world, plan).boxed_local(),
 };
 
 async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
@@ -133,69 +125,40 @@ async fn lock(remote: &mut Remote, code: i32, client: &str, queue: &MessageQueue
     answer.map(drop).map_err(|error| Violation::new("a broker without faults answers", error.to_string()))
 }
 
-async fn stale_routes(world: World, plan: Arc<Plan>) -> Verdict {
-    let cluster = Cluster::start(&world, &plan).await;
-    let mut plan = world.random("plan");
-    let listening = Listening::Concurrently(0);
-    let mut members = vec![Member::start(&world, &cluster, "member-0", &listening)];
-    let sending = produce(&world, &cluster, "producer", 400, Duration::from_secs(2));
-    world.sleep(Duration::from_secs(plan.between(1, 40))).await;
-    // One NameServer hears no broker any more, and forgets them all after two minutes; clients still reach it.
-    let deaf = plan.below(2) as usize;
-    for broker in &cluster.brokers {
-        world.network().cut(cluster.nameservers[deaf], *broker);
+/// One NameServer hears no broker any more, and forgets them all after two minutes; clients still reach it.
+fn deaf_nameserver(d: &mut Draft) {
+    let mut random = d.random("deaf");
+    let (deaf, for_us) = (random.below(2), random.between(170, 200) * 1_000_000);
+    for broker in ["broker-0", "broker-1"] {
+        d.push(5_000_000, None, Fault::Net(NetFault::Cut { a: format!("ns-{deaf}"), b: broker.to_owned(), for_us }));
     }
-    world.sleep(Duration::from_secs(plan.between(100, 160))).await;
-    members.push(Member::start(&world, &cluster, "member-1", &listening));
-    world.sleep(Duration::from_secs(plan.between(1, 60))).await;
-    if plan.chance(500) {
+    if random.chance(500) {
         // The other one goes too, for a while: what clients know already has to do.
-        let other = cluster.nameservers[1 - deaf];
-        world.kill(other);
-        world.sleep(Duration::from_secs(plan.between(1, 20))).await;
-        world.restart(other);
-        world.run_program(other);
+        let (machine, down_us) = (format!("ns-{}", 1 - deaf), random.between(1, 20) * 1_000_000);
+        d.push(random.between(130, 170) * 1_000_000, None, Fault::Process(ProcessFault::Kill { machine, down_us }));
     }
-    world.sleep(Duration::from_secs(plan.between(1, 60))).await;
-    world.network().heal();
-    let stored = sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
-    if stored < 380 {
-        return Err(Violation::new("living brokers are found", format!("only {stored} of 400 were stored")));
-    }
-    settle(&world, &cluster).await?;
-    for member in &mut members {
-        member.stop(&world).await;
-    }
-    Ok(())
 }
 
-async fn late_answers(world: World, plan: Arc<Plan>) -> Verdict {
+async fn stale_routes(world: World, plan: Arc<Plan>) -> Verdict {
+    const COUNT: u64 = 100;
     let cluster = Cluster::start(&world, &plan).await;
-    let mut plan = world.random("plan");
     let listening = Listening::Concurrently(0);
-    let mut members: Vec<_> =
-        (0..3).map(|index| Member::start(&world, &cluster, &format!("member-{index}"), &listening)).collect();
-    let auditor = world.add_node("auditor");
-    let (env, addresses) = (world.env(auditor), cluster.nameserver_addresses().join(";"));
-    let admin = world.spawn(auditor, async move { Client::new(&env, &addresses).expect("the addresses are fine") });
-    let admin = admin.await.map_err(|_| Violation::new("clients live", "the auditor was killed"))?;
-    let sending = produce(&world, &cluster, "producer", 250, Duration::from_secs(1));
-    for _ in 0..plan.between(4, 8) {
-        world.sleep(Duration::from_millis(plan.below(8_000))).await;
-        let member = members[plan.below(3) as usize].node;
-        let broker = cluster.brokers[plan.below(2) as usize];
-        let (from, to) = if plan.chance(500) { (member, broker) } else { (broker, member) };
-        world.network().set_link(from, to, LinkState::Clogged);
-        let seconds = *plan.pick(&[1, 4, 14, 35, 70]);
-        world.sleep(Duration::from_secs(seconds)).await;
-        world.network().heal();
-        world.sleep(Duration::from_millis(plan.below(2_000))).await;
-        commits_are_consumed(&world, &cluster, &admin, false).await?;
+    let first = Member::start(&world, &cluster, "member-0", &listening);
+    let sending = produce(&world, &cluster, "producer", COUNT, Duration::from_secs(4));
+    let joining = async {
+        world.sleep(Duration::from_secs(world.random("plan").between(100, 160))).await;
+        Member::start(&world, &cluster, "member-1", &listening)
+    };
+    let (healed, second) = join(weather(&cluster, &plan), joining).await;
+    healed?;
+    let stored = sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
+    // A send may fail only while no NameServer has the route.
+    let may_fail = if plan.faults.iter().any(|timed| timed.fault.kind().name == "kill") { 15 } else { 0 };
+    if stored + may_fail < COUNT {
+        return Err(Violation::new("living brokers are found", format!("only {stored} of {COUNT} were stored")));
     }
-    sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
-    settle(&world, &cluster).await?;
-    commits_are_consumed(&world, &cluster, &admin, false).await?;
-    for member in &mut members {
+    converge(&cluster, 2).await?;
+    for mut member in [first, second] {
         member.stop(&world).await;
     }
     Ok(())

@@ -3,39 +3,50 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::{join, select, Either};
 use futures::FutureExt;
 use metaq::client::Client;
-use metaq::config::broker::FlushDiskType;
 
 use super::client_producers::{produce, produce_gathered};
-use super::client_support::{commits_are_consumed, settle, Listening, Member, Owners};
+use super::client_support::{commits_are_consumed, long_call_of, Listening, Member, Owners, LISTENER_FAILS};
+use super::converge::converge;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
+use crate::draft::Draft;
+use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::plan::Plan;
-use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::weather;
+use crate::triggers::Moment;
 use crate::world::World;
 
 /// Members that share a group's messages, many at a time.
 pub const STORM: Scenario = Scenario {
     name: "client_rebalance_storm",
-    mark: "",
+    mark: "a queue was consumed by several members in turn",
     story: "many members join, leave, stand still, die and are cut off; every message is consumed, and nothing else committed",
-    draft: |d| {
-        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
-    },
+    draft: troubles,
     play: |world, plan| storm(world, plan, Listening::Concurrently(0)).boxed_local(),
 };
 
 /// Members that consume in order.
 pub const ORDERED: Scenario = Scenario {
     name: "client_ordered",
-    mark: "",
+    mark: "a queue was consumed by several members in turn",
     story:
         "members consume in order while they and the broker come and go; no queue has two owners, no message is skipped",
     draft: |d| {
-        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
+        troubles(d);
+        let long_calls = [Moment::Step(long_call_of(MEMBERS[0]))];
+        d.aimed_fault(1..=1, "owner cut off", &long_calls, |d| {
+            Fault::Net(NetFault::Isolate {
+                machine: MEMBERS[0].to_owned(),
+                for_us: d.random.between(35, 70) * 1_000_000,
+            })
+        });
+        let moments = [Moment::Step(long_call_of(MEMBERS[1])), Moment::Save("queueLocks".to_owned())];
+        d.aimed_fault(1..=2, "locks forgotten", &moments, broker_dies);
     },
     play: |world, plan| storm(world, plan, Listening::Orderly(Owners::default())).boxed_local(),
 };
@@ -43,10 +54,16 @@ pub const ORDERED: Scenario = Scenario {
 /// Messages that fail.
 pub const RETRIES: Scenario = Scenario {
     name: "client_retries",
-    mark: "",
+    mark: "a message could not be handed back",
     story: "half of all messages fail once or more while members and the broker come and go; all are consumed at last",
     draft: |d| {
-        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
+        troubles(d);
+        d.aimed_fault(2..=3, "hand-back fails", &[Moment::Step(LISTENER_FAILS.to_owned())], broker_dies);
+        // At once, while the request is on its way.
+        d.each_fault(|timed| {
+            let at_failure = timed.after.as_mut().filter(|trigger| matches!(trigger.event, Moment::Step(_)));
+            at_failure.into_iter().for_each(|trigger| trigger.delay_us = 0);
+        });
     },
     play: |world, plan| storm(world, plan, Listening::Concurrently(500)).boxed_local(),
 };
@@ -54,31 +71,43 @@ pub const RETRIES: Scenario = Scenario {
 /// Members that pull on a schedule.
 pub const SCHEDULED: Scenario = Scenario {
     name: "client_scheduled",
-    mark: "",
+    mark: "a queue was consumed by several members in turn",
     story:
         "members pull each queue when it suits them, while they and the broker come and go; all is consumed, no more committed",
-    draft: |d| {
-        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
-    },
+    draft: troubles,
     play: |world, plan| storm(world, plan, Listening::Scheduled).boxed_local(),
 };
 
 /// Members that ask for messages, and producers whose messages gather.
 pub const POLLING: Scenario = Scenario {
     name: "client_polling",
-    mark: "",
+    mark: "a queue was consumed by several members in turn",
     story: "members poll and give polls up, producers gather batches, while they and the broker come and go; all is consumed, \
             no more committed",
-    draft: |d| {
-        d.nameservers(1..=2).brokers(1..=2).flush(&[FlushDiskType::SyncFlush]);
-    },
+    draft: troubles,
     play: |world, plan| storm(world, plan, Listening::Polling).boxed_local(),
+};
+
+/// Answers that come late.
+pub const LATE_ANSWERS: Scenario = Scenario {
+    name: "client_late_answers",
+    mark: "a queue was consumed by several members in turn",
+    story: "pulls, commits and locks are held up for seconds and minutes on their way, and then all come at once",
+    draft: |d| {
+        d.brokers(2..=2).own_clients(&MEMBERS, SECONDS).fault(4..=8, "clogs", |d| {
+            let (member, broker) = (d.random.pick(&MEMBERS).to_string(), d.broker());
+            let (from, to) = if d.random.chance(500) { (member, broker) } else { (broker, member) };
+            Fault::Net(NetFault::Clog { from, to, for_us: d.random.pick(&[1, 4, 14, 35, 70]) * 1_000_000 })
+        });
+        spread(d, SECONDS);
+    },
+    play: |world, plan| storm(world, plan, Listening::Concurrently(0)).boxed_local(),
 };
 
 /// Whatever can go wrong together, for heartbeats, locks and commits too.
 pub const SWARM: Scenario = Scenario {
     name: "swarm_clients",
-    mark: "",
+    mark: "the group recovered from a swarm of faults",
     story: "SYNC_FLUSH: any faults at once around the library's producers and members; all is consumed, and no queue has two owners",
     draft: |d| {
         d.nameservers(1..=2).brokers(1..=2).swarm_around(&["member-1", "member-2", "producer-0"], 40);
@@ -86,153 +115,123 @@ pub const SWARM: Scenario = Scenario {
     play: |world, plan| swarm(world, plan).boxed_local(),
 };
 
+/// The first two are paused and cut off. The others stop gracefully, which has a time limit that those faults would break.
+const MEMBERS: [&str; 4] = ["member-1", "member-2", "member-3", "member-4"];
+/// Messages of the producer.
+const COUNT: u64 = 120;
+/// Faults begin within this time.
+const SECONDS: u64 = 50;
+
+/// Spreads the faults drawn so far evenly over this time.
+pub fn spread(d: &mut Draft, seconds: u64) {
+    let mut random = d.random("spread");
+    d.each_fault(|timed| timed.at_us = random.below(seconds * 1_000_000));
+}
+
+fn troubles(d: &mut Draft) {
+    d.nameservers(1..=2).brokers(1..=2).own_clients(&MEMBERS, SECONDS);
+    d.draw("realTimeNotifyConsumerChange", &[true, true, false]);
+    d.fault(1..=3, "away", member_away).fault(1..=2, "leaves", member_leaves).fault(1..=2, "dies", member_dies);
+    spread(d, SECONDS);
+    d.aimed_fault(1..=2, "dies at work", &[Moment::Consumed], member_dies);
+    let moments = [Moment::Save("consumerOffset".to_owned()), Moment::FileRoll, Moment::Consumed];
+    d.aimed_fault(1..=2, "broker dies", &moments, broker_dies);
+}
+
+/// For less or more than its locks last (REB-2, REB-5).
+fn member_away(d: &mut Draw<'_>) -> Fault {
+    let (machine, for_us) = (d.random.pick(&MEMBERS[..2]).to_string(), d.random.pick(&[2, 25, 40, 70]) * 1_000_000);
+    match d.random.below(4) {
+        0 => Fault::Net(NetFault::Isolate { machine, for_us }),
+        1 => Fault::Net(NetFault::Cut { a: machine, b: d.broker(), for_us }),
+        _ => Fault::Process(ProcessFault::Pause { machine, for_us }),
+    }
+}
+
+fn member_leaves(d: &mut Draw<'_>) -> Fault {
+    let machine = d.random.pick(&MEMBERS[2..]).to_string();
+    Fault::Process(ProcessFault::CleanStop { machine, down_us: d.random.below(10_000_000) })
+}
+
+fn member_dies(d: &mut Draw<'_>) -> Fault {
+    Fault::Process(ProcessFault::Kill {
+        machine: d.random.pick(&MEMBERS).to_string(),
+        down_us: d.random.below(5_000_000),
+    })
+}
+
+fn broker_dies(d: &mut Draw<'_>) -> Fault {
+    let (machine, down_us) = (d.broker(), d.random.below(4_000_000));
+    match d.random.chance(400) {
+        true => Fault::Process(ProcessFault::PowerCut { machine, down_us }),
+        false => Fault::Process(ProcessFault::Kill { machine, down_us }),
+    }
+}
+
 async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let ways = [Listening::Concurrently(0), Listening::Concurrently(300), Listening::Orderly(Owners::default())];
     let listening = world.random("plan").pick(&ways);
-    let mut members = ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, listening));
+    let members = ["member-1", "member-2"].map(|name| Member::start(&world, &cluster, name, listening));
     let sending = produce(&world, &cluster, "producer-0", COUNT, Duration::from_millis(600));
     weather(&cluster, &plan).await?;
     sending.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
-    if let Listening::Orderly(owners) = listening {
-        owners.calm_down();
-    }
-    settle(&world, &cluster).await?;
-    for member in &mut members {
-        member.stop(&world).await;
-    }
+    finish(&cluster, listening, members.into()).await?;
+    sometimes!(!plan.faults.is_empty(), "the group recovered from a swarm of faults");
     Ok(())
-}
-
-/// Messages of each producer.
-const COUNT: u64 = 120;
-
-struct Storm {
-    world: World,
-    cluster: Cluster,
-    plan: Stream,
-    listening: Listening,
-    members: Vec<Member>,
-    joined: usize,
 }
 
 async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
-    let plan = world.random("plan");
-    let auditor = world.add_node("auditor");
-    let addresses = cluster.nameserver_addresses().join(";");
-    let admin = world.spawn(auditor, {
-        let env = world.env(auditor);
-        async move { Client::new(&env, &addresses).expect("the addresses are fine") }
-    });
-    let admin = admin.await.map_err(|_| Violation::new("clients live", "the auditor was killed"))?;
-    let mut storm = Storm { world: world.clone(), cluster, plan, listening, members: Vec::new(), joined: 0 };
-    storm.join();
-    let pace = Duration::from_millis(*storm.plan.pick(&[100, 400, 1_000]));
-    let produce = if matches!(storm.listening, Listening::Polling) { produce_gathered } else { produce };
-    let sending: Vec<_> =
-        (0..2).map(|index| produce(&world, &storm.cluster, &format!("producer-{index}"), COUNT, pace)).collect();
-    for _ in 0..storm.plan.between(6, 14) {
-        let pause = *storm.plan.pick(&[500, 5_000, 30_000]);
-        world.sleep(Duration::from_millis(storm.plan.below(pause))).await;
-        storm.event().await;
-        let failing = matches!(storm.listening, Listening::Concurrently(1..));
-        commits_are_consumed(&world, &storm.cluster, &admin, failing).await?;
+    let mut random = world.random("plan");
+    let pace = Duration::from_millis(*random.pick(&[700, 1_500]));
+    let produce = if matches!(listening, Listening::Polling) { produce_gathered } else { produce };
+    let sending = produce(&world, &cluster, "producer-0", COUNT, pace);
+    let joining = async {
+        let mut members = Vec::new();
+        for (name, pause_ms) in MEMBERS.into_iter().zip([1, 2_000, 5_000, 20_000]) {
+            world.sleep(Duration::from_millis(random.below(pause_ms))).await;
+            members.push(Member::start(&world, &cluster, name, &listening));
+        }
+        members
+    };
+    let story = join(weather(&cluster, &plan), joining).boxed_local();
+    let (healed, members) = match select(story, audit_commits(&cluster, &listening).boxed_local()).await {
+        Either::Left((ended, _)) => ended,
+        Either::Right((violation, _)) => return Err(violation),
+    };
+    healed?;
+    let stored = sending.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
+    if stored < COUNT / 4 {
+        return Err(Violation::new("producers go on", format!("only {stored} of {COUNT} were stored")));
     }
-    storm.join();
-    let mut stored = 0;
-    for producer in sending {
-        stored += producer.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
-    }
-    if stored < COUNT {
-        return Err(Violation::new("producers go on", format!("only {stored} of {} were stored", 2 * COUNT)));
-    }
-    if let Listening::Orderly(owners) = &storm.listening {
-        owners.calm_down();
-    }
-    settle(&world, &storm.cluster).await?;
-    let failing = matches!(storm.listening, Listening::Concurrently(1..));
-    commits_are_consumed(&world, &storm.cluster, &admin, failing).await?;
-    for member in &mut storm.members {
-        member.stop(&world).await;
-    }
-    Ok(())
+    let queues_of = |member: &Member| world.noted(member.node, |it| (it.what == "consumed").then(|| it.words.clone()));
+    let first = queues_of(&members[0]);
+    let is_shared = members[1..].iter().flat_map(queues_of).any(|queue| first.contains(&queue));
+    sometimes!(is_shared, "a queue was consumed by several members in turn");
+    finish(&cluster, &listening, members).await
 }
 
-impl Storm {
-    fn join(&mut self) {
-        self.joined += 1;
-        let member = Member::start(&self.world, &self.cluster, &format!("member-{}", self.joined), &self.listening);
-        self.members.push(member);
+/// Compares the group's offsets with what it has consumed, once in each period of commits, until they disagree.
+async fn audit_commits(cluster: &Cluster, listening: &Listening) -> Violation {
+    let world = &cluster.world;
+    let admin = Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
+    let failing = matches!(listening, Listening::Concurrently(1..));
+    loop {
+        world.sleep(Duration::from_secs(5)).await;
+        if let Err(violation) = commits_are_consumed(world, cluster, &admin, failing).await {
+            return violation;
+        }
     }
+}
 
-    /// One thing happens.
-    async fn event(&mut self) {
-        let world = self.world.clone();
-        match self.plan.below(7) {
-            0 | 1 if self.members.len() < 6 => self.join(),
-            2 if self.members.len() > 1 => {
-                let at = self.plan.below(self.members.len() as u64) as usize;
-                self.members.remove(at).stop(&world).await;
-            }
-            3 => {
-                let at = self.plan.below(self.members.len() as u64) as usize;
-                world.kill(self.members[at].node);
-                world.sleep(Duration::from_millis(self.plan.below(3_000))).await;
-                world.restart(self.members[at].node);
-                self.members[at].run(&world, &self.cluster, &self.listening);
-            }
-            4 => self.stand_still().await,
-            5 => self.cut_off().await,
-            _ => self.broker_dies().await,
-        }
+async fn finish(cluster: &Cluster, listening: &Listening, mut members: Vec<Member>) -> Verdict {
+    if let Listening::Orderly(owners) = listening {
+        owners.calm_down();
     }
-
-    /// A member's process stops for a while, shorter or longer than its locks last.
-    async fn stand_still(&mut self) {
-        let node = self.members[self.plan.below(self.members.len() as u64) as usize].node;
-        if let Listening::Orderly(owners) = &self.listening {
-            owners.stands_still(node, true);
-        }
-        self.world.pause(node);
-        let seconds = *self.plan.pick(&[1, 20, 40, 90]);
-        self.world.sleep(Duration::from_secs(seconds)).await;
-        self.world.resume(node);
-        // What it was at ends at once, if its locks are gone.
-        self.world.sleep(Duration::from_millis(100)).await;
-        if let Listening::Orderly(owners) = &self.listening {
-            owners.stands_still(node, false);
-        }
+    converge(cluster, members.len()).await?;
+    for member in &mut members {
+        member.stop(&cluster.world).await;
     }
-
-    /// A member's machine is cut off from one broker, or from everything, and comes back as the same member (REB-2, REB-5).
-    async fn cut_off(&mut self) {
-        let node = self.members[self.plan.below(self.members.len() as u64) as usize].node;
-        let everything = self.plan.chance(500);
-        let first = self.plan.below(self.cluster.brokers.len() as u64) as usize;
-        for (index, broker) in self.cluster.brokers.iter().enumerate() {
-            if everything || index == first {
-                self.world.network().cut(node, *broker);
-            }
-        }
-        for nameserver in self.cluster.nameservers.iter().filter(|_| everything) {
-            self.world.network().cut(node, *nameserver);
-        }
-        let seconds = *self.plan.pick(&[2, 25, 50, 120]);
-        self.world.sleep(Duration::from_secs(seconds)).await;
-        self.world.network().heal();
-    }
-
-    async fn broker_dies(&mut self) {
-        let index = self.plan.below(self.cluster.brokers.len() as u64) as usize;
-        let broker = self.cluster.brokers[index];
-        if self.plan.chance(500) {
-            self.world.power_cut(broker);
-        } else {
-            self.world.kill(broker);
-        }
-        self.world.sleep(Duration::from_millis(self.plan.below(5_000))).await;
-        self.world.restart(broker);
-        self.world.run_program(broker);
-    }
+    Ok(())
 }

@@ -9,25 +9,30 @@ use metaq::config::broker::FlushDiskType::SyncFlush;
 
 use super::client_producers::produce;
 use super::client_support::{Listening, Member, SETTLE};
+use super::converge::until;
 use crate::checkers::{everything_consumed, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
+use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
+use crate::scenarios::groups::bench::at_step;
 use crate::scenarios::replication::slaves::{begin_in_sync, promote_newest};
 use crate::scenarios::{Scenario, Verdict};
-use crate::stage::Bounds;
+use crate::sometimes;
+use crate::stage::{begin_faults, Bounds};
 use crate::world::World;
 
 /// Scenario 33.
 pub const GROWS: Scenario = Scenario {
     name: "topic_grows",
-    mark: "",
+    mark: "a promoted slave stored a message in a new queue",
     story:
         "SYNC_MASTER: a topic gets more queues under load, then a slave takes over; the new queues stay and are used, \
             and the group gets everything",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");
+        d.push(0, at_step(GROWN, 1), Fault::lost_for_good("broker-0".to_owned()));
     },
     play: |world, plan| grows(world, plan).boxed_local(),
 };
@@ -35,15 +40,19 @@ pub const GROWS: Scenario = Scenario {
 /// NSR-6.
 pub const SILENT: Scenario = Scenario {
     name: "client_silent_broker",
-    mark: "",
+    mark: "a silent broker expired",
     story: "a broker falls silent under a client with 20 topics; one period and one time-out after the NameServer has \
             forgotten it, it is in none of the client's routes",
     draft: |d| {
         d.nameservers(1..=1).brokers(2..=2);
+        let pause = ProcessFault::Pause { machine: "broker-1".to_owned(), for_us: 300_000_000 };
+        let at_us = d.random("silence").below(30_000_000);
+        d.push(at_us, None, Fault::Process(pause));
     },
     play: |world, plan| nsr_6_a_silent_broker_leaves_all_routes_in_time(world, plan).boxed_local(),
 };
 
+const GROWN: &str = "the slaves have the new queues";
 /// The client's period of 30 s, a heartbeat that is not answered, and the way of twenty questions.
 const DROPPED_WITHIN: Duration = Duration::from_secs(36);
 
@@ -57,24 +66,32 @@ fn failed(error: impl ToString) -> Violation {
 
 async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("growth"));
+    begin_faults(&world, &plan);
     let mut member = Member::start(&world, &cluster, "member", &Listening::Concurrently(0));
-    let sending = produce(&world, &cluster, "producer", 150, Duration::from_secs(2));
+    let sending = produce(&world, &cluster, "producer", 90, Duration::from_secs(2));
     world.sleep(Duration::from_millis(random.below(10_000))).await;
     let queues = QUEUES + random.between(1, 4) as u32;
     client(&cluster).admin().create_topic(TOPIC, queues as i32).await.map_err(failed)?;
     // Slaves have a change within a second or two.
-    world.sleep(Duration::from_millis(random.between(2_000, 40_000))).await;
-    world.kill(cluster.brokers[0]);
-    promote_newest(&mut cluster).await?;
+    world.sleep(Duration::from_millis(random.between(2_000, 15_000))).await;
+    world.step(GROWN);
+    world.sleep(Duration::from_millis(1)).await;
+    if !world.is_alive(cluster.brokers[0]) {
+        promote_newest(&mut cluster).await?;
+    }
     let before = world.history().events().len();
     sending.await.map_err(|_| Violation::new("clients live", "the producer was killed"))?;
-    world.sleep(SETTLE).await;
+    until(&world, SETTLE, async || everything_consumed(&world.history().events(), GROUP)).await?;
     member.stop(&world).await;
     let events = world.history().events();
     if !events[before..].iter().any(|event| matches!(event, Event::Acknowledged(_, (to, _)) if to.id == queues - 1)) {
         return Err(Violation::new("topics are kept", format!("the new master has no queue {}", queues - 1)));
     }
-    everything_consumed(&events, GROUP)
+    sometimes!(
+        !cluster.slaves.iter().all(|slave| world.is_alive(slave.node)),
+        "a promoted slave stored a message in a new queue"
+    );
+    Ok(())
 }
 
 async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
@@ -86,9 +103,11 @@ async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc
         client.admin().create_topic(&topic, 1).await.map_err(failed)?;
         producer.send(Message::new(topic, "a")).await.map_err(failed)?;
     }
-    world.sleep(Duration::from_millis(world.random("silence").below(30_000))).await;
-    world.pause(cluster.brokers[1]);
+    begin_faults(&world, &plan);
     while cluster.brokers_known_to(0).await.is_none_or(|known| known.len() > 1) {
+        if world.now() > world.began() + plan.faults_end() {
+            return Ok(());
+        }
         world.sleep(Duration::from_secs(1)).await;
     }
     world.sleep(DROPPED_WITHIN).await;

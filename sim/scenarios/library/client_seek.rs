@@ -12,17 +12,19 @@ use metaq::config::broker::FlushDiskType;
 
 use super::client_producers::produce;
 use super::client_support::SETTLE;
+use super::converge::until;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::world::{NodeId, World};
 
 /// Members that seek.
 pub const SEEK: Scenario = Scenario {
     name: "client_seek",
-    mark: "",
+    mark: "a member went on at another offset",
     story: "members go on elsewhere in their queues while calls run and others join and leave: the group goes on from there, \
             and nothing that ends late moves it",
     draft: |d| {
@@ -32,7 +34,7 @@ pub const SEEK: Scenario = Scenario {
 };
 
 /// Messages sent meanwhile.
-const COUNT: u64 = 150;
+const COUNT: u64 = 90;
 /// What a group's place has to be after a seek.
 const MOVED: &str = "a group is where it was told to be";
 /// A member has committed again after this long.
@@ -128,8 +130,7 @@ async fn seek(world: World, plan: Arc<Plan>) -> Verdict {
     if sent.as_ref().ok() != Some(&COUNT) {
         return Err(Violation::new("producers go on", format!("{sent:?} of {COUNT} were stored")));
     }
-    seeking.world.sleep(SETTLE).await;
-    seeking.all_came().await?;
+    until(&seeking.world, SETTLE, async || seeking.all_came().await).await?;
     while !seeking.members.is_empty() {
         seeking.leave().await;
     }
@@ -187,6 +188,7 @@ impl Seeking {
             Err(Error::Invalid(_)) => return Ok(()),
             other => other.map_err(failed)?,
         }
+        sometimes!("a member went on at another offset");
         let moved = self.world.now();
         self.told.insert(queue.clone(), (to, asked));
         let until = moved + Duration::from_millis(self.plan.below(15_000));

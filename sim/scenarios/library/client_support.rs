@@ -1,6 +1,6 @@
 //! Members of groups that run the client library, each on a machine of its own.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -26,6 +26,15 @@ const GRACE: Duration = Duration::from_secs(5);
 /// How long it takes until a group has all its queues again: a lock of a dead member lasts a minute, connections that died
 /// unseen half a minute, and shares are computed every 20 s.
 pub const SETTLE: Duration = Duration::from_secs(180);
+
+const STOP_LIMIT: Duration = Duration::from_secs(60);
+/// The step at which a concurrent listener is about to hand its message back.
+pub const LISTENER_FAILS: &str = "a listener fails";
+
+/// The step at which an orderly listener of this member begins a call that may outlive its lock.
+pub fn long_call_of(member: &str) -> String {
+    format!("{member} begins a long call")
+}
 
 /// How a message reads in the history.
 pub fn number_of(message: &Received) -> Result<u64, Violation> {
@@ -65,65 +74,72 @@ enum Running {
     Polling(PullConsumer),
 }
 
-/// A member on its machine, and the way to ask it to stop.
+/// A member on its machine. The machine's program is the member, so the plan's process faults work on it.
 pub struct Member {
     pub node: NodeId,
-    stop: Option<oneshot::Sender<()>>,
-    stopped: Option<oneshot::Receiver<()>>,
 }
 
 impl Member {
     /// A machine of its own, and a member on it.
     pub fn start(world: &World, cluster: &Cluster, name: &str, listening: &Listening) -> Member {
-        let node = world.add_node(name);
-        let mut member = Member { node, stop: None, stopped: None };
+        let mut member = Member { node: world.add_node(name) };
         member.run(world, cluster, listening);
         member
     }
 
-    /// Starts the member's process again after it was killed or stopped.
+    /// Makes the member the program of its machine, and starts it.
     pub fn run(&mut self, world: &World, cluster: &Cluster, listening: &Listening) {
-        let (stop, asked_to_stop) = oneshot::channel();
-        let (done, stopped) = oneshot::channel();
-        (self.stop, self.stopped) = (Some(stop), Some(stopped));
-        let (world, node, nameservers) = (world.clone(), self.node, cluster.nameserver_addresses().join(";"));
-        let (env, listening) = (world.env(node), listening.clone());
-        world.clone().spawn(node, async move {
-            let client = Client::new(&env, &nameservers).expect("the addresses are fine");
-            let seed = env.rng.next_u64();
-            let random = Arc::new(Mutex::new(Stream::new(seed, "listener")));
-            let mut patience = Stream::new(seed, "patience");
-            if patience.chance(300) {
-                // Given up while it starts, or dropped while it runs: another one takes its place under the same id.
-                let longest = *patience.pick(&[10, 1_000, 20_000]);
-                let first = async {
-                    let _running = start(&world, node, &client, Arc::clone(&random), listening.clone()).await;
-                    pending::<()>().await;
-                };
-                select(first.boxed(), world.sleep(Duration::from_millis(patience.below(longest))).boxed()).await;
-            }
-            match start(&world, node, &client, random, listening).await {
-                // The scenario's end counts as being asked to stop.
-                Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
-                Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
-                Ok(Running::Polling(consumer)) => poll(&world, node, consumer, patience, asked_to_stop).await,
-                Err(error) => world.violated(Violation::new("a member starts", error.to_string())),
-            }
-            client.close().await;
-            let _ = done.send(());
+        let (node, nameservers, listening) = (self.node, cluster.nameserver_addresses().join(";"), listening.clone());
+        world.set_program(node, move |world| {
+            let (stop, asked_to_stop) = oneshot::channel();
+            world.can_be_stopped(node, stop);
+            world.spawn(node, run(world.clone(), node, nameservers.clone(), listening.clone(), asked_to_stop));
         });
+        world.run_program(node);
     }
 
     /// Stops the member in order. It must end in time, whatever the brokers do.
     pub async fn stop(&mut self, world: &World) {
-        let (Some(stop), Some(stopped)) = (self.stop.take(), self.stopped.take()) else { return };
-        let _ = stop.send(());
-        let began = world.now();
-        let _ = stopped.await;
-        if world.now() - began > Duration::from_secs(60) {
-            world.violated(Violation::new("members stop in time", format!("one took {:?}", world.now() - began)));
+        let (deadline, is_asked) = (world.now() + STOP_LIMIT, world.ask_to_stop(self.node));
+        while is_asked && !world.has_stopped(self.node) {
+            if world.now() > deadline {
+                let finding = format!("{} still runs after {STOP_LIMIT:?}", world.name(self.node));
+                return world.violated(Violation::new("members stop in time", finding));
+            }
+            world.sleep(Duration::from_millis(50)).await;
         }
     }
+}
+
+async fn run(
+    world: World,
+    node: NodeId,
+    nameservers: String,
+    listening: Listening,
+    asked_to_stop: oneshot::Receiver<()>,
+) {
+    let env = world.env(node);
+    let client = Client::new(&env, &nameservers).expect("the addresses are fine");
+    let seed = env.rng.next_u64();
+    let random = Arc::new(Mutex::new(Stream::new(seed, "listener")));
+    let mut patience = Stream::new(seed, "patience");
+    if patience.chance(300) {
+        // Given up while it starts, or dropped while it runs: another one takes its place under the same id.
+        let longest = *patience.pick(&[10, 1_000, 20_000]);
+        let first = async {
+            let _running = start(&world, node, &client, Arc::clone(&random), listening.clone()).await;
+            pending::<()>().await;
+        };
+        select(first.boxed(), world.sleep(Duration::from_millis(patience.below(longest))).boxed()).await;
+    }
+    match start(&world, node, &client, random, listening).await {
+        Ok(Running::Push(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
+        Ok(Running::Scheduled(consumer)) => asked_to_stop.then(|_| consumer.stop(GRACE)).await,
+        Ok(Running::Polling(consumer)) => poll(&world, node, consumer, patience, asked_to_stop).await,
+        Err(error) => world.violated(Violation::new("a member starts", error.to_string())),
+    }
+    client.close().await;
+    world.stopped(node);
 }
 
 async fn start(
@@ -187,7 +203,8 @@ async fn poll(
     consumer.close().await;
 }
 
-fn consumed(world: &World, node: NodeId, message: &Received) {
+/// Records that the group has consumed a message.
+pub fn consumed(world: &World, node: NodeId, message: &Received) {
     match number_of(message) {
         Err(violation) => world.violated(violation),
         Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(message))),
@@ -234,7 +251,10 @@ async fn concurrently(
     world.sleep(pause).await;
     match number_of(&message) {
         Err(violation) => world.violated(violation),
-        Ok(_) if fails => return Action::RetryAtLevel(1),
+        Ok(_) if fails => {
+            world.step(LISTENER_FAILS);
+            return Action::RetryAtLevel(1);
+        }
         // Before the library may commit: it has not been told yet.
         Ok(number) => world.history().add(node, Event::Consumed(GROUP.into(), number, place_of(&message))),
     }
@@ -248,31 +268,18 @@ pub struct Owners(Arc<Mutex<Watched>>);
 #[derive(Default)]
 struct Watched {
     ownership: Ownership,
-    /// Members whose process stands still: they may look like owners.
-    still: BTreeSet<NodeId>,
     /// No call takes long any more.
     calm: bool,
 }
 
 impl Owners {
-    /// A member's process stands still from now on, or goes on.
-    pub fn stands_still(&self, node: NodeId, still: bool) {
-        let mut table = self.table();
-        if still {
-            table.still.insert(node);
-        } else {
-            table.still.remove(&node);
-        }
-    }
-
     /// No call takes long from now on.
     pub fn calm_down(&self) {
         self.table().calm = true;
     }
 
     fn begin(&self, world: &World, node: NodeId, place: &Place) -> Result<Call, Violation> {
-        let Watched { ownership, still, .. } = &mut *self.table();
-        let number = ownership.begin(node, place, |other| still.contains(&other) || !world.is_alive(other))?;
+        let number = self.table().ownership.begin(node, place, |other| !world.is_up(other))?;
         Ok(Call { owners: self.clone(), number })
     }
 
@@ -311,8 +318,11 @@ async fn orderly(
     let (pause, fails) = {
         let mut random = random.lock().expect("no holder panics");
         // Some calls take longer than a lock lasts.
-        let long = !owners.table().calm && random.chance(40);
-        (if long { random.below(100_000) } else { random.below(30) }, random.chance(50))
+        let long = !owners.table().calm && random.chance(60);
+        if long {
+            world.step(&long_call_of(&world.name(node)));
+        }
+        (if long { random.between(10_000, 80_000) } else { random.below(30) }, random.chance(50))
     };
     world.sleep(Duration::from_millis(pause)).await;
     match number_of(&message) {
@@ -326,10 +336,15 @@ async fn orderly(
     OrderlyAction::Done
 }
 
-/// What is true of every history of these scenarios.
+/// Ends the faults of links, waits for [`SETTLE`], and judges the group.
 pub async fn settle(world: &World, cluster: &Cluster) -> Result<(), Violation> {
     world.network().heal();
     world.sleep(SETTLE).await;
+    judge_group(world, cluster).await
+}
+
+/// What is true of every history of these scenarios once the group has caught up.
+pub async fn judge_group(world: &World, cluster: &Cluster) -> Result<(), Violation> {
     cluster.find_all().await;
     let events = world.history().events();
     acknowledged_kept(&events)?;
@@ -349,6 +364,10 @@ pub async fn commits_are_consumed(
     admin: &Client,
     failing: bool,
 ) -> Result<(), Violation> {
+    // A message that failed is in the retry topic, and its offset may be passed.
+    if failing {
+        return Ok(());
+    }
     let mut committed = BTreeMap::new();
     for queue in cluster.queues() {
         let asked = metaq::client::MessageQueue {
@@ -359,10 +378,6 @@ pub async fn commits_are_consumed(
         if let Ok(Some(offset)) = admin.admin().committed(GROUP, &asked).await {
             committed.insert(queue, offset as u64);
         }
-    }
-    // A message that failed is in the retry topic, and its offset may be passed.
-    if failing {
-        return Ok(());
     }
     let mut events = world.history().events();
     events.extend(committed.into_iter().map(|(queue, offset)| Event::Offset(GROUP.into(), queue, Some(offset))));

@@ -1,12 +1,17 @@
 //! The client library: rebalance, routes, seeking.
 
 mod client_edges;
-mod client_groups;
+mod client_failover;
+pub(crate) mod client_groups;
+mod client_handover;
+mod client_options;
 pub(crate) mod client_producers;
+mod client_redelivery;
 mod client_routes;
 mod client_seek;
 pub(crate) mod client_support;
 mod client_waiting;
+pub(crate) mod converge;
 
 use super::Subject;
 
@@ -14,6 +19,10 @@ pub const SUBJECT: Subject = Subject {
     name: "library",
     about: "The client library: rebalance, routes, seeking",
     scenarios: &[
+        (client_handover::HANDOVER, 8),
+        (client_redelivery::REDELIVERY, 3),
+        (client_options::OPTIONS, 2),
+        (client_failover::FAILOVER, 4),
         (client_groups::STORM, 2),
         (client_groups::ORDERED, 2),
         (client_groups::RETRIES, 2),
@@ -21,7 +30,7 @@ pub const SUBJECT: Subject = Subject {
         (client_groups::POLLING, 2),
         (client_edges::LOCK_LOST, 2),
         (client_edges::STALE_ROUTES, 2),
-        (client_edges::LATE_ANSWERS, 2),
+        (client_groups::LATE_ANSWERS, 2),
         (client_routes::GROWS, 2),
         (client_routes::SILENT, 2),
         (client_seek::SEEK, 2),
@@ -31,4 +40,13 @@ pub const SUBJECT: Subject = Subject {
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a member that had consumed under load left gracefully",
+    "a queue was consumed by several members in turn",
+    "the group recovered from a swarm of faults",
+    "a member went on at another offset",
+    "a promoted slave stored a message in a new queue",
+    "a message came back on schedule until it was a dead letter",
+    "a new group was killed before its first periodic commit",
+    "a send was retried at the other broker",
+];

@@ -1,0 +1,99 @@
+//! A producer of the client library loses one of two brokers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
+
+use super::converge::until;
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, QUEUES, TOPIC};
+use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::plan::Plan;
+use crate::routes::routes_are_true;
+use crate::scenarios::groups::bench::at_step;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::stage::{begin_faults, Bounds};
+use crate::world::World;
+
+/// Choice of queues and retries.
+pub const FAILOVER: Scenario = Scenario {
+    name: "client_failover",
+    mark: "a send was retried at the other broker",
+    story:
+        "one of two brokers dies, hangs or is cut off; no send fails, the broker is avoided, and it is used again later",
+    draft: |d| {
+        let (machine, us) = ("broker-0".to_owned(), AWAY.as_micros() as u64);
+        let fault = match d.plan().seed % 4 {
+            0 => Fault::Process(ProcessFault::Pause { machine, for_us: us }),
+            1 => Fault::Process(ProcessFault::Kill { machine, down_us: us }),
+            2 => Fault::Process(ProcessFault::PowerCut { machine, down_us: us }),
+            _ => Fault::Net(NetFault::Cut { a: machine, b: "admin".to_owned(), for_us: us }),
+        };
+        d.lan().nameservers(1..=2).brokers(2..=2).push(0, at_step(STEP, 1), fault);
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const STEP: &str = "the producer has used all queues";
+const SPREAD: &str = "sends are spread evenly over the queues";
+const FAILS_OVER: &str = "a send goes to another broker when one fails";
+const FIXED: &str = "a send to a given queue goes nowhere else and is not repeated in doubt";
+const AWAY: Duration = Duration::from_secs(15);
+/// The client fetches its routes this often.
+const UPKEEP: Duration = Duration::from_secs(30);
+
+async fn send(producer: &Producer) -> Result<Sent, Violation> {
+    producer.send(Message::new(TOPIC, "a")).await.map_err(|error| Violation::new(FAILS_OVER, format!("{error:?}")))
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    // A slow fsync would make the producer avoid a healthy broker.
+    cluster.brokers.iter().for_each(|broker| world.disk(*broker).make_steady());
+    let bounds = Bounds::of(&plan);
+    routes_are_true(&cluster, bounds.registered).await?;
+    begin_faults(&world, &plan);
+    let client = Client::new(&world.env(cluster.admin), &cluster.nameserver_addresses().join(";")).expect("addresses");
+    let producer = client.producer("producers").start().expect("the only one");
+
+    let mut counts: BTreeMap<MessageQueue, u32> = BTreeMap::new();
+    for _ in 0..4 * QUEUES {
+        *counts.entry(send(&producer).await?.queue).or_default() += 1;
+    }
+    if counts.values().any(|count| *count != 2) {
+        return Err(Violation::new(SPREAD, format!("{} sends went to {counts:?}", 4 * QUEUES)));
+    }
+
+    world.step(STEP);
+    world.sleep(Duration::from_millis(1)).await;
+    let mut failed = Vec::new();
+    for _ in 0..4 * QUEUES {
+        failed.extend(send(&producer).await?.failed_attempts);
+        world.sleep(Duration::from_millis(100)).await;
+    }
+    sometimes!(!failed.is_empty(), "a send was retried at the other broker");
+    // After one failure a broker is avoided for 10 s.
+    if failed.len() > 1 {
+        return Err(Violation::new(FAILS_OVER, format!("a broker that had just failed was tried again: {failed:?}")));
+    }
+    let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: cluster.broker_name(0), queue_id: 0 };
+    let fixed = producer.send_to(Message::new(TOPIC, "b"), &queue).await;
+    let is_right = match &fixed {
+        Ok(sent) => sent.queue == queue && sent.failed_attempts.is_empty(),
+        Err(error) => error.attempts.iter().rev().skip(1).all(|attempt| !attempt.error.outcome_unknown()),
+    };
+    if !is_right {
+        return Err(Violation::new(FIXED, format!("a send to {queue:?} ended with {fixed:?}")));
+    }
+
+    world.sleep(AWAY).await;
+    until(&world, bounds.registered + UPKEEP, async || match send(&producer).await?.queue.broker_name {
+        name if name == queue.broker_name => Ok(()),
+        _ => Err(Violation::new(SPREAD, "broker-0 is back and gets no message")),
+    })
+    .await
+}
