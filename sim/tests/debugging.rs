@@ -102,7 +102,7 @@ fn a_closed_pipe_is_success() {
         &["shrink", LOST, "--runs", "1", "--out", &out],
         &["sweep", "ping", "--seeds", "0..1"],
         &["audit", "--runs", "0..1"],
-        &["canaries", "FailOnPurpose"],
+        &["canaries", "LateGoodbye"],
     ];
     for arguments in commands {
         let (reader, writer) = std::io::pipe().expect("a pipe");

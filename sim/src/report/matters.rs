@@ -24,7 +24,10 @@ pub(crate) struct Matters {
 pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
     let events = &recording.events;
     let lives = lives(recording, finding);
-    let life: Vec<usize> = lives.values().flat_map(|life| shortened(recording, life)).collect();
+    let mut life: Vec<usize> = lives.values().flat_map(|life| shortened(recording, life)).collect();
+    if life.is_empty() {
+        life = mentions(recording, finding);
+    }
     let strikes = strikes(recording);
     let mut faults: Vec<usize> = Vec::new();
     for strike in ranked(recording, &strikes, &life, finding) {
@@ -36,7 +39,15 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
     chosen.extend(events.iter().rposition(|event| event.what == "healing"));
     chosen.extend(events.iter().position(|event| event.what == "violated"));
     let mut transcript = Transcript::new(&recording.names);
-    let mut lines: Vec<String> = chosen.iter().map(|index| transcript.event(&events[*index]).to_string()).collect();
+    let line = |index: &usize| {
+        let line = transcript.event(&events[*index]);
+        let repeated = strikes.iter().find(|strike| strike.index == *index && strike.machines.len() > 1);
+        match repeated.filter(|_| !matches!(line.what, "fault" | "ended")) {
+            Some(strike) => format!("{line} (and {} more like it)", strike.machines.len() - 1),
+            None => line.to_string(),
+        }
+    };
+    let mut lines: Vec<String> = chosen.iter().map(line).collect();
     if strikes.len() > faults.len() {
         lines.push(format!(
             "{:>11} {} of {} faults are shown; `replay --faults` lists all",
@@ -65,6 +76,22 @@ fn lives(recording: &Recording, finding: &str) -> BTreeMap<Message, Vec<usize>> 
     let mut lives = Vec::from_iter(lives);
     lives.sort_by_key(|(message, _)| finding.find(&message.to_string()));
     lives.into_iter().take(MESSAGES_MAX).collect()
+}
+
+/// For a finding without messages: the last things that clients saw of the topics and queues that it names, up to the
+/// first time that it names.
+fn mentions(recording: &Recording, finding: &str) -> Vec<usize> {
+    let is_name = |word: &&str| {
+        word.starts_with(char::is_alphabetic)
+            && word.contains(['-', '/'])
+            && !recording.names.iter().any(|name| name == word)
+    };
+    let names: Vec<&str> = finding.split([' ', ',', ':']).filter(is_name).collect();
+    let until = times_in(finding).min().map_or(Duration::MAX, |at| at + Duration::from_millis(1));
+    let mentions = recording.events.iter().enumerate().filter(|(_, event)| {
+        event.what == "history" && event.at <= until && event.words.split(' ').any(|word| names.contains(&word))
+    });
+    shortened(recording, &Vec::from_iter(mentions.map(|(index, _)| index))).into_iter().collect()
 }
 
 /// Of a long life: the first event of each sort, and then the latest ones.
@@ -127,11 +154,20 @@ fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], find
     ranked
 }
 
-/// The times in a text: `12.345 s`.
+/// The times in a text: `12.345 s`, `12.345s` or `345.678ms`.
 fn times_in(text: &str) -> impl Iterator<Item = Duration> + '_ {
-    let decimals =
-        text.split(|c: char| !c.is_ascii_digit() && c != '.').filter(|word| word.trim_matches('.').contains('.'));
-    decimals.filter_map(|word| Duration::try_from_secs_f64(word.parse().ok()?).ok())
+    let words = text.split([' ', ',', ';', ':', '`']);
+    words.clone().zip(words.skip(1).chain([""])).filter_map(|(word, next)| {
+        let (number, unit) = word.split_at(word.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(word.len()));
+        let per_second = match if unit.is_empty() { next } else { unit } {
+            "s" => 1.0,
+            "ms" => 1e3,
+            _ => return None,
+        };
+        // A whole number is a limit or a setting, not a time of the run.
+        let number: f64 = number.parse().ok().filter(|_| number.contains('.'))?;
+        Duration::try_from_secs_f64(number / per_second).ok()
+    })
 }
 
 #[cfg(test)]
@@ -213,6 +249,20 @@ mod tests {
             &among_noise(events, "10001 was accepted and is lost"),
             &["timed #10001", "12.500000 broker-0 power cut"],
         );
+    }
+
+    #[test]
+    fn a_finding_about_a_topic_shows_what_clients_saw_of_it_and_the_next_power_cut() {
+        let mut events = vec![noted(3_100, PRODUCER, "history", &[], "created topic made-1")];
+        events.extend(power_cuts(BROKER));
+        let matters = among_noise(events, "made-1 was made and is not there");
+        assert_has(&matters, &["created topic made-1", "3.500000 broker-0 power cut"]);
+    }
+
+    #[test]
+    fn times_are_read_with_their_units() {
+        let times = Vec::from_iter(times_in("at 1.5 s, due at 250.0ms; within 5 s, 0.1@locker-2, 10.0.0.2 at 2.25s"));
+        assert_eq!(times, [1_500, 250, 2_250].map(Duration::from_millis));
     }
 
     #[test]

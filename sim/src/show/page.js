@@ -47,6 +47,7 @@ function refreshList() {
     if (found) matches.push(i);
     if (found || !query || (message !== null && kind(i) === 0)) listed.push(i);
   }
+  element('results').disabled = !matches?.length;
   element('found').textContent = query ? matches.length + ' found' : count + ' events';
   rowsBox.style.height = listed.length * ROW + 'px';
   fillList(); redraw();
@@ -72,7 +73,7 @@ function showState() {
   element('event').textContent = chosen >= 0 ? text(chosen) : 'choose an event';
   const cell = (row, value, tag = 'td') => { const c = document.createElement(tag); c.textContent = value; row.append(c); };
   const table = element('queues'), head = document.createElement('tr');
-  ['queue', 'acknowledged to', 'consumed to'].forEach(title => cell(head, title, 'th'));
+  ['queue', 'acknowledged', 'consumed'].forEach(title => cell(head, title, 'th'));
   const body = [...queues].sort().map(([queue, [acknowledged, consumed]]) => {
     const row = document.createElement('tr');
     [queue, stepAt(acknowledged, t), stepAt(consumed, t)].forEach(value => cell(row, value));
@@ -100,6 +101,13 @@ function jumpToViolation() {
   const from = Math.min(matches?.length ? at[matches[0]] : Infinity, at[violated] - end / 20), margin = (at[violated] - from) / 25;
   look(from - margin, at[violated] + margin);
   choose(violated, false);
+}
+
+/// Zooms in on the search results.
+function fitResults() {
+  if (!matches?.length) return;
+  const from = at[matches[0]], to = at[matches[matches.length - 1]], margin = Math.max((to - from) / 10, 1e-4);
+  look(from - margin, to + margin);
 }
 
 /// The next or the last event of the list, from the chosen one on.
@@ -148,7 +156,7 @@ document.addEventListener('keydown', event => {
   const span = view.to - view.from;
   const action = {
     ArrowRight: () => walk(1), ArrowLeft: () => walk(-1), ArrowDown: () => walk(1), ArrowUp: () => walk(-1),
-    '+': () => zoom(0.6), '-': () => zoom(1 / 0.6), 0: () => look(0, end), v: jumpToViolation,
+    '+': () => zoom(0.6), '-': () => zoom(1 / 0.6), 0: () => look(0, end), v: jumpToViolation, r: fitResults,
     '/': () => element('search').focus(), PageDown: () => look(view.from + span / 2, view.to + span / 2), PageUp: () => look(view.from - span / 2, view.to - span / 2),
   }[event.key];
   if (action && !event.ctrlKey && !event.metaKey) { event.preventDefault(); action(); }
@@ -158,6 +166,7 @@ element('search').addEventListener('input', () => { clearTimeout(typing); typing
 list.addEventListener('scroll', fillList);
 element('violation').onclick = jumpToViolation;
 element('violation').hidden = violated < 0;
+element('results').onclick = fitResults;
 element('whole').onclick = () => look(0, end);
 element('in').onclick = () => zoom(0.6);
 element('out').onclick = () => zoom(1 / 0.6);

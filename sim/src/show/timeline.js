@@ -13,7 +13,7 @@ function readColours() {
 
 function laneHeight() {
   const room = Math.max(innerHeight * 0.48, 180) - AXIS;
-  return Math.max(22, Math.min(64, Math.floor(room / names.length)));
+  return Math.max(22, Math.min(48, Math.floor(room / names.length)));
 }
 
 function fit(canvas, height) {
