@@ -1,6 +1,39 @@
 //! A broker asks producers about half messages whose decisions never arrived.
+//!
+//! A transaction begins with a half message, which no consumer sees. If no commit or rollback follows within
+//! `transactionTimeOut`, the broker asks a producer of the group every `transactionCheckInterval`. After
+//! `transactionCheckMax` such back-checks it gives the transaction up.
+//!
+//! The checkers are in `transactions/`: `back_checks.rs` for this schedule, `account.rs` for the commit log.
 
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+
+use super::transactions::decisions::crash;
+use super::transactions::story::{play, Strictness, SELLERS};
+use super::transactions::transaction_support::Habits;
 use crate::scenarios::Scenario;
+use crate::triggers::Moment;
 
-pub const SCENARIO: Scenario =
-    Scenario { name: "half_message_back_check", ..super::transactions::decisions::TRANSACTIONS };
+pub const SCENARIO: Scenario = Scenario {
+    name: "half_message_back_check",
+    mark: "a commit followed a back-check",
+    story: "producers die or keep their decisions to themselves; the broker asks them on schedule, also after a crash, and \
+            gives up what nobody decides",
+    draft: |d| {
+        d.lan().flush(&[SyncFlush, AsyncFlush]).own_clients(&SELLERS, 10);
+        d.draw("transactionTimeOut", &[1_000, 3_000, 6_000]).draw("transactionCheckInterval", &[1_000, 2_500]);
+        d.draw("transactionCheckMax", &[1, 2, 4]);
+        // A producer dies between its half message and its decision, so the other one has to answer.
+        d.aimed(1..=1, &["client_dies"], &[Moment::Prepared]);
+        // The broker dies while it asks.
+        d.aimed_fault(1..=2, "crash", &[Moment::Check], crash);
+        // The first 20 s have no fault: there every back-check has a deadline of 300 ms.
+        d.each_fault(|timed| timed.at_us += 20_000_000);
+    },
+    play: |world, plan| {
+        // Of 1,000 transactions, 150 are never decided, and of the rest 500 only say so when they are asked.
+        let habits = Habits { count: 30, pace_ms: 2_000, never: 150, silent: 500, ..Habits::default() };
+        play(world, plan, habits, Strictness::Schedule).boxed_local()
+    },
+};

@@ -31,6 +31,12 @@ pub enum Canary {
     DeleteYoungFiles,
     /// Recovery takes a record whose properties were never written for whole.
     TornPropertiesKept,
+    /// The progress of transactions is saved before the ops that it counts on are synced.
+    ProgressBeforeSync,
+    /// A back-check is counted, and every second one is not sent.
+    BackCheckNotSent,
+    /// A NameServer keeps the queue counts and permissions that a broker registered first.
+    ChangedQueuesIgnored,
     /// A slave that is promoted, or a broker that starts, passes over the half messages that wait already.
     PromotedForgetsHalves,
     /// Under ASYNC_FLUSH the log is never synced.

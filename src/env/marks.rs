@@ -45,6 +45,8 @@ pub const MARKS: &[&str] = &[
     "a client lost the lock of a queue",
     "a producer could not end a transaction",
     "a producer is asked about a transaction",
+    "a commit is about to be appended",
+    "a crash took the op of a committed message",
     "due messages are delivered",
     "a promotion takes a step",
 ];

@@ -193,6 +193,9 @@ impl RouteTable {
                 tracing::warn!(broker = new.broker, topic, "ignored a topic with an illegal name");
                 continue;
             }
+            if self.canaries.has(Canary::ChangedQueuesIgnored) && !fresh && self.topics.contains(topic, name) {
+                continue;
+            }
             let perm = if is_master { queues.perm } else { queues.perm & !PERM_WRITE };
             self.topics.accept(topic, name, Queues { perm, ..*queues }, fresh);
         }

@@ -12,8 +12,8 @@ use crate::history::Event;
 use crate::random::Stream;
 
 impl Seller {
-    /// Sends `count` messages, several at a time, and answers questions for ever.
-    pub(crate) async fn sell_by_library(self, count: u64) {
+    /// Sends its messages, several at a time, and answers questions for ever.
+    pub(crate) async fn sell_by_library(self) {
         let env = self.world.env(self.node);
         let client = Client::new(&env, &self.nameservers).expect("the addresses are fine");
         let asked = self.clone();
@@ -21,8 +21,7 @@ impl Seller {
         let producer = client.producer(PRODUCERS).retries(0).transactional(move |half| ready(asked.check(&half)));
         let producer = producer.expect("the only one");
         let mut random = Stream::new(env.rng.next_u64(), "seller");
-        for _ in 0..count {
-            self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms))).await;
+        while self.has_next(&mut random).await {
             let random = Stream::new(random.below(u64::MAX), "local");
             self.world.spawn(self.node, self.clone().transact(producer.clone(), random));
         }

@@ -1,7 +1,13 @@
 //! Half messages, decisions and back-checks.
 
+pub(crate) mod account;
+pub(crate) mod back_checks;
 mod client_transactions;
 pub(crate) mod decisions;
+mod guards;
+mod on_disk;
+mod requests;
+pub(crate) mod story;
 pub(crate) mod transaction_support;
 
 use super::Subject;
@@ -16,8 +22,15 @@ pub const SUBJECT: Subject = Subject {
         (decisions::GROUP_GONE, 2),
         (decisions::LIBRARY, 2),
         (decisions::SWARM, 2),
+        (guards::GUARDS, 2),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a commit followed a back-check",
+    "a power cut took an acknowledged half message",
+    "a transaction that was given up was resumed",
+    "a transaction was given up",
+    "an open transaction outlived its broker's process",
+];

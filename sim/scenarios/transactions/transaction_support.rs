@@ -10,29 +10,29 @@ use std::time::Duration;
 use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
 use metaq::proto::body::{to_vec, HeartbeatData, ProducerData};
 use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::message::{ids, properties};
-use metaq::proto::remoting::requests::{
-    CheckTransactionState, EndTransaction, PullHeader, SendHeader, SendNames, SendResponse,
-};
-use metaq::proto::remoting::{request, response, Command, Head, RawFrame, Text};
+use metaq::proto::remoting::requests::CheckTransactionState;
+use metaq::proto::remoting::{request, response, Command, Head, RawFrame};
 
-use crate::client::{body_of, message_of};
-use crate::cluster::{Cluster, QUEUES, TOPIC};
+use super::back_checks::Talk;
+use super::requests::{half, prepared, pull_given_up, Prepared};
+use crate::checkers::Violation;
+use crate::client::message_of;
+use crate::cluster::{Cluster, QUEUES};
 use crate::history::Event;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
 /// The producer group.
 pub const PRODUCERS: &str = "sellers";
-const GIVEN_UP: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
 pub const COMMIT: i32 = 8;
 pub const ROLLBACK: i32 = 12;
 const UNKNOWN: i32 = 0;
 /// How long an answer is waited for.
 const LIMIT: Duration = Duration::from_secs(3);
-/// Pause before a broker that did not answer is connected to again, and between heartbeats.
+/// Pause before a broker that did not answer is connected to again.
 const PAUSE: Duration = Duration::from_millis(500);
-const HEARTBEAT: Duration = Duration::from_secs(5);
+/// So many pauses lie between two heartbeats.
+const HEARTBEAT_PAUSES: u32 = 10;
 
 /// What the database of the producers says about a local transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,18 +45,27 @@ pub enum Local {
     Never,
 }
 
+/// The back-checks that came for one transaction, and when its decision was first sent.
+type Noted = (usize, Option<Duration>);
+
 /// The producers' database.
 #[derive(Clone, Default)]
 pub struct Database {
     table: Arc<Mutex<BTreeMap<u64, Local>>>,
-    /// How often a broker was told a decision.
-    told: Arc<AtomicU64>,
+    talks: Arc<Mutex<BTreeMap<u64, Noted>>>,
 }
 
 impl Database {
-    /// How often a broker was told a decision.
-    pub fn told(&self) -> u64 {
-        self.told.load(Ordering::Relaxed)
+    /// What producers and broker said to each other about a transaction; `wall` converts a time to the broker's clock.
+    pub(super) fn talk(&self, message: u64, wall: impl Fn(Duration) -> i64) -> Talk {
+        let (asked, told) = self.talks.lock().expect("no holder panics").get(&message).copied().unwrap_or_default();
+        Talk { asked, told_at: told.map(wall) }
+    }
+
+    fn note(&self, message: u64, is_asked: bool, told_at: Option<Duration>) {
+        let mut talks = self.talks.lock().expect("no holder panics");
+        let (asked, told) = talks.entry(message).or_default();
+        (*asked, *told) = (*asked + usize::from(is_asked), told.or(told_at));
     }
 
     /// What a producer that is asked finds. What died before it was done is rolled back, for good.
@@ -118,14 +127,10 @@ pub struct Seller {
     brokers: Arc<Mutex<Vec<String>>>,
     database: Database,
     pub habits: Habits,
-}
-
-/// A half message that is stored.
-#[derive(Clone, Debug)]
-struct Prepared {
-    message: u64,
-    offset: i64,
-    position: i64,
+    /// Of 1,000 half messages, so many name their own time before the first back-check.
+    pub(super) immune_per_mille: u64,
+    /// Messages that are still to be sent, by this process or the next.
+    left: Arc<AtomicU64>,
 }
 
 impl Seller {
@@ -139,6 +144,8 @@ impl Seller {
             brokers: Arc::default(),
             database: database.clone(),
             habits,
+            immune_per_mille: 0,
+            left: Arc::default(),
         };
         seller.find_brokers(cluster);
         seller
@@ -156,8 +163,31 @@ impl Seller {
 
     /// Starts its process: it answers questions, and sends `count` messages.
     pub fn run(&self, count: u64) {
+        self.left.store(count, Ordering::Relaxed);
+        self.start();
+    }
+
+    /// Starts it as the machine's program, which the faults of a plan restart.
+    pub(super) fn install(&self) {
+        let seller = self.clone();
+        self.world.set_program(self.node, move |_| seller.start());
+        self.run(self.habits.count);
+    }
+
+    /// True once it has begun its last transaction.
+    pub(super) fn is_done(&self) -> bool {
+        self.left.load(Ordering::Relaxed) == 0
+    }
+
+    /// Pauses before the next transaction; false if there is none.
+    pub(super) async fn has_next(&self, random: &mut Stream) -> bool {
+        self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms.max(1)))).await;
+        self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
+    }
+
+    fn start(&self) {
         if self.habits.library {
-            self.world.spawn(self.node, self.clone().sell_by_library(count));
+            self.world.spawn(self.node, self.clone().sell_by_library());
             return;
         }
         let brokers = self.brokers.lock().expect("no holder panics").len();
@@ -167,7 +197,7 @@ impl Seller {
             self.world.spawn(self.node, async move { seller.stay_connected(broker, connection).await });
         }
         let seller = self.clone();
-        self.world.spawn(self.node, async move { seller.sell(connections, count).await });
+        self.world.spawn(self.node, async move { seller.sell(connections).await });
     }
 
     async fn stay_connected(&self, broker: usize, connection: Connection) {
@@ -188,7 +218,9 @@ impl Seller {
                         break;
                     }
                     connection.set(Some(handle.clone()));
-                    self.world.sleep(HEARTBEAT).await;
+                    for _ in (0..HEARTBEAT_PAUSES).take_while(|_| !handle.is_closed()) {
+                        self.world.sleep(PAUSE).await;
+                    }
                 }
                 connection.set(None);
                 handle.close();
@@ -197,16 +229,16 @@ impl Seller {
         }
     }
 
-    async fn sell(&self, connections: Vec<Connection>, count: u64) {
+    async fn sell(&self, connections: Vec<Connection>) {
         let env = self.world.env(self.node);
         let mut random = Stream::new(env.rng.next_u64(), "seller");
-        for _ in 0..count {
-            self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms))).await;
+        while self.has_next(&mut random).await {
             let broker = random.below(connections.len() as u64) as usize;
             let Some(handle) = connections[broker].get() else { continue };
             let message = self.begin();
             let queue = random.below(u64::from(QUEUES)) as i32;
-            let sent = handle.call(&*env.clock, half(message, queue, &mut random), LIMIT).await;
+            let immunity_s = random.chance(self.immune_per_mille).then(|| random.between(1, 8));
+            let sent = handle.call(&*env.clock, half(message, queue, immunity_s, &mut random), LIMIT).await;
             let Some(prepared) = sent.ok().and_then(|answer| prepared(message, &answer)) else {
                 // It may be stored all the same: whoever is asked says that nothing was done.
                 self.decide(message, false);
@@ -216,7 +248,9 @@ impl Seller {
             self.world.history().add(self.node, Event::Prepared(message));
             let (seller, connection, random) =
                 (self.clone(), connections[broker].clone(), Stream::new(random.below(u64::MAX), "local"));
-            self.world.spawn(self.node, async move { seller.local_transaction(prepared, connection, random).await });
+            let local =
+                async move { seller.local_transaction(prepared, immunity_s.is_some(), connection, random).await };
+            self.world.spawn(self.node, local);
         }
     }
 
@@ -232,6 +266,7 @@ impl Seller {
     /// What it says when a broker asks.
     pub fn answer(&self, message: u64) -> i32 {
         let decision = self.database.look(&self.world, message);
+        self.database.note(message, true, (decision != UNKNOWN).then(|| self.world.now()));
         if decision != UNKNOWN {
             self.world.history().add(self.node, Event::Deciding(message, decision == COMMIT));
         }
@@ -244,7 +279,7 @@ impl Seller {
         self.database.set(message, Local::Done(commit))
     }
 
-    async fn local_transaction(&self, prepared: Prepared, connection: Connection, mut random: Stream) {
+    async fn local_transaction(&self, prepared: Prepared, is_immune: bool, connection: Connection, mut random: Stream) {
         let (message, habits) = (prepared.message, self.habits);
         if random.chance(habits.never) {
             self.database.set(message, Local::Never);
@@ -256,6 +291,8 @@ impl Seller {
         if random.chance(habits.silent) {
             return;
         }
+        // After its immunity time a transaction is decided only by a back-check.
+        self.database.note(message, false, (!is_immune).then(|| self.world.now()));
         self.tell(&prepared, &connection, commit, random.chance(500)).await;
         if random.chance(habits.twice) {
             self.world.sleep(Duration::from_millis(random.below(long))).await;
@@ -271,9 +308,8 @@ impl Seller {
     /// Tells the broker, and waits for the answer if somebody wants to know it.
     async fn tell(&self, prepared: &Prepared, connection: &Connection, commit: bool, wait: bool) {
         let Some(handle) = connection.get() else { return };
-        self.database.told.fetch_add(1, Ordering::Relaxed);
         let decision = if commit { COMMIT } else { ROLLBACK };
-        let end = end(prepared.message, (prepared.offset, prepared.position), decision, false);
+        let end = prepared.end(decision);
         if !wait {
             // Nobody learns whether it arrives.
             let _ = handle.send_one_way(end.oneway());
@@ -300,58 +336,6 @@ impl Connection {
     }
 }
 
-fn half(message: u64, queue_id: i32, random: &mut Stream) -> Command {
-    let mut text = String::new();
-    let key = key(message);
-    let pairs = [
-        (properties::TRANSACTION_PREPARED, "true"),
-        (properties::PRODUCER_GROUP, PRODUCERS),
-        (properties::UNIQ_KEY, key.as_str()),
-    ];
-    pairs.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
-    let header = SendHeader {
-        producer_group: PRODUCERS.into(),
-        topic: TOPIC.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: QUEUES as i32,
-        queue_id,
-        sys_flag: 4,
-        properties: Text::plain(&text),
-        ..SendHeader::default()
-    };
-    let code = request::SEND_MESSAGE_V2;
-    let body = body_of(message, random.below(300) as usize);
-    Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body(body)
-}
-
-fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
-    if answer.code != response::SUCCESS {
-        return None;
-    }
-    let ext = answer.ext_fields().ok()?;
-    let sent = SendResponse::decode(&ext).ok()?;
-    let position = ids::parse_offset_message_id(&sent.msg_id).ok()?.1 .0 as i64;
-    Some(Prepared { message, offset: sent.queue_offset, position })
-}
-
-fn end(message: u64, (offset, position): (i64, i64), decision: i32, from_transaction_check: bool) -> Command {
-    let header = EndTransaction {
-        topic: None,
-        producer_group: PRODUCERS.into(),
-        tran_state_table_offset: offset,
-        commit_log_offset: position,
-        commit_or_rollback: decision,
-        from_transaction_check,
-        msg_id: None,
-        transaction_id: Some(key(message).into()),
-    };
-    Command::request(request::END_TRANSACTION).with_ext(&header)
-}
-
-fn key(message: u64) -> String {
-    format!("K{message:08}")
-}
-
 /// Answers the questions of one connection.
 struct Answers {
     seller: Seller,
@@ -364,8 +348,8 @@ impl Answers {
         let half = iterate(&question.body, BodyCrc::Verify).next()?.ok()?;
         let message = message_of(&half).ok()?;
         let decision = self.seller.answer(message);
-        let place = (header.tran_state_table_offset, header.commit_log_offset);
-        Some(end(message, place, decision, true))
+        let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
+        Some(Prepared { message, offset, position }.answer(decision))
     }
 }
 
@@ -399,33 +383,12 @@ impl Service for Answers {
 }
 
 /// Reads what every broker has given up.
-pub async fn find_given_up(cluster: &Cluster) -> Result<(), crate::checkers::Violation> {
+pub async fn find_given_up(cluster: &Cluster) -> Result<(), Violation> {
     for broker in 0..cluster.brokers.len() {
         let mut offset = 0;
-        loop {
-            let header = PullHeader {
-                consumer_group: "auditors".into(),
-                topic: GIVEN_UP.into(),
-                queue_id: 0,
-                queue_offset: offset,
-                max_msg_nums: 32,
-                sys_flag: 4,
-                commit_offset: 0,
-                suspend_timeout_millis: 0,
-                subscription: Some("*".into()),
-                sub_version: 0,
-                expression_type: None,
-                max_msg_bytes: None,
-                request_source: None,
-                proxy_forward_client_id: None,
-            };
-            let Some(answer) = cluster.read(broker, Command::request(request::PULL_MESSAGE).with_ext(&header)).await?
-            else {
-                break;
-            };
+        while let Some(answer) = cluster.read(broker, pull_given_up(offset)).await? {
             for record in iterate(&answer.body, BodyCrc::Verify) {
-                let record =
-                    record.map_err(|error| crate::checkers::Violation::new("queues can be read", error.to_string()))?;
+                let record = record.map_err(|error| Violation::new("queues can be read", error.to_string()))?;
                 if let Ok(message) = message_of(&record) {
                     cluster.world.history().add(cluster.admin, Event::KeptAside(message));
                 }

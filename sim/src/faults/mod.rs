@@ -15,6 +15,7 @@ mod inside;
 mod net;
 mod process;
 mod roster;
+mod torn_log;
 mod wire;
 
 use std::time::Duration;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Draw, Fault, Harm, Kind};
+use super::{torn_log, Draw, Fault, Harm, Kind};
 use crate::world::World;
 use crate::{marks, sometimes};
 
@@ -21,6 +21,13 @@ pub enum ProcessFault {
     },
     /// The machine loses its power and comes back.
     PowerCut {
+        /// Which.
+        machine: String,
+        /// Until it is started again.
+        down_us: u64,
+    },
+    /// The machine loses its power, and of all unsynced writes only the last record of the commit log is lost.
+    TornLog {
         /// Which.
         machine: String,
         /// Until it is started again.
@@ -85,6 +92,11 @@ pub(super) const KINDS: &[Kind] = &[
         draw: |d| Fault::Process(ProcessFault::PowerCut { machine: d.server(), down_us: d.us_up_to(5_000) }),
     },
     Kind {
+        name: "torn_log",
+        harm: Harm::Unsynced,
+        draw: |d| Fault::Process(ProcessFault::TornLog { machine: d.broker(), down_us: d.us_up_to(5_000) }),
+    },
+    Kind {
         name: "os_crash",
         harm: Harm::Unsynced,
         draw: |d| Fault::Process(ProcessFault::OsCrash { machine: d.server(), down_us: d.us_up_to(5_000) }),
@@ -128,6 +140,7 @@ impl ProcessFault {
         match self {
             ProcessFault::Kill { down_us, .. }
             | ProcessFault::PowerCut { down_us, .. }
+            | ProcessFault::TornLog { down_us, .. }
             | ProcessFault::OsCrash { down_us, .. }
             | ProcessFault::PowerCutAll { down_us } => *down_us,
             ProcessFault::Stutter { step_us, times, .. } => 2 * step_us * u64::from(*times),
@@ -158,6 +171,13 @@ impl ProcessFault {
                     marks::mattered("power_cut");
                 }
                 world.power_cut(node);
+                boot_later(world, node, *down_us);
+                true
+            }),
+            ProcessFault::TornLog { machine, down_us } => node(machine).is_some_and(|node| {
+                if torn_log::cut(world, node) {
+                    marks::mattered("torn_log");
+                }
                 boot_later(world, node, *down_us);
                 true
             }),

@@ -252,6 +252,9 @@ impl State {
         if producers.is_empty() {
             return false;
         }
+        if self.shared.env.canary(Canary::BackCheckNotSent) && self.shared.env.rng.next_u64() & 1 == 0 {
+            return true;
+        }
         let first = (self.shared.env.rng.next_u64() % producers.len() as u64) as usize;
         let mut in_turn = producers[first..].iter().chain(&producers[..first]);
         in_turn.any(|producer| producer.send_one_way(question.clone()).is_ok())

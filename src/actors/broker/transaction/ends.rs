@@ -249,6 +249,7 @@ impl State {
         if ends.is_empty() {
             return;
         }
+        crate::sometimes!(ends.iter().any(|write| write.committed.is_some()), "a commit is about to be appended");
         let outcomes = self.append(batch).await;
         let mut outcome = Ok(());
         for (write, done) in ends.iter().zip(tell) {

@@ -251,6 +251,7 @@ fn find_committed(shared: &Shared, ledger: &mut HalfLedger) -> Result<(), StoreE
             }
             let (id, prepared) = (transaction_of(&view.properties()), view.prepared_transaction_offset() as u64);
             if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
+                crate::sometimes!("a crash took the op of a committed message");
                 tracing::info!(topic, queue_id, "a crash took the op of a committed message");
             }
         }

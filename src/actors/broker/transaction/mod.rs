@@ -22,7 +22,7 @@ use crate::actors::log_writer::{Appended, Durability};
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
 use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::{hash, system, NewRecord};
 use crate::proto::{PhysicalOffset, QueueOffset};
 use crate::store::{AppendBatch, GroupId, StoreError, Stored, Trouble};
@@ -246,7 +246,8 @@ impl State {
             self.unsaved = Some((ledger.progress(), self.written_to));
         }
         let flushed = self.shared.store.flushed();
-        let Some((progress, _)) = self.unsaved.take_if(|(_, end)| *end <= flushed) else { return };
+        let at_once = self.shared.env.canary(Canary::ProgressBeforeSync);
+        let Some((progress, _)) = self.unsaved.take_if(|(_, end)| *end <= flushed || at_once) else { return };
         let mut effects = Vec::new();
         let mut offsets = self.shared.offsets();
         for (topic, offset) in [(system::TRANS_HALF_TOPIC, progress.half), (system::TRANS_OP_HALF_TOPIC, progress.op)] {

@@ -1,0 +1,226 @@
+//! What a broker refuses about transactions, request by request, and what an operator can resume.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::proto::message::ids;
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::remoting::response::{ILLEGAL_OPERATION, NO_PERMISSION, SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
+use metaq::proto::remoting::{request, Command};
+
+use super::decisions::crash;
+use super::on_disk::LogReader;
+use super::requests::{half, prepared, pull_given_up, Prepared};
+use super::transaction_support::{Database, Habits, Seller, COMMIT, ROLLBACK};
+use crate::checkers::Violation;
+use crate::client::{message_of, Remote};
+use crate::cluster::{Cluster, BROKER_PORT, TOPIC};
+use crate::plan::Plan;
+use crate::random::Stream;
+use crate::scenarios::{Scenario, Verdict};
+use crate::stage::begin_faults;
+use crate::triggers::Moment;
+use crate::world::World;
+
+/// One request after the other, each with a known response.
+pub const GUARDS: Scenario = Scenario {
+    name: "transaction_guards",
+    mark: "a transaction that was given up was resumed",
+    story:
+        "decisions that name the wrong transaction, come too late or meet a deleted topic are refused, and so are half \
+            messages above the limit; a transaction that was given up is resumed once",
+    draft: |d| {
+        d.lan().set("transactionTimeOut", 1_000).set("transactionCheckInterval", 1_000).set("transactionCheckMax", 1);
+        d.draw("halfMessagesMax", &[3, 5]).draw("deduplicationWindowMs", &[0, 60_000]);
+        for step in STEPS {
+            d.aimed_fault(0..=1, step, &[Moment::Step(step.to_owned())], crash);
+        }
+        d.each_fault(|timed| {
+            timed.at_us = 0;
+            timed.after.iter_mut().for_each(|trigger| (trigger.nth, trigger.delay_us) = (1, 0));
+        });
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const REFUSED: &str = "transaction requests get the documented response";
+/// Where the broker may crash.
+const STEPS: [&str; 4] = ["sent twice", "full", "given up", "resumed"];
+
+struct Script {
+    cluster: Cluster,
+    remote: Remote,
+    random: Stream,
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    world.disk(cluster.brokers[0]).make_steady();
+    let remote = Remote::new(world.env(cluster.admin), format!("{}:{BROKER_PORT}", world.ip(cluster.brokers[0])));
+    begin_faults(&world, &plan);
+    let mut script = Script { cluster, remote, random: world.random("script") };
+    script.first_decision_stands().await?;
+    script.retried_half_is_one_transaction().await?;
+    script.immunity_ends().await?;
+    script.limits().await?;
+    script.deleted_topic().await?;
+    script.resume().await
+}
+
+impl Script {
+    async fn first_decision_stands(&mut self) -> Verdict {
+        for (first, other) in [(COMMIT, ROLLBACK), (ROLLBACK, COMMIT)] {
+            let (half, neighbour) = (self.prepare(None).await?, self.prepare(None).await?);
+            let misnamed = [
+                ("another offset", Prepared { offset: neighbour.offset, ..half }.end(other)),
+                ("another id", Prepared { message: neighbour.message, ..half }.end(other)),
+                ("another group", half.end_as("strangers", other, false)),
+            ];
+            for (what, end) in misnamed {
+                if self.call(end).await?.code == SUCCESS {
+                    return Err(Violation::new(
+                        REFUSED,
+                        format!("a decision about {} with {what} was taken", half.message),
+                    ));
+                }
+            }
+            self.expect("an undecided END_TRANSACTION", half.end(0), SUCCESS).await?;
+            self.expect("the first decision", half.end(first), SUCCESS).await?;
+            self.expect("the opposite decision", half.end(other), ILLEGAL_OPERATION).await?;
+            self.expect("the same decision again", half.end(first), SUCCESS).await?;
+            self.expect("the neighbour's decision", neighbour.end(other), SUCCESS).await?;
+            self.has_commits(&half, usize::from(first == COMMIT))?;
+        }
+        Ok(())
+    }
+
+    async fn retried_half_is_one_transaction(&mut self) -> Verdict {
+        let first = self.prepare(None).await?;
+        let second = self.prepare_as(first.message, None).await?;
+        self.step("sent twice").await?;
+        let (one, other) = *self.random.pick(&[(first, second), (second, first)]);
+        // After a restart the broker may have forgotten the older half, which the newer one stands for.
+        let code = self.call(one.end(COMMIT)).await?.code;
+        self.expect("a commit by the newer half", second.end(COMMIT), SUCCESS).await?;
+        if code != SUCCESS && self.cluster.world.incarnation(self.cluster.brokers[0]) == 1 {
+            return Err(Violation::new(REFUSED, format!("a commit of {} got code {code}", one.message)));
+        }
+        self.expect("a rollback by the other half", other.end(ROLLBACK), ILLEGAL_OPERATION).await?;
+        self.has_commits(&first, 1)
+    }
+
+    async fn immunity_ends(&mut self) -> Verdict {
+        let (early, late) = (self.prepare(Some(2)).await?, self.prepare(Some(2)).await?);
+        self.cluster.world.sleep(Duration::from_millis(1_700)).await;
+        self.expect("a commit within the immunity time", early.end(COMMIT), SUCCESS).await?;
+        self.cluster.world.sleep(Duration::from_millis(400)).await;
+        self.expect("a commit after the immunity time", late.end(COMMIT), ILLEGAL_OPERATION).await?;
+        self.expect("the response to a back-check", late.answer(COMMIT), SUCCESS).await?;
+        self.has_commits(&late, 1)
+    }
+
+    async fn limits(&mut self) -> Verdict {
+        let mut open = Vec::new();
+        for _ in 0..self.cluster.config.half_messages_max {
+            open.push(self.prepare(None).await?);
+        }
+        self.step("full").await?;
+        let extra = half(self.cluster.world.next_message(), 0, None, &mut self.random);
+        self.expect("a half message above halfMessagesMax", extra.clone(), SYSTEM_BUSY).await?;
+        for half in open {
+            self.expect("a rollback", half.end(ROLLBACK), SUCCESS).await?;
+        }
+        let reject = |is_on: bool| {
+            Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("rejectTransactionMessage={is_on}\n"))
+        };
+        self.expect("a change of rejectTransactionMessage", reject(true), SUCCESS).await?;
+        self.expect("a half message under rejectTransactionMessage", extra, NO_PERMISSION).await?;
+        self.expect("a change of rejectTransactionMessage", reject(false), SUCCESS).await.map(drop)
+    }
+
+    async fn deleted_topic(&mut self) -> Verdict {
+        let half = self.prepare(None).await?;
+        let delete = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", TOPIC);
+        self.expect("the deletion of the topic", delete, SUCCESS).await?;
+        self.expect("a commit into a deleted topic", half.end(COMMIT), TOPIC_NOT_EXIST).await?;
+        self.cluster.make_topic(0).await;
+        self.expect("a commit into the new topic", half.end(COMMIT), SUCCESS).await?;
+        self.has_commits(&half, 1)
+    }
+
+    async fn resume(&mut self) -> Verdict {
+        let (world, database) = (self.cluster.world.clone(), Database::default());
+        let seller = Seller::new(&self.cluster, "seller", &database, Habits::default());
+        seller.run(0);
+        // The seller's local transaction runs, so it has no answer to back-checks.
+        let half = self.prepare_as(seller.begin(), None).await?;
+        world.sleep(Duration::from_secs(4)).await;
+        self.expect("a commit after giving up", half.end(COMMIT), ILLEGAL_OPERATION).await?;
+        self.step("given up").await?;
+        let pulled = self.expect("a pull of what was given up", pull_given_up(0), SUCCESS).await?;
+        let copy = iterate(&pulled.body, BodyCrc::Verify).flatten().find(|copy| message_of(copy) == Ok(half.message));
+        let copy = copy.ok_or_else(|| Violation::new(REFUSED, format!("{} was not given up", half.message)))?;
+        let id = ids::offset_message_id(copy.store_host(), copy.physical_offset());
+        let resume = Command::request(request::RESUME_CHECK_HALF_MESSAGE).with("msgId", &id);
+        seller.decide(half.message, true);
+        // The seller has its connection back, so the one back-check reaches it.
+        world.sleep(Duration::from_secs(8)).await;
+        self.expect("a resume", resume.clone(), SUCCESS).await?;
+        crate::sometimes!("a transaction that was given up was resumed");
+        for step in ["resumed", "committed"] {
+            if self.call(resume.clone()).await?.code == SUCCESS {
+                return Err(Violation::new(REFUSED, format!("{} was resumed twice", half.message)));
+            }
+            self.step(step).await?;
+            world.sleep(Duration::from_secs(12)).await;
+            self.has_commits(&half, 1)?;
+        }
+        Ok(())
+    }
+
+    /// Lets a fault of the plan strike, and waits until the broker serves.
+    async fn step(&mut self, name: &str) -> Verdict {
+        self.cluster.world.step(name);
+        self.cluster.world.sleep(Duration::from_millis(1)).await;
+        self.remote.disconnect();
+        self.cluster.ask(0, Command::request(request::GET_BROKER_RUNTIME_INFO)).await.map(drop)
+    }
+
+    async fn prepare(&mut self, immunity_s: Option<u64>) -> Result<Prepared, Violation> {
+        self.prepare_as(self.cluster.world.next_message(), immunity_s).await
+    }
+
+    async fn prepare_as(&mut self, message: u64, immunity_s: Option<u64>) -> Result<Prepared, Violation> {
+        let half = half(message, 1, immunity_s, &mut self.random);
+        let answer = self.expect("a half message", half, SUCCESS).await?;
+        prepared(message, &answer).ok_or_else(|| Violation::new(REFUSED, format!("SEND_OK for {message} has no id")))
+    }
+
+    fn has_commits(&self, half: &Prepared, expected: usize) -> Verdict {
+        let mut log = LogReader::cached(&self.cluster.config);
+        log.read_on(&self.cluster.world.disk(self.cluster.brokers[0]))?;
+        let of_message = log.account.transactions.iter().filter(|found| found.message == half.message);
+        match of_message.filter(|found| found.is_committed).count() {
+            found if found == expected => Ok(()),
+            found => {
+                Err(Violation::new(REFUSED, format!("{} is committed {found} times, not {expected}", half.message)))
+            }
+        }
+    }
+
+    async fn expect(&mut self, what: &str, request: Command, code: i32) -> Result<Command, Violation> {
+        match self.call(request).await? {
+            answer if answer.code == code => Ok(answer),
+            answer => Err(Violation::new(
+                REFUSED,
+                format!("{what} got code {}, not {code}: {:?}", answer.code, answer.remark),
+            )),
+        }
+    }
+
+    async fn call(&mut self, request: Command) -> Result<Command, Violation> {
+        let answer = self.remote.call(request, Duration::from_secs(3)).await;
+        answer.map_err(|error| Violation::new("a broker without faults answers", error.to_string()))
+    }
+}
