@@ -44,10 +44,10 @@ impl Saved {
             T::parse(bytes)
         })?;
         if let Loaded::Backup { main, .. } = &loaded {
+            // `content` is the backup's. After a crash between the two renames of a save, the journal follows that.
             crate::sometimes!("a config file was read from its backup");
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
-        let content = content.filter(|_| matches!(loaded, Loaded::Main(_)));
         Ok((
             Saved { file, content, trouble: Trouble::listed_in(env), journal: None },
             loaded.into_value().unwrap_or_default(),
@@ -59,7 +59,7 @@ impl Saved {
         self.file.path()
     }
 
-    /// What the file holds; `None` if that is not known, because there is none or a save has failed.
+    /// What a start would load; `None` if that is not known, because there is none or a save has failed.
     pub fn content(&self) -> Option<ContentId> {
         self.content
     }

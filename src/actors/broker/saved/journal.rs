@@ -256,6 +256,22 @@ mod tests {
         assert!(names.contains_key("New") && !names.contains_key("Old"));
     }
 
+    /// A crash between the two renames of a save leaves only the backup. The journal was dropped then.
+    #[test]
+    fn changes_count_for_the_backup_that_they_follow() {
+        let root = TempDir::new().unwrap();
+        let (mut file, table) = open(&root);
+        save(&mut file, &table);
+        make(&table, "A", 4);
+        save(&mut file, &table);
+        real::env().disk.rename(file.path(), &root.path().join("config/topics.json.bak")).unwrap();
+        let (mut file, table) = open(&root);
+        make(&table, "B", 4);
+        save(&mut file, &table);
+        let names = open(&root).1.borrow().snapshot().topic_config_table;
+        assert!(names.contains_key("A") && names.contains_key("B"));
+    }
+
     /// A crash may leave any part of the last block.
     #[test]
     fn a_torn_change_ends_what_counts() {
