@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, START_LIMIT};
+use crate::sometimes;
 use crate::stage::Bounds;
 use crate::world::NodeId;
+
+pub(crate) const STAYS: &str = "a route stays while its broker registers";
 
 /// How often it is looked.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -35,25 +38,29 @@ pub async fn watch_routes(cluster: Cluster, bounds: Bounds) {
     let mut pairs = vec![vec![start; cluster.members().len()]; cluster.nameservers.len()];
     loop {
         world.sleep(PERIOD).await;
+        let mut views = Vec::new();
         for (nameserver, pairs) in pairs.iter_mut().enumerate() {
             for (broker, pair) in pairs.iter_mut().enumerate() {
                 let state = state(&cluster, nameserver, broker);
                 if state != pair.state {
                     *pair = Pair { since: world.now(), state };
                 }
+                let is_apart = !state.hears && world.now() - pair.since > bounds.expired - PERIOD * 2;
+                sometimes!(is_apart, "a broker and a NameServer were apart for longer than the expiry");
             }
             if world.is_up(cluster.nameservers[nameserver]) {
-                look(&cluster, bounds, nameserver, pairs).await;
+                views.extend(look(&cluster, bounds, nameserver, pairs).await);
             }
         }
+        sometimes!(views.windows(2).any(|two| two[0] != two[1]), "NameServers disagreed about a broker");
     }
 }
 
-/// Asks one NameServer. A change while it answers makes the answer worthless, and it is asked again next time.
-async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pair]) {
+/// Asks one NameServer and returns whom it names. A change while it answers makes the answer worthless, and it is asked again next time.
+async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pair]) -> Option<Vec<String>> {
     let world = &cluster.world;
     let asked = world.now();
-    let Some(known) = cluster.brokers_known_to(nameserver).await else { return };
+    let known = cluster.brokers_known_to(nameserver).await?;
     for (broker, pair) in pairs.iter().enumerate() {
         if state(cluster, nameserver, broker) != pair.state {
             continue;
@@ -63,13 +70,14 @@ async fn look(cluster: &Cluster, bounds: Bounds, nameserver: usize, pairs: &[Pai
         if pair.state.hears && !named && lasts > bounds.registered + START_LIMIT {
             let finding =
                 format!("NameServer {nameserver} does not name {name}, which it has heard for {} s", lasts.as_secs());
-            world.violated(Violation::new("a route stays while its broker registers", finding));
+            world.violated(Violation::new(STAYS, finding));
         }
         if !pair.state.hears && named && lasts > bounds.expired {
             let finding = format!("NameServer {nameserver} names {name} after {} s of silence", lasts.as_secs());
             world.violated(Violation::new("a silent broker expires", finding));
         }
     }
+    Some(known)
 }
 
 /// A NameServer hears a broker if both run and packets pass both ways.

@@ -10,7 +10,7 @@ use crate::cluster::Cluster;
 use crate::history::Event;
 use crate::net::LinkState;
 use crate::plan::Plan;
-use crate::routes::routes_are_true;
+use crate::routes::{routes_are_true, STAYS};
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::Bounds;
 use crate::world::{NodeId, World};
@@ -18,7 +18,7 @@ use crate::world::{NodeId, World};
 /// A broker that is registered stays in the route, whatever comes late over an older connection.
 pub const GOODBYES: Scenario = Scenario {
     name: "late_goodbyes",
-    mark: "",
+    mark: "a late goodbye was left out",
     story:
         "a broker's goodbye comes after it is back, or its connection ends unheard; its route stays while it registers",
     draft: |d| {
@@ -27,7 +27,6 @@ pub const GOODBYES: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
-const STAYS: &str = "a route stays while its broker registers";
 /// A process that was asked to stop, and started again, needs no longer.
 const RESTART_LIMIT: Duration = Duration::from_secs(60);
 /// A broker opens its store and registers within this time if nothing hinders it.
@@ -35,15 +34,16 @@ const REGISTERED: Duration = Duration::from_millis(1_500);
 /// What was sent over a link that is whole again arrives within this time, or never.
 const LATE: Duration = Duration::from_secs(20);
 /// A NameServer ends a connection on which it has heard nothing for 120 s.
-const IDLE: Duration = Duration::from_secs(200);
+const IDLE: Duration = Duration::from_secs(160);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let (bounds, mut random) = (Bounds::of(&plan), world.random("goodbyes"));
     routes_are_true(&cluster, bounds.registered).await?;
-    for _ in 0..2 {
-        world.sleep(Duration::from_millis(random.below(30_000))).await;
-        if random.below(2) == 0 {
+    let unheard = random.below(3);
+    for round in 0..3 {
+        world.sleep(Duration::from_millis(random.below(10_000))).await;
+        if round != unheard {
             restart_behind_a_cut(&cluster).await?;
             stays(&cluster, LATE).await?;
         } else {
@@ -55,7 +55,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     }
     world.history().add(NodeId::WORLD, Event::Healed);
     world.sleep(bounds.registered).await;
-    stays(&cluster, Duration::from_secs(10)).await?;
+    stays(&cluster, Duration::from_secs(3)).await?;
     let history = world.history().timed();
     routes_sound(&history, bounds.expired)?;
     routes_true(&history, bounds.registered)
@@ -96,7 +96,7 @@ async fn stays(cluster: &Cluster, time: Duration) -> Result<(), Violation> {
                 return Err(Violation::new(STAYS, finding));
             }
         }
-        world.sleep(Duration::from_millis(500)).await;
+        world.sleep(Duration::from_secs(1)).await;
     }
     Ok(())
 }

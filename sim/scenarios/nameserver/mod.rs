@@ -5,7 +5,10 @@ mod lockstep;
 mod nameserver_disk;
 pub(crate) mod nameservers;
 mod pretender;
+mod route_changes;
 mod route_model;
+pub(crate) mod silences;
+mod whole_routes;
 
 use super::Subject;
 
@@ -17,9 +20,17 @@ pub const SUBJECT: Subject = Subject {
         (nameservers::MINORITY_LOST, 2),
         (nameserver_disk::KV_CONFIG, 2),
         (lockstep::MODEL, 6),
+        (route_changes::CHANGES, 6),
         (goodbyes::GOODBYES, 2),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &["a late registration was ignored"];
+pub const MARKS: &[&str] = &[
+    "NameServers disagreed about a broker",
+    "a late registration was ignored",
+    "a living broker left the route and came back",
+    "a broker and a NameServer were apart for longer than the expiry",
+    "a kv change failed or got no response",
+    "the queues or the permission of a routed topic changed",
+];

@@ -14,18 +14,23 @@ use crate::history::Event;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
+use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
 /// Invariant 56 of the documents, and more: nobody is told what a power cut can take.
 pub const KV_CONFIG: Scenario = Scenario {
     name: "nameserver_disk",
-    mark: "",
+    mark: "a kv change failed or got no response",
     story: "clients put, delete and get keys at a NameServer that dies and whose disk stalls and fails: there is one order of \
             it, and routes do not wait for the disk",
     draft: |d| {
-        d.lan().nameservers(1..=1).fault(2..=12, "trouble", trouble);
+        d.lan().nameservers(1..=1).fault(1..=6, "trouble", trouble);
         let mut random = d.random("when");
-        d.each_fault(|timed| timed.at_us = random.below(OPERATIONS * PAUSE_US_MAX / 2));
+        d.aimed_fault(3..=5, "at a save", &[Moment::Save("kvConfig".to_owned()), Moment::OtherSync], trouble);
+        d.each_fault(|timed| {
+            timed.at_us = random.below(OPERATIONS * PAUSE_US_MAX / 2);
+            timed.after.iter_mut().for_each(|trigger| (trigger.delay_us, trigger.within_us) = (trigger.delay_us % 5_000, 0));
+        });
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -58,6 +63,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     select(changes, Box::pin(watch_routes(&cluster))).await;
     world.sleep((world.began() + plan.faults_end()).saturating_sub(world.now())).await;
+    triggers::end(&world).await;
     faults::heal(&world);
     let mut last = Client::new(&cluster, cluster.admin, 0);
     for _ in 0..2 {
@@ -129,6 +135,7 @@ impl Client {
             None => Command::request(request::DELETE_KV_CONFIG),
         };
         let is_done = self.call(ask, key).await.is_some_and(|answer| answer.code == response::SUCCESS);
+        crate::sometimes!(!is_done, "a kv change failed or got no response");
         if is_done {
             self.world.history().add(self.node, Event::Wrote(self.number, true));
         }

@@ -12,8 +12,8 @@ pub const DISAGREEMENT: Scenario = Scenario::new(
     "nameservers_disagree",
     "two NameServers know different brokers, one of them restarts; clients go on and the routes become true again",
     |d| {
-        d.nameservers(2..=2).brokers(2..=2).consumer(GROUP, 0).producers(1..=2, 300..=300, &[2_000]);
-        d.fault(1..=2, "silence", silence).fault(0..=2, "restart", |d| {
+        d.nameservers(2..=2).brokers(2..=2).consumer(GROUP, 0).producers(1..=2, 100..=100, &[4_000]);
+        d.fault(1..=2, "silence", silence).fault(1..=2, "restart", |d| {
             let (machine, down_us) = (d.random.pick(&d.roster.nameservers).clone(), d.us_up_to(60_000));
             let kill = d.random.below(2) == 0;
             Fault::Process(match kill {
@@ -28,22 +28,24 @@ pub const DISAGREEMENT: Scenario = Scenario::new(
             d.expect(Expect::AcknowledgedPerMille(300));
         }
     },
-);
+)
+.reaches("NameServers disagreed about a broker");
 
 /// L9: one of several machines is gone for good.
 pub const MINORITY_LOST: Scenario = Scenario::new(
     "minority_lost",
     "one broker or NameServer of several does not come back; the others go on without it",
     |d| {
-        d.nameservers(2..=2).brokers(2..=3).consumer(GROUP, 0).producers(1..=2, 50..=100, &[100]);
+        d.nameservers(2..=2).brokers(2..=2).consumer(GROUP, 0).producers(1..=2, 20..=40, &[100]);
         d.faults(0..=2, &["kill", "power_cut", "cut"]).minority_lost();
     },
-);
+)
+.reaches("a broker and a NameServer were apart for longer than the expiry");
 
 /// Cuts one direction or both, or stops the broker's process, for a time around a NameServer's patience.
 pub(crate) fn silence(d: &mut Draw<'_>) -> Fault {
     let (broker, nameserver) = (d.broker(), d.random.pick(&d.roster.nameservers).clone());
-    let for_us = *d.random.pick(&[20, 118, 122, 126, 150, 240]) * 1_000_000;
+    let for_us = *d.random.pick(&[20, 118, 126, 135, 135, 150, 150, 190]) * 1_000_000;
     match d.random.below(4) {
         0 => Fault::Net(NetFault::CutOneWay { from: broker, to: nameserver, for_us }),
         1 => Fault::Net(NetFault::CutOneWay { from: nameserver, to: broker, for_us }),

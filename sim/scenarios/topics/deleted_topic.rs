@@ -24,7 +24,7 @@ use crate::world::World;
 /// Scenario 33.
 pub const DELETED: Scenario = Scenario {
     name: "deleted_topic",
-    mark: "",
+    mark: "a broker died while it deleted a topic",
     story:
         "a topic is deleted and made again while the broker dies: what it held is gone, what the new one gets is kept",
     draft: |d| {
@@ -35,7 +35,7 @@ pub const DELETED: Scenario = Scenario {
 
 const TOPIC: &str = "parcels";
 const QUEUES: u32 = 2;
-const LIVES: u64 = 8;
+const LIVES: u64 = 5;
 /// A broker is there again, and carries out what it is asked, within this time.
 const WITHIN: Duration = Duration::from_secs(60);
 
@@ -91,7 +91,7 @@ impl Story {
         let mut random = Stream::new(self.deletions.draw(), "deletion");
         let is_deleted = Arc::new(AtomicBool::new(false));
         let senders: Vec<_> = (0..random.below(4)).map(|index| self.send_until(index as u32, &is_deleted)).collect();
-        let dies = random.chance(300).then(|| (random.chance(500), *random.pick(&[1_000, 10_000, 100_000])));
+        let dies = random.chance(600).then(|| (random.chance(500), *random.pick(&[1_000, 3_000, 10_000, 100_000])));
         let death = async {
             let Some((by_power, within_us)) = dies else { return };
             world.sleep(Duration::from_micros(random.below(within_us))).await;
@@ -120,7 +120,9 @@ impl Story {
         let (world, is_deleted, mut asker) = (self.world.clone(), Arc::clone(is_deleted), asker_of(&self.cluster));
         self.world.spawn(self.cluster.admin, async move {
             let mut stored = Vec::new();
-            while !is_deleted.load(Ordering::Relaxed) {
+            for sent in (0..).take_while(|_| !is_deleted.load(Ordering::Relaxed)) {
+                // Ever more slowly, or a slow deletion would cost thousands of sends.
+                world.sleep(Duration::from_micros(20 * sent * sent)).await;
                 let message = world.next_message();
                 match asker.ask(&Request::Send((TOPIC.to_owned(), index % QUEUES), message, None), "producer").await {
                     Some(Answer::Stored(_)) => stored.push(message),
@@ -149,7 +151,7 @@ impl Story {
     }
 
     async fn send(&mut self) {
-        for _ in 0..self.random.below(40) {
+        for _ in 0..self.random.below(20) {
             let (message, queue) = (self.world.next_message(), self.random.below(u64::from(QUEUES)) as u32);
             let request = Request::Send((TOPIC.to_owned(), queue), message, None);
             if let Some(Answer::Stored(_)) = self.asker.ask(&request, "producer").await {

@@ -9,54 +9,54 @@ use metaq::proto::body::{
     from_slice, to_vec, SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper,
 };
 use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndGetGroupForbidden};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{request, response, Command};
 
+use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
-use crate::cluster::Cluster;
+use crate::client::Remote;
+use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT};
 use crate::faults;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
+use crate::triggers;
 use crate::world::World;
 
 /// Single groups change while changes go to the journal.
 pub const MANY_GROUPS: Scenario = Scenario {
     name: "many_groups",
-    mark: "",
+    mark: "a broker restarted with changes in a journal",
     story: "a broker has so many groups that changes of single ones go to the journal; they are created, changed, forbidden \
             a topic and deleted through power cuts and kills, and every acknowledged change holds",
-    draft: |d| {
-        d.nameservers(1..=1).brokers(1..=1);
-        d.faults(1..=4, &["power_cut", "power_cut", "kill"]);
-        let mut random = d.random("when");
-        d.each_fault(|timed| timed.at_us = 2_000_000 + random.below(50_000_000));
-    },
+    draft: |d| crashes(d.draw("autoCreateSubscriptionGroup", &[true, false]).draw("groupsMax", &[320, 330]), FILE),
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 /// Enough for the journal to be used.
 const GROUPS: u64 = 300;
 /// Those that change.
-const CHANGING: u64 = 20;
-/// How long groups change at least.
-const SPAN: Duration = Duration::from_secs(60);
+const CHANGING: u64 = 10;
+const FILE: &str = "subscriptionGroup.json";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     let mut operator = Operator { cluster: &cluster, random: world.random("operator"), known: BTreeMap::new() };
     operator.update((0..GROUPS).map(name).collect(), 16).await?;
     begin_faults(&world, &plan);
-    let end = (world.began() + plan.faults_end()).max(world.now() + SPAN);
-    while world.now() < end {
+    let mut life = world.incarnation(cluster.brokers[0]);
+    for _ in 0..CHANGES {
         operator.act().await?;
-        if operator.random.below(10) == 0 {
+        world.step(ACKNOWLEDGED);
+        if has_restarted(&cluster, &mut life) {
             operator.compare().await?;
         }
     }
+    triggers::end(&world).await;
     faults::heal(&world);
-    world.sleep(Duration::from_secs(10)).await;
-    operator.compare().await
+    reach_mark(&cluster, FILE);
+    operator.compare().await?;
+    operator.limits().await
 }
 
 fn name(number: u64) -> String {
@@ -114,11 +114,40 @@ impl Operator<'_> {
         self.cluster.ask(0, command).await.map(drop)
     }
 
+    /// A group that is asked for is created only if the settings allow it, and never above `groupsMax`.
+    async fn limits(&mut self) -> Verdict {
+        let (world, creates) = (&self.cluster.world, self.cluster.config.auto_create_subscription_group);
+        let room = self.cluster.config.groups_max - self.table().await?.subscription_group_table.len();
+        self.update((1..room).map(|number| format!("filler-{number}")).collect(), 16).await?;
+        let address = format!("{}:{BROKER_PORT}", world.ip(self.cluster.brokers[0]));
+        let mut remote = Remote::new(world.env(self.cluster.admin), address);
+        let get = |group| Command::request(request::GET_SUBSCRIPTIONGROUP_CONFIG).with("group", group);
+        let create = |group| {
+            Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP)
+                .with_body(to_vec(&SubscriptionGroupConfig::new(group)))
+        };
+        for (what, command, succeeds) in [
+            ("asking for a new group", get("last"), creates),
+            ("creating the last group", create("last"), true),
+            ("asking for one too many", get("extra"), false),
+            ("creating one too many", create("extra"), false),
+        ] {
+            let code = remote.call(command, START_LIMIT).await.map(|answer| answer.code).ok();
+            if (code == Some(response::SUCCESS)) != succeeds {
+                return Err(Violation::new("groups are created as the settings allow", format!("{what} got {code:?}")));
+            }
+        }
+        Ok(())
+    }
+
+    async fn table(&self) -> Result<SubscriptionGroupWrapper, Violation> {
+        let answer = self.cluster.ask(0, Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
+        from_slice(&answer.body).map_err(|error| Violation::new("tables can be read", error.to_string()))
+    }
+
     /// The broker has what it acknowledged.
     async fn compare(&self) -> Verdict {
-        let answer = self.cluster.ask(0, Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
-        let all: SubscriptionGroupWrapper =
-            from_slice(&answer.body).map_err(|error| Violation::new("tables can be read", error.to_string()))?;
+        let all = self.table().await?;
         for name in (0..GROUPS + CHANGING).map(name) {
             let forbidden = all.forbidden_table.contains_key(&name);
             let there = all.subscription_group_table.get(&name);

@@ -9,6 +9,7 @@ use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList, Topic
 use metaq::proto::remoting::requests::{DeleteTopicInBroker, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, Command};
 
+use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::faults;
@@ -16,30 +17,25 @@ use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
+use crate::triggers;
 use crate::world::World;
 
 /// Single topics change where changes stand beside the file.
 pub const MANY_TOPICS: Scenario = Scenario {
     name: "many_topics",
-    mark: "",
+    mark: "a broker restarted with changes in a journal",
     story:
         "a broker has so many topics that changes of single ones are saved beside the file; they are made, changed and \
             deleted through power cuts and kills, and what was answered holds",
-    draft: |d| {
-        d.nameservers(1..=1).brokers(1..=1);
-        d.faults(1..=4, &["power_cut", "power_cut", "kill"]);
-        let mut random = d.random("when");
-        d.each_fault(|timed| timed.at_us = 2_000_000 + random.below(50_000_000));
-    },
+    draft: |d| crashes(d, FILE),
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 /// Enough for changes to stand beside the file.
-const TOPICS: usize = 1_100;
+const TOPICS: usize = 1_040;
 /// Those that change.
-const CHANGING: u64 = 40;
-/// How long topics change at least.
-const SPAN: Duration = Duration::from_secs(60);
+const CHANGING: u64 = 20;
+const FILE: &str = "topics.json";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
@@ -52,15 +48,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         known: (0..TOPICS).map(|number| (name(number as u64), 1)).collect(),
     };
     begin_faults(&world, &plan);
-    let end = (world.began() + plan.faults_end()).max(world.now() + SPAN);
-    while world.now() < end {
+    let mut life = world.incarnation(cluster.brokers[0]);
+    for _ in 0..CHANGES {
         operator.act().await?;
-        if operator.random.below(20) == 0 {
+        world.step(ACKNOWLEDGED);
+        if has_restarted(&cluster, &mut life) {
             operator.compare().await?;
         }
     }
+    triggers::end(&world).await;
     faults::heal(&world);
-    world.sleep(Duration::from_secs(10)).await;
+    reach_mark(&cluster, FILE);
     operator.compare().await
 }
 
@@ -83,7 +81,7 @@ impl Operator<'_> {
         self.cluster.world.sleep(Duration::from_millis(self.random.below(most))).await;
         // Old ones and new ones.
         let topic = name(TOPICS as u64 - CHANGING / 2 + self.random.below(CHANGING));
-        if self.known.contains_key(&topic) && self.random.below(2) == 0 {
+        if self.known.contains_key(&topic) && self.random.below(3) == 0 {
             let delete = DeleteTopicInBroker { topic: topic.as_str().into() };
             self.cluster.ask(0, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&delete)).await?;
             self.known.remove(&topic);

@@ -1,6 +1,7 @@
 //! Topics, groups and other tables of a broker.
 
 mod deleted_topic;
+mod journal;
 mod many_groups;
 mod many_topics;
 mod model;
@@ -23,4 +24,8 @@ pub const SUBJECT: Subject = Subject {
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a broker restarted with changes in a journal",
+    "offsets were compared with the model after a crash",
+    "two clients used one register at once",
+];

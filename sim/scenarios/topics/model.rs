@@ -20,7 +20,7 @@ use crate::world::{NodeId, World};
 /// Every answer of a broker is that of the model.
 pub const MODEL: Scenario = Scenario {
     name: "model",
-    mark: "",
+    mark: "offsets were compared with the model after a crash",
     story: "random requests of three clients, restarts between them; every answer is the one of the reference model",
     draft: |d| {
         d.in_memory().flush(&[SyncFlush, AsyncFlush]).set("flushConsumerOffsetInterval", 5_000);
@@ -223,6 +223,7 @@ impl Lockstep {
             let Some(Answer::Offset(told)) = asker.ask(&request, "a").await else {
                 return Err(Violation::new(NAME, format!("no answer to {request:?}")));
             };
+            crate::sometimes!("offsets were compared with the model after a crash");
             let saved = committed.iter().rposition(|(at, _)| *at + SAVED_WITHIN <= died);
             // An offset above the end of its queue does not survive a crash.
             let end = self.model.end(&queue);

@@ -1,6 +1,6 @@
 //! Things that many clients change and ask for at once: whether topics are there, where groups are.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::world::{NodeId, World};
 /// Whatever clients are told has one order.
 pub const REGISTERS: Scenario = Scenario {
     name: "registers",
-    mark: "",
+    mark: "two clients used one register at once",
     story:
         "clients make, delete and look for topics, commit and ask for offsets, all at once: there is one order of it",
     draft: |d| {
@@ -69,7 +69,27 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     join_all(clients.into_iter().map(Client::run)).await;
     crate::faults::heal(&world);
-    linearizable(&world.history().events())
+    let history = world.history().events();
+    crate::sometimes!(overlap(&history), "two clients used one register at once");
+    linearizable(&history)
+}
+
+/// Whether an operation began while a write of the same register was under way.
+fn overlap(history: &[Event]) -> bool {
+    let mut writes = BTreeMap::new();
+    history.iter().any(|event| match event {
+        Event::Writing(number, register, _) => {
+            let overlaps = writes.values().any(|written| *written == register);
+            writes.insert(number, register);
+            overlaps
+        }
+        Event::Reading(_, register) => writes.values().any(|written| *written == register),
+        Event::Wrote(number, _) => {
+            writes.remove(number);
+            false
+        }
+        _ => false,
+    })
 }
 
 fn queue() -> Queue {

@@ -28,7 +28,7 @@ use crate::world::{NodeId, World};
 /// Topics, groups and settings.
 pub const TOLD_AGAIN: Scenario = Scenario {
     name: "told_again",
-    mark: "",
+    mark: "a tool's change failed at the disk",
     story: "SYNC_FLUSH: a tool's change fails at the disk or with its broker, and is asked for again; the power goes as soon \
             as that is answered, and the change stays",
     draft: |d| {

@@ -6,9 +6,9 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-pub(crate) const ENDS_ONCE: &str = "a transaction ends once in the log";
-pub(crate) const COUNTED: &str = "back-checks are counted";
-pub(crate) const PROGRESS: &str = "transaction progress is behind the durable log";
+const ENDS_ONCE: &str = "a transaction ends once in the log";
+const COUNTED: &str = "back-checks are counted";
+pub(super) const PROGRESS: &str = "transaction progress is behind the durable log";
 
 /// A record of the commit log that concerns a transaction.
 #[derive(Clone, Debug)]

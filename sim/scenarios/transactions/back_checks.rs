@@ -6,7 +6,7 @@ use super::account::Transaction;
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
 
-pub(crate) const NOT_EARLY: &str = "back-checks are not early";
+const NOT_EARLY: &str = "back-checks are not early";
 const IN_TIME: &str = "back-checks come once a round";
 const HEARD: &str = "only back-checks that are sent count";
 const NEEDED: &str = "a decided transaction is not checked";

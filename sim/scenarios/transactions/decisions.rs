@@ -34,7 +34,7 @@ pub const ASYNC: Scenario = Scenario {
         // Progress is saved sooner than the log.
         settings(d, AsyncFlush).brokers(1..=1).set("flushConsumerOffsetInterval", 100);
         d.set("flushIntervalCommitLog", 2_000).aimed_fault(0..=1, "crash", &[Moment::Check], crash);
-        d.aimed_fault(3..=4, "cut", &[Moment::Prepared, Moment::Commit, saved_progress()], power_cut);
+        d.aimed_fault(4..=5, "cut", &[Moment::Prepared, Moment::Commit, saved_progress()], power_cut);
         spread(d);
     },
     ..TRANSACTIONS

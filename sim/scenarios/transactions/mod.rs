@@ -1,7 +1,7 @@
 //! Half messages, decisions and back-checks.
 
-pub(crate) mod account;
-pub(crate) mod back_checks;
+mod account;
+mod back_checks;
 mod client_transactions;
 pub(crate) mod decisions;
 mod guards;

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metaq::config::broker::FlushDiskType;
+
 use super::account::Account;
 use super::back_checks::Schedule;
 use super::on_disk::{saved_progress, watch_progress, LogReader};
@@ -74,6 +76,7 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     for broker in &cluster.brokers {
         let account = settled(&cluster, *broker).await?;
         stored.extend(account.transactions.iter().map(|transaction| transaction.message));
+        reach_marks(&world, *broker, &account);
         if !plan.moves_clocks() {
             judge_checks(&cluster, *broker, &account, &database, has_schedule)?;
         }
@@ -124,22 +127,36 @@ async fn settled(cluster: &Cluster, broker: NodeId) -> Result<Account, Violation
     }
 }
 
-fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: &Database, all: bool) -> Verdict {
-    let world = &cluster.world;
+/// Converts a simulated time to the milliseconds of a broker's wall clock.
+fn wall_clock(world: &World, broker: NodeId) -> impl Fn(Duration) -> i64 + Copy {
     let skew = world.oscillator(broker).now().0 - world.now().as_millis() as i64;
-    let wall = |at: Duration| at.as_millis() as i64 + skew;
-    let faults = world.noted(NodeId::WORLD, |noted| {
-        let fault: Fault = serde_json::from_str(if noted.what == "fault" { &noted.words } else { return None }).ok()?;
-        Some(wall(noted.at)..wall(noted.at + fault.lasts()))
-    });
-    let (timeout_ms, interval_ms) = (cluster.config.transaction_time_out, cluster.config.transaction_check_interval);
-    let schedule = Schedule { timeout_ms: timeout_ms as i64, interval_ms: interval_ms as i64, faults };
+    move |at| at.as_millis() as i64 + skew
+}
+
+fn reach_marks(world: &World, broker: NodeId, account: &Account) {
+    let wall = wall_clock(world, broker);
     let starts = world.noted(broker, |noted| (noted.what == "restarted").then(|| wall(noted.at)));
     for transaction in &account.transactions {
         let was_open = |at: &i64| transaction.prepared_at < *at && transaction.ended_at > Some(*at);
         sometimes!(starts.iter().any(was_open), "an open transaction outlived its broker's process");
         sometimes!(transaction.is_committed && !transaction.checks.is_empty(), "a commit followed a back-check");
         sometimes!(transaction.is_given_up, "a transaction was given up");
+    }
+}
+
+fn judge_checks(cluster: &Cluster, broker: NodeId, account: &Account, database: &Database, all: bool) -> Verdict {
+    let world = &cluster.world;
+    let wall = wall_clock(world, broker);
+    // Under ASYNC_FLUSH a power cut also takes the back-checks that came just before it.
+    let is_async = cluster.config.flush_disk_type == FlushDiskType::AsyncFlush;
+    let unsynced_ms = if is_async { cluster.config.flush_interval_commit_log as i64 + 100 } else { 0 };
+    let faults = world.noted(NodeId::WORLD, |noted| {
+        let fault: Fault = serde_json::from_str(if noted.what == "fault" { &noted.words } else { return None }).ok()?;
+        Some(wall(noted.at) - unsynced_ms..wall(noted.at + fault.lasts()))
+    });
+    let (timeout_ms, interval_ms) = (cluster.config.transaction_time_out, cluster.config.transaction_check_interval);
+    let schedule = Schedule { timeout_ms: timeout_ms as i64, interval_ms: interval_ms as i64, faults };
+    for transaction in &account.transactions {
         schedule.is_not_early(transaction)?;
         if all {
             schedule.is_not_late(transaction)?;
