@@ -189,12 +189,15 @@ async fn lock(world: World, node: NodeId, mut members: Vec<Member>) {
     let queues: Vec<Queue> = (0..2).map(|id| member.queue(id)).collect();
     loop {
         member.beat().await;
-        for _ in 0..random.between(1, 8) {
+        for _ in 0..random.between(1, 5) {
             member.lock(&queues).await;
             seconds(&world, *random.pick(&[1, 5, 20]), &mut random).await;
         }
         match random.below(4) {
-            0 => member.unlock(&queues).await,
+            0 => {
+                member.unlock(&queues).await;
+                seconds(&world, 30, &mut random).await;
+            }
             1 => member.disconnect(),
             2 => seconds(&world, 40, &mut random).await,
             _ => {}

@@ -177,15 +177,17 @@ impl Locks {
     /// Tries to flip the offset of a locked queue between 0 and 1.
     async fn commit(&mut self, client: usize, group: &'static str, queue: u32) -> Verdict {
         let Some(lease) = self.leases.get(&(group, queue)) else { return Ok(()) };
-        let peer = &mut self.clients[client];
+        let mut stranger = self.bench.peer("tool");
+        let is_stranger = self.bench.random.chance(300);
+        let peer = if is_stranger { &mut stranger } else { &mut self.clients[client] };
         let before = peer.offset(group, queue).await?;
         let wanted = u64::from(before != Some(1));
         peer.commit(group, queue, wanted).await?;
         let after = peer.offset(group, queue).await?;
-        let expected = if lease.client == Some(client) { Some(wanted) } else { before };
+        let expected = if lease.client == Some(client) && !is_stranger { Some(wanted) } else { before };
         if lease.is_surely_held(self.bench.world.now()) && after != expected {
             let finding =
-                format!("client-{client} committed {wanted}; queue {queue} of {group} is at {after:?}: {lease:.3?}");
+                format!("{} committed {wanted}; queue {queue} of {group} is at {after:?}: {lease:.3?}", peer.name);
             return Err(Violation::new(FENCED, finding));
         }
         Ok(())

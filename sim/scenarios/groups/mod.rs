@@ -11,6 +11,7 @@ pub(crate) mod peer;
 mod pulls;
 mod requests;
 mod resets;
+mod saves;
 
 use super::Subject;
 
@@ -21,6 +22,8 @@ pub const SUBJECT: Subject = Subject {
         (heartbeats::HEARTBEATS, 4),
         (offsets::COMMITS, 4),
         (offsets::TOOLS, 3),
+        (saves::FAILING, 1),
+        (saves::AHEAD, 2),
         (leases::LEASES, 4),
         (pulls::PULLS, 4),
         (clients::LOCKS, 2),
@@ -45,5 +48,6 @@ pub const MARKS: &[&str] = &[
     "a message was handed back for the last time",
     "a member with a filter came back after a kill",
     "a lock changed hands between machines",
+    "a reset or a lock was refused because its save failed",
     "a replier came back after a kill",
 ];

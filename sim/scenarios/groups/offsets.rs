@@ -12,7 +12,7 @@ use metaq::proto::remoting::{request, response, Command};
 use super::bench::{crashes, Bench, Restart, DISK_SLACK};
 use super::peer::{Peer, Pull, Pulled};
 use crate::checkers::Violation;
-use crate::cluster::TOPIC;
+use crate::cluster::{GROUP, TOPIC};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -49,7 +49,7 @@ pub const TOOLS: Scenario = Scenario {
 const EXACT: &str = "an offset is the last commit that counts";
 const SAVED: &str = "a restart loses only the commits of the last save interval";
 const MOVED: &str = "a reset moves the group's members";
-const GROUPS: [&str; 2] = ["billing", "shipping"];
+const GROUPS: [&str; 2] = [GROUP, "shipping"];
 const QUEUES: [u32; 2] = [0, 1];
 /// The last one is no member.
 const CLIENTS: [&str; 3] = ["member-0", "member-1", "tool"];
@@ -129,7 +129,8 @@ fn keys() -> impl Iterator<Item = (&'static str, u32)> {
     GROUPS.into_iter().flat_map(|group| QUEUES.map(|queue| (group, queue)))
 }
 
-fn reset(queue_id: i32, timestamp: i64, offset: Option<u64>) -> Command {
+/// Resets the first group: one queue or, with -1, all.
+pub(super) fn reset(queue_id: i32, timestamp: i64, offset: Option<u64>) -> Command {
     let (topic, group, offset) = (TOPIC.into(), GROUPS[0].into(), offset.map(|offset| offset as i64));
     let header = ResetOffset { topic, group, timestamp, is_force: true, queue_id, offset };
     Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)
@@ -264,17 +265,36 @@ impl Offsets {
             *self.position(group, *queue) = Position { offset: *offset, ..Position::default() };
             self.check(group, *queue, &what).await?;
         }
+        if targets[0].1 == Some(END) {
+            // The owner may have pulled that far already, and still has to hear that what it holds is void.
+            self.is_moved(0, END, END).await?;
+        }
         sometimes!(self.crash_point().await?, "a restart came right after a tool changed offsets");
-        for (queue, target) in targets {
-            let Some(target) = target else { continue };
-            self.take_up(queue, target).await?;
+        let targets: Vec<_> = targets.into_iter().filter_map(|(queue, target)| Some((queue, target?))).collect();
+        for (queue, target) in &targets {
+            self.take_up(*queue, *target).await?;
         }
         self.bench.world.sleep(self.bench.saved_within()).await;
         // A restart ends the guard too.
-        if !self.crash_point().await? {
-            self.bench.world.sleep(GUARD).await;
+        if !self.crash_point().await? && !targets.is_empty() {
+            self.bench.world.sleep(GUARD * 3 / 4).await;
+            self.commit_late(0, 0, "shortly before the reset's guard ends").await?;
+            self.bench.world.sleep(GUARD / 4).await;
+            self.commit(TOOL, group, 0, 0).await?;
         }
         self.join().await
+    }
+
+    /// A pull of member 0 at `from` has to be sent to `to`, and its commit ignored.
+    async fn is_moved(&mut self, queue: u32, from: u64, to: u64) -> Verdict {
+        let pulled = self.clients[0].pull(Pull { commit: Some(from), ..Pull::new(GROUP, queue, from) }).await?;
+        if pulled != Pulled::empty(response::PULL_OFFSET_MOVED, to) {
+            return Err(Violation::new(
+                MOVED,
+                format!("queue {queue} is reset to {to}; a pull at {from} got {pulled:?}"),
+            ));
+        }
+        Ok(())
     }
 
     /// Member 0 waits at the end of queue 0 when the tool's request comes, and has to be sent to `target` at once.
@@ -300,15 +320,10 @@ impl Offsets {
     async fn take_up(&mut self, queue: u32, target: u64) -> Verdict {
         let (group, old) = (GROUPS[0], if target < END { END } else { 0 });
         self.commit_late(queue, old, "before its next pull").await?;
-        let pulled = self.clients[0].pull(Pull { commit: Some(old), ..Pull::new(group, queue, old) }).await?;
-        if pulled != Pulled::empty(response::PULL_OFFSET_MOVED, target) {
-            return Err(Violation::new(
-                MOVED,
-                format!("queue {queue} is reset to {target}; a pull at {old} got {pulled:?}"),
-            ));
-        }
+        self.is_moved(queue, old, target).await?;
         self.commit_late(queue, old, "after it was told of the reset").await?;
         self.pull(1, group, queue, None).await?;
+        self.is_moved(queue, old, target).await?;
         self.commit_late(queue, old, "after member-1 took the reset up").await?;
         self.commit(1, group, queue, END.min(target + 1)).await
     }

@@ -76,7 +76,8 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Duration::from_millis(random.between(2_000, 15_000))).await;
     world.step(GROWN);
     world.sleep(Duration::from_millis(1)).await;
-    if !world.is_alive(cluster.brokers[0]) {
+    let is_lost = !world.is_alive(cluster.brokers[0]);
+    if is_lost {
         promote_newest(&mut cluster).await?;
     }
     let before = world.history().events().len();
@@ -87,10 +88,7 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     if !events[before..].iter().any(|event| matches!(event, Event::Acknowledged(_, (to, _)) if to.id == queues - 1)) {
         return Err(Violation::new("topics are kept", format!("the new master has no queue {}", queues - 1)));
     }
-    sometimes!(
-        !cluster.slaves.iter().all(|slave| world.is_alive(slave.node)),
-        "a promoted slave stored a message in a new queue"
-    );
+    sometimes!(is_lost, "a promoted slave stored a message in a new queue");
     Ok(())
 }
 

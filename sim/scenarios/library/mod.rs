@@ -10,6 +10,7 @@ mod client_redelivery;
 mod client_routes;
 mod client_seek;
 pub(crate) mod client_support;
+mod client_upkeep;
 mod client_waiting;
 pub(crate) mod converge;
 
@@ -23,6 +24,8 @@ pub const SUBJECT: Subject = Subject {
         (client_redelivery::REDELIVERY, 3),
         (client_options::OPTIONS, 2),
         (client_failover::FAILOVER, 4),
+        (client_upkeep::LEASE, 1),
+        (client_upkeep::UNTOLD, 1),
         (client_groups::STORM, 2),
         (client_groups::ORDERED, 2),
         (client_groups::RETRIES, 2),
@@ -49,4 +52,6 @@ pub const MARKS: &[&str] = &[
     "a message came back on schedule until it was a dead letter",
     "a new group was killed before its first periodic commit",
     "a send was retried at the other broker",
+    "a call was dropped when its lease ran out",
+    "a broker died with commits that it had not saved",
 ];

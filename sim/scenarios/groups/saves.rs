@@ -1,0 +1,153 @@
+//! The files of offsets and locks when a save fails, and when they are ahead of the commit log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType::AsyncFlush;
+use metaq::proto::remoting::response;
+
+use super::bench::{at_step, Bench, CRASH_POINT};
+use super::offsets::reset;
+use super::peer::Peer;
+use crate::checkers::Violation;
+use crate::cluster::GROUP;
+use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
+use crate::plan::Plan;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::World;
+
+/// Saves that fail.
+pub const FAILING: Scenario = Scenario {
+    name: "offset_saves_fail",
+    mark: "a reset or a lock was refused because its save failed",
+    story: "saves of offsets and locks fail; a commit is saved by the next attempt, and a reset or a lock is not acknowledged",
+    draft: |d| {
+        d.lan().set("flushConsumerOffsetInterval", 1_000);
+        for (nth, for_us) in (1..).zip([FAILING_FOR.as_micros() as u64, 100_000, 100_000]) {
+            let calls = Calls { machine: "broker-0".to_owned(), count: 2, for_us };
+            d.push(0, at_step(SAVES_FAIL, nth), Fault::Disk(DiskFault::RenameErrors(calls)));
+        }
+    },
+    play: |world, plan| failing(world, plan).boxed_local(),
+};
+
+/// Offsets that outlive their messages.
+pub const AHEAD: Scenario = Scenario {
+    name: "offsets_ahead_of_log",
+    mark: "an offset stood above the end of its queue",
+    story: "ASYNC_FLUSH: a crash takes messages that a group has committed; its offset falls to the queue's end and stays there",
+    draft: |d| {
+        d.lan().flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000).set("flushConsumerOffsetInterval", 100);
+        let (machine, down_us) = (|| "broker-0".to_owned(), 20_000);
+        for round in 0..ROUNDS {
+            let crash = match round % 2 {
+                0 => ProcessFault::OsCrash { machine: machine(), down_us },
+                _ => ProcessFault::PowerCut { machine: machine(), down_us },
+            };
+            d.push(0, at_step(CRASH_POINT, 2 * round + 1), Fault::Process(crash));
+            let kill = ProcessFault::Kill { machine: machine(), down_us };
+            d.push(0, at_step(CRASH_POINT, 2 * round + 2), Fault::Process(kill));
+        }
+    },
+    play: |world, plan| ahead(world, plan).boxed_local(),
+};
+
+const SAVED: &str = "a failed save is retried and never acknowledged";
+const LOWERED: &str = "an offset above its queue's end falls to that end for good";
+/// The fault that waits for it ends with a restart of the broker.
+const SAVES_FAIL: &str = "saves may fail";
+/// Two attempts that fail, and one that does not.
+const FAILING_FOR: Duration = Duration::from_secs(4);
+const ROUNDS: u32 = 3;
+
+/// A bench whose saves take less than a millisecond.
+async fn steady(world: &World, plan: &Arc<Plan>) -> Bench {
+    let bench = Bench::start(world, plan).await;
+    world.disk(bench.cluster.brokers[0]).make_steady();
+    bench
+}
+
+/// Lets saves fail from now on, and returns a new connection.
+async fn fail_saves(bench: &Bench) -> Peer {
+    bench.world.step(SAVES_FAIL);
+    bench.world.sleep(Duration::from_millis(1)).await;
+    bench.peer("member")
+}
+
+async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = steady(&world, &plan).await;
+    let (mut member, quiet) = (bench.peer("member"), Duration::from_secs(12));
+    for _ in 0..2 {
+        member.send(0, world.next_message(), "a").await?;
+    }
+    member.join(&[GROUP]).await?;
+    // Nothing else is left to save afterwards.
+    world.sleep(quiet).await;
+
+    fail_saves(&bench).await.commit(GROUP, 0, 2).await?;
+    world.sleep(FAILING_FOR + quiet).await;
+    let found = bench.peer("member").offset(GROUP, 0).await?;
+    if found != Some(2) {
+        return Err(Violation::new(
+            SAVED,
+            format!("{GROUP} committed 2 {FAILING_FOR:?} before a restart, and is at {found:?}"),
+        ));
+    }
+
+    let is_reset = fail_saves(&bench).await.call(reset(0, 0, Some(1))).await?.code == response::SUCCESS;
+    world.sleep(quiet).await;
+    let found = bench.peer("member").offset(GROUP, 0).await?;
+    if is_reset && found != Some(1) {
+        return Err(Violation::new(SAVED, format!("a reset of {GROUP} to 1 was acknowledged, and it is at {found:?}")));
+    }
+
+    // The second request finds the lock in the table, where it is still unsaved.
+    let (mut member, mut is_locked) = (fail_saves(&bench).await, false);
+    for _ in 0..2 {
+        is_locked |= member.lock(GROUP, &[0]).await.is_ok_and(|granted| !granted.is_empty());
+    }
+    sometimes!(!is_reset || !is_locked, "a reset or a lock was refused because its save failed");
+    world.sleep(quiet).await;
+    if is_locked && !bench.peer("rival").lock(GROUP, &[0]).await?.is_empty() {
+        return Err(Violation::new(
+            SAVED,
+            format!("rival got queue 0 of {GROUP} {quiet:?} after member, across a restart"),
+        ));
+    }
+    Ok(())
+}
+
+async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
+    let mut bench = steady(&world, &plan).await;
+    for _ in 0..ROUNDS {
+        let (mut member, mut committed) = (bench.peer("member"), 0);
+        member.join(&[GROUP]).await?;
+        for _ in 0..bench.random.between(1, 6) {
+            committed = member.send(0, world.next_message(), "a").await? + 1;
+        }
+        member.commit(GROUP, 0, committed).await?;
+        world.sleep(Duration::from_millis(150)).await;
+        bench.crash_point().await?;
+        let expected = committed.min(bench.peer("member").max_offset(0).await?);
+        // New messages take the lost offsets. The old offset would skip them if the second restart brought it back.
+        for restarts in 1..=2 {
+            let mut member = bench.peer("member");
+            let found = member.offset(GROUP, 0).await?;
+            if found != Some(expected) {
+                let finding = format!(
+                    "{GROUP} committed {committed}, and is at {found:?}, not {expected}, after {restarts} restarts"
+                );
+                return Err(Violation::new(LOWERED, finding));
+            }
+            if restarts == 1 {
+                for _ in 0..6 {
+                    member.send(0, world.next_message(), "a").await?;
+                }
+                bench.crash_point().await?;
+            }
+        }
+    }
+    Ok(())
+}
