@@ -10,7 +10,8 @@ use std::sync::Mutex;
 use metaq::env::Canary;
 use serde::Serialize;
 
-use crate::inspect::{LOOKED_UP, OLDEST_GO};
+use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
+use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::scenarios;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -59,14 +60,15 @@ const CONSUMED: &str = "a group consumes everything";
 
 /// All planted bugs. One that two scenarios must find has two rows.
 pub const ALL: &[Planted] = &[
-    row(Canary::AcknowledgeBeforeSync, "store_power_cut", &[KEPT]),
-    row(Canary::AcknowledgeBeforeSync, "broker_power_cut", &[KEPT]),
-    row(Canary::NoDirectorySync, "store_power_cut", &[KEPT, "the store opens"]),
-    row(Canary::NoDirectorySync, "broker_power_cut", &[KEPT, "a broker starts"]),
+    row(Canary::AcknowledgeBeforeSync, "store_power_cut", &[KEPT, DURABLE_FIRST]),
+    row(Canary::AcknowledgeBeforeSync, "broker_power_cut", &[KEPT, DURABLE_FIRST]),
+    row(Canary::NoDirectorySync, "store_power_cut", &[KEPT, "the store opens", VOUCHED, SYNCED_IN_TIME]),
+    row(Canary::NoDirectorySync, "broker_power_cut", &[KEPT, "a broker starts", VOUCHED, SYNCED_IN_TIME]),
     row(Canary::TrustFileLength, "store_power_cut", &[KEPT]),
     row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, SOUND, "consumers get whole messages"]),
-    row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE]),
-    row(Canary::NeverSynced, "broker_async_power_cut", &["what is old enough to be synced is kept"]),
+    row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE, DURABLE_FIRST, VOUCHED]),
+    row(Canary::NeverSynced, "broker_async_power_cut", &[SYNCED_IN_TIME]),
+    row(Canary::DeleteYoungFiles, "retention_rules", &[NEEDLESS]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
     // The last look that every run gets.
     row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),
@@ -100,8 +102,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::TimerForgetsCopies, "promotion_waiting", &["timed messages come once"]),
     // The product's own assertions may see it first.
     row(Canary::QueuesAheadOfLog, "store_stalled", &[AGREE, WHOLE, KEPT, DENSE, "panic"]),
-    row(Canary::ShowUnsynced, "stalled_power_cut", &[EARLY, DENSE]),
-    row(Canary::AcknowledgeOnTimeOut, "stalled_power_cut", &[KEPT, DENSE]),
+    row(Canary::ShowUnsynced, "stalled_power_cut", &[EARLY, DENSE, DURABLE_FIRST]),
+    row(Canary::AcknowledgeOnTimeOut, "stalled_power_cut", &[KEPT, DENSE, DURABLE_FIRST]),
     row(Canary::RewriteBatch, "store_power_cut", &["messages are stored once", KEPT]),
     row(Canary::DeleteYoungFiles, "members", &[KEPT]),
     row(Canary::FullForEver, "freed_disk", &[FREED]),
@@ -115,7 +117,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PullsForCommits, "registers", &["registers are linearizable"]),
     row(Canary::OffsetsAboveEnd, "broker_async_power_cut", &[DELIVERED]),
     row(Canary::OffsetsAboveEnd, "promotion_behind_group", &[DELIVERED]),
-    row(Canary::NoDirectorySync, "segment_inherited", &[KEPT]),
+    row(Canary::NoDirectorySync, "segment_inherited", &[KEPT, VOUCHED, SYNCED_IN_TIME]),
     row(Canary::ExpiredQueuesForgotten, "replication_expired", &[SHOWN]),
     row(Canary::OldMasterNotTold, "superseded_master_returns", &["a broker has one master"]),
     row(Canary::NewGroupAtEnd, "members", &["consumers skip nothing", DELIVERED]),
@@ -127,13 +129,13 @@ pub const ALL: &[Planted] = &[
     row(Canary::LateGoodbye, "late_goodbyes", &[STAYS]),
     row(Canary::OldConnectionCounts, "late_goodbyes", &[STAYS]),
     row(Canary::LivingBrokerExpires, "heartbeat_timeout", &[STAYS, "routes become true"]),
-    row(Canary::HandBackErrorIgnored, "handed_back_failing", &[AGAIN]),
+    row(Canary::HandBackErrorIgnored, "handed_back_failing", &[AGAIN, DURABLE_FIRST]),
     row(Canary::RetryForEver, "dead_letters", &[LETTERS, AGAIN]),
     row(Canary::NoDeadLetter, "dead_letters", &[LETTERS]),
     row(Canary::DelayedTooEarly, "delayed_messages", &[ON_TIME]),
     row(Canary::DelayForgotten, "delayed_messages", &[ON_TIME]),
     row(Canary::TimerTooEarly, "timers_calm", &["timed messages are not early"]),
-    row(Canary::DelayScannedSeldom, "delayed_messages", &["delayed messages come in time"]),
+    row(Canary::DelayScannedSeldom, "delayed_messages", &["delayed messages come in time", PUNCTUAL]),
     row(Canary::TimerOversleeps, "timers_calm", &["timed messages come in time"]),
     row(Canary::DueIntoDeletedTopic, "deleted_topic", &["what was deleted does not come back"]),
     row(Canary::TimerForgetsRecalls, "timers_calm", &["what is taken back does not come"]),

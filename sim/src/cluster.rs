@@ -381,7 +381,7 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
 
 /// Runs a broker. It must start, whatever happened to its store before, and keep running until it is asked to stop.
 fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
-    let (world, env) = (world.clone(), world.env(node));
+    let (world, env) = (world.clone(), crate::ledger::watch(world, node, &config));
     let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
     let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);

@@ -324,6 +324,36 @@ impl Draft {
         self.fault(times, purpose, draw).aim_from(first, moments)
     }
 
+    /// So many faults of these kinds, each between a write to the commit log and the end of its fsync.
+    pub(crate) fn before_sync(&mut self, times: RangeInclusive<u64>, names: &[&str]) -> &mut Draft {
+        /// No fsync is faster.
+        const SYNC_MIN_US: u64 = 20;
+        let first = self.plan.faults.len();
+        self.aimed(times, names, &[Moment::LogWrite]);
+        for trigger in self.plan.faults[first..].iter_mut().flat_map(|timed| &mut timed.after) {
+            (trigger.delay_us, trigger.within_us) = (trigger.delay_us % SYNC_MIN_US, 0);
+        }
+        self
+    }
+
+    /// Of 1,000 faults of brokers drawn so far, so many wait for one of these events, until the other faults have ended.
+    pub(crate) fn aim_some(&mut self, per_mille: u64, moments: &[Moment]) -> &mut Draft {
+        let mut random = self.random("aim some");
+        let mut is_aimed = |timed: &Timed| {
+            let is_broker = timed.fault.machine().is_some_and(|machine| machine.starts_with("broker"));
+            timed.after.is_none() && is_broker && random.chance(per_mille)
+        };
+        let (aimed, others): (Vec<Timed>, Vec<Timed>) = self.plan.faults.drain(..).partition(|timed| is_aimed(timed));
+        let first = others.len();
+        self.plan.faults = [others, aimed].concat();
+        self.aim_from(first, moments);
+        self.plan.faults[first..]
+            .iter_mut()
+            .flat_map(|timed| &mut timed.after)
+            .for_each(|trigger| trigger.within_us = 0);
+        self
+    }
+
     /// Gives triggers to the faults from `first` on. A fault of a broker waits for an event at that same broker.
     fn aim_from(&mut self, first: usize, moments: &[Moment]) -> &mut Draft {
         for index in first..self.plan.faults.len() {

@@ -7,53 +7,42 @@ use metaq::env::Canary;
 
 use crate::checkers::{
     acknowledged_kept, all_delivered, delayed_kept, delayed_on_time, handed_back_again, messages_intact,
-    nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, synced_kept, timed_kept,
-    timed_on_time, Violation,
+    nothing_read_early, nothing_skipped, offsets_dense, stored_in_order, stored_once, timed_kept, timed_on_time,
+    Violation,
 };
 use crate::history::{Event, Message, Timed};
+use crate::inspect::{at_risk, without_lost, Records};
 use crate::plan::{Client, Expect, Plan};
 use crate::random::Stream;
 use crate::scenarios::Verdict;
 use crate::world::World;
 
-/// Under ASYNC_FLUSH the log is synced every 2 s at most, and a disk may take a while for it.
-const UNSYNCED_FOR: Duration = Duration::from_secs(6);
+/// The fsync that runs when a message is written and the next one may each cover several segments on a slow disk.
+const SYNCS_TAKE: Duration = Duration::from_secs(4);
 
-/// For how long after its answer a crash of its broker may take a message.
+/// For how long after its answer a crash of its broker may take a message. [`judge`] is exact instead: it asks the disk.
 pub fn unsafe_for(plan: &Plan) -> Duration {
+    let interval = Duration::from_millis(plan.config().unwrap_or_default().flush_interval_commit_log);
     match plan.may_lose() {
-        true => UNSYNCED_FOR + plan.syncs_held_up(),
+        true => interval + SYNCS_TAKE + plan.syncs_held_up(),
         false => Duration::ZERO,
     }
 }
 
-/// Runs every checker whose promise the configuration and the faults of the plan leave standing.
+/// Runs every checker on what the configuration promises. A moved clock exempts the times at which consumers get messages;
+/// the last look still judges those by the broker's own clock.
 pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
-    world.history().shown_to(|timed| judge_history(plan, timed, acknowledged))
-}
-
-fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
-    let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
-    let groups = plan.groups();
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
-    messages_intact(&events)?;
-    timed_kept(timed, unsafe_for(plan))?;
+    let (all, timed) = (world.history().events(), promised(plan, world));
+    let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
+    messages_intact(&all)?;
+    timed_kept(&timed, Duration::ZERO)?;
+    delayed_kept(&timed)?;
     if !plan.moves_clocks() {
-        timed_on_time(timed, None)?;
-    }
-    if plan.may_lose() {
-        // What was not synced may be gone and its offsets be given out again; what is there must be whole.
-        let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
-        offsets_dense(&found)?;
-        stored_once(&as_sent(&found, plan))?;
-        synced_kept(timed, unsafe_for(plan))?;
-        return all_delivered(&events, &groups);
-    }
-    delayed_kept(timed)?;
-    if !plan.moves_clocks() {
-        delayed_on_time(timed)?;
+        timed_on_time(&timed, None)?;
+        delayed_on_time(&timed)?;
     }
     acknowledged_kept(&events)?;
     offsets_dense(&events)?;
@@ -61,9 +50,29 @@ fn judge_history(plan: &Plan, timed: &[Timed], acknowledged: u64) -> Verdict {
     stored_once(&as_sent(&events, plan))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
-    nothing_skipped(&events)?;
-    all_delivered(&events, &groups)?;
-    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, timed, &events, acknowledged))
+    nothing_skipped(&all)?;
+    all_delivered(&all, &plan.groups())?;
+    plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
+}
+
+/// The history without what ASYNC_FLUSH may lose: the records that were not on a master's device when its power was cut or
+/// its fsync failed. That they were not left unsynced for too long is checked while the run goes on.
+pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
+    let mut history = world.history().timed();
+    if plan.is_sync_flush() {
+        return history;
+    }
+    for node in plan.roster().brokers.iter().filter_map(|name| world.find(name)) {
+        let takes_unsynced = ["power cut", "os crash", "disk sync failed", "disk write-back failed"];
+        let crashes = world.noted(node, |noted| takes_unsynced.contains(&noted.what).then_some(noted.at));
+        let drive = world.disk(node);
+        let ledger = drive.ledger();
+        let lost: Vec<_> = at_risk(&ledger.records, &crashes).collect();
+        if !lost.is_empty() {
+            history = without_lost(&history, &Records::new(ledger.records.iter()), &lost);
+        }
+    }
+    history
 }
 
 /// Messages with a delay level, whose delivery is repeated after a crash, whatever their senders were told.

@@ -20,6 +20,7 @@ pub mod files;
 pub mod history;
 pub mod inspect;
 pub mod judge;
+mod ledger;
 mod logs;
 pub mod marks;
 pub mod net;

@@ -8,7 +8,7 @@ use crate::checkers::{delayed_soon, Violation};
 use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{self, ClockFault, Fault};
 use crate::history::Event;
-use crate::judge::judge;
+use crate::judge::{judge, promised};
 use crate::plan::{Client, Plan};
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
@@ -77,10 +77,10 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(bounds.delivered).await;
     cluster.find_all().await;
     judge(&plan, &world, acknowledged)?;
-    if plan.may_lose() || plan.moves_clocks() {
+    if plan.moves_clocks() {
         return Ok(());
     }
-    world.history().shown_to(|history| delayed_soon(history, &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2))
+    delayed_soon(&promised(&plan, &world), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
 }
 
 /// A timed message comes when its broker's clock shows its time, which may be an hour away once that was set back.

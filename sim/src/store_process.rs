@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt};
 use futures::stream::{FuturesUnordered, StreamExt};
+use metaq::config::broker::{BrokerConfig, FlushDiskType};
 use metaq::env::{Canary, Env};
 use metaq::proto::message::encode::{encode_record, NewRecord};
 use metaq::store::{open, AppendBatch, FlushMode, JobDone, LogWriter, Progress, StoreOptions, Stored, SyncDone};
@@ -75,6 +76,18 @@ impl StoreProcess {
     pub fn new(world: World, node: NodeId, options: StoreOptions, work: StoreWork) -> StoreProcess {
         let env = world.env(node);
         StoreProcess { world, node, env, options, work, waiting: VecDeque::new(), consumed: BTreeMap::new() }
+    }
+
+    /// Keeps a [ledger](crate::ledger) of a store whose files have the sizes of `config`.
+    pub(crate) fn watched(self, config: BrokerConfig) -> StoreProcess {
+        // It starts an fsync only between batches, not as soon as the last one ends.
+        let config = BrokerConfig {
+            store_path_root_dir: self.options.root.display().to_string(),
+            flush_disk_type: FlushDiskType::AsyncFlush,
+            flush_interval_commit_log: 2 * UPKEEP.as_millis() as u64,
+            ..config
+        };
+        StoreProcess { env: crate::ledger::watch(&self.world, self.node, &config), ..self }
     }
 
     /// Lives until it is killed.

@@ -25,7 +25,7 @@ use crate::world::World;
 /// Slow readers and stalled frames.
 pub const HOARDERS: Scenario = Scenario {
     name: "hoarders",
-    mark: "",
+    mark: "a stalled connection was closed",
     story:
         "peers stop or trickle while they read responses or send frames, until a broker's budgets are used up; another \
             client keeps its connection, and its large sends and pulls are served in bounded time",

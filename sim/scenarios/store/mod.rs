@@ -1,9 +1,12 @@
 //! The store and the disk under one broker.
 
 mod cluster;
+mod deduplication;
 mod disks;
 mod hoarders;
 mod load;
+pub(crate) mod operator;
+mod retention;
 mod small_disk;
 mod stalls;
 pub(crate) mod store_crash;
@@ -16,43 +19,58 @@ pub const SUBJECT: Subject = Subject {
     name: "store",
     about: "The store and the disk under one broker",
     scenarios: &[
-        (store_crash::POWER_CUT, 2),
-        (store_crash::LONG, 2),
-        (store_crash::TORN, 2),
-        (store_crash::STALLED, 2),
-        (store_crash::KILL, 2),
-        (store_crash::ASYNC_POWER_CUT, 2),
+        (store_crash::POWER_CUT, 8),
+        (store_crash::LONG, 3),
+        (store_crash::TORN, 8),
+        (store_crash::STALLED, 4),
+        (store_crash::KILL, 4),
+        (store_crash::ASYNC_POWER_CUT, 8),
         (cluster::CALM, 2),
         (cluster::BROKER_POWER_CUT, 2),
         (cluster::BROKER_KILL, 2),
-        (cluster::ASYNC_POWER_CUT, 2),
+        (cluster::ASYNC_POWER_CUT, 4),
         (cluster::CLEAN_STOP, 2),
-        (cluster::DELAYED, 2),
+        (cluster::DELAYED, 5),
         (cluster::HANDED_BACK, 2),
-        (stalls::STALLED_CUT, 2),
+        (stalls::STALLED_CUT, 3),
         (stalls::HANDED_BACK_FAILING, 2),
         (stalls::FAILED_SYNC_CUT, 2),
-        (stalls::FREED, 2),
-        (stalls::NEW_GROUP, 2),
-        (upkeep::LONG_STALL, 2),
-        (upkeep::SET_BACK, 2),
+        (stalls::FREED, 1),
+        (stalls::NEW_GROUP, 1),
+        (upkeep::LONG_STALL, 1),
+        (upkeep::SET_BACK, 1),
         (upkeep::INHERITED, 2),
-        (upkeep::SLAVE_SYNCS, 2),
+        (upkeep::SLAVE_SYNCS, 1),
         (upkeep::NAMESERVER_OUT, 2),
-        (disks::SLOW, 2),
-        (disks::FAILED_SYNC, 2),
-        (disks::FULL, 2),
+        (disks::SLOW, 1),
+        (disks::FAILED_SYNC, 4),
+        (disks::FULL, 1),
+        (retention::RULES, 4),
         (small_disk::TOO_SMALL, 2),
-        (small_disk::LONG_LEVEL, 2),
-        (load::BUSY, 2),
-        (load::IDLE, 2),
-        (load::OVERLOAD, 2),
-        (load::LARGE, 2),
-        (load::HALF_OPEN, 2),
-        (hoarders::HOARDERS, 2),
-        (store_damaged::DAMAGED, 2),
+        (small_disk::LONG_LEVEL, 1),
+        (deduplication::WINDOW, 3),
+        (load::BUSY, 1),
+        (load::IDLE, 1),
+        (load::OVERLOAD, 1),
+        (load::LARGE, 1),
+        (load::HALF_OPEN, 1),
+        (hoarders::HOARDERS, 3),
+        (store_damaged::DAMAGED, 16),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a crash took records that were not synced",
+    "a process inherited records that were not synced",
+    "a master deleted its oldest segment",
+    "a recovery began from the queue table",
+    "a store was opened after a clean stop",
+    "a broker found its disk above the limit for writes",
+    "a new group read while the disk stalled",
+    "a store with a whole log and other damage was opened",
+    "all sends were acknowledged between a slave's periodic syncs",
+    "a broker wrote into a segment whose name it had not made",
+    "retention kept an expired segment and deleted it later",
+    "a key was known after a restart",
+];

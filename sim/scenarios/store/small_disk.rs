@@ -23,13 +23,14 @@ use crate::scenarios::replication::slaves::{ask, COPIED};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};
+use crate::triggers::{self, Moment};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
 /// Young files go, and what waits in them.
 pub const TOO_SMALL: Scenario = Scenario {
     name: "disk_too_small",
-    mark: "",
+    mark: "a master deleted its oldest segment",
     story: "the disk holds a part of what is sent, through crashes: only the oldest messages go, and sends, delays, groups and \
             slaves go on without an operator",
     draft: |d| {
@@ -39,6 +40,7 @@ pub const TOO_SMALL: Scenario = Scenario {
         let (timed, pace_ms) = *d.random("timed").pick(&[(0, 30), (0, 200), (20, 600), (50, 600)]);
         d.consumer(GROUP, 0).producers(1..=3, 400..=900, &[pace_ms]).sizes(200..=2_000).delayed(50);
         d.timed(timed, 500..=60_000).faults(0..=3, &["kill", "power_cut", "stall", "client_stalls", "crash_loop"]);
+        d.aim_some(400, &[Moment::Removal, Moment::SegmentRoll]);
         if d.random("swarm").chance(500) {
             d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess]);
         }
@@ -49,7 +51,7 @@ pub const TOO_SMALL: Scenario = Scenario {
 /// OPN-11: young files go, but not what was accepted to outlive them.
 pub const LONG_LEVEL: Scenario = Scenario {
     name: "disk_too_small_long_level",
-    mark: "",
+    mark: "a master deleted its oldest segment",
     story: "forced cleaning takes the files in which messages wait in a level of 100 hours; they come all the same",
     draft: |d| {
         d.set("cleanFileForciblyEnable", true).set("messageDelayLevel", "1s 5s 10s 100h");
@@ -80,6 +82,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     workload.finished().await;
     world.sleep((world.began() + plan.faults_end()).saturating_sub(world.now())).await;
+    triggers::end(&world).await;
     let size_of = |node: NodeId| disk_of(&world, node).space(Path::new("/data")).expect("it is always told").total;
     let sizes: Vec<_> = cluster.members().into_iter().map(|node| (node, size_of(node))).collect();
     cluster.members().into_iter().for_each(|node| world.end_excuse(node));

@@ -12,6 +12,7 @@ use crate::faults::{DiskFault, Draw, Fault, ProcessFault};
 use crate::judge::judge;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
@@ -22,9 +23,10 @@ pub const STALLED_CUT: Scenario = Scenario::new(
     "SYNC_FLUSH: the power goes while the disk stalls; nothing was acknowledged, shown or taken back too early",
     |d| {
         d.consumer(GROUP, 200).producers(1..=2, 50..=150, &[100]).set("syncFlushTimeout", 1_000);
-        d.chained(2..=4, "stalls", [stall, cut], 3_000_000);
+        d.chained(2..=4, "stalls", [stall, cut], 3_000_000).before_sync(1..=2, &["power_cut"]);
     },
-);
+)
+.reaches("a crash took records that were not synced");
 
 /// A message that is handed back is safe before its consumer is told, or its consumer is told that it is not.
 pub const HANDED_BACK_FAILING: Scenario = Scenario::new(
@@ -37,7 +39,8 @@ pub const HANDED_BACK_FAILING: Scenario = Scenario::new(
             Fault::Disk(DiskFault::FailSyncs { machine, count, for_us: d.random.between(4_000_000, 12_000_000) })
         });
     },
-);
+)
+.reaches("a sync failed");
 
 /// A failed sync proves nothing about what it covered.
 pub const FAILED_SYNC_CUT: Scenario = Scenario::new(
@@ -47,12 +50,13 @@ pub const FAILED_SYNC_CUT: Scenario = Scenario::new(
         d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[50]);
         d.chained(1..=3, "failures", [fail, cut], 500_000);
     },
-);
+)
+.reaches("a sync failed");
 
 /// DSK-1: a full disk refuses, and takes messages again once there is space, without a restart.
 pub const FREED: Scenario = Scenario {
     name: "freed_disk",
-    mark: "",
+    mark: "a broker found its disk above the limit for writes",
     story: "the disk fills up and is freed again; the broker takes messages afterwards though nobody restarts it",
     draft: |d| {
         d.flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=1, 100..=100, &[300]);
@@ -63,7 +67,7 @@ pub const FREED: Scenario = Scenario {
 /// What a group may read is no matter of how soon the broker's tables are saved.
 pub const NEW_GROUP: Scenario = Scenario {
     name: "new_group_stalled",
-    mark: "",
+    mark: "a new group read while the disk stalled",
     story: "the disk stalls for long; a group that nobody knew gets its first messages all the same",
     draft: |d| {
         d.flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=1, 20..=20, &[100]);
@@ -94,7 +98,7 @@ async fn freed(world: World, plan: Arc<Plan>) -> Verdict {
     let (disk, mut random) = (world.disk(cluster.brokers[0]), world.random("freed"));
     begin_faults(&world, &plan);
     world.sleep(Duration::from_millis(random.below(5_000))).await;
-    disk.leave_free(random.below(64) << 10);
+    disk.leave_free(random.below(16) << 10);
     world.sleep(Duration::from_secs(random.between(12, 60))).await;
     disk.set_capacity(DriveSettings::SSD.capacity);
     workload.finished().await;
@@ -110,7 +114,10 @@ async fn new_group(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = Workload::start(&cluster, &plan);
     workload.finished().await;
     world.sleep(Bounds::of(&plan).delivered).await;
-    world.disk(cluster.brokers[0]).stall(Duration::from_secs(30));
+    let stall = Duration::from_secs(30);
+    world.disk(cluster.brokers[0]).stall(stall);
+    let stall_ends = world.now() + stall;
     cluster.find_all().await;
+    sometimes!(world.now() < stall_ends, "a new group read while the disk stalled");
     judge(&plan, &world, workload.acknowledged())
 }

@@ -17,16 +17,18 @@ use crate::client::{check_properties, message_of};
 use crate::draft::Draft;
 use crate::faults::{heal, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::{Event, Message, Queue};
+use crate::judge::promised;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
 use crate::store_process::{StoreProcess, StoreWork};
+use crate::triggers::{self, Moment};
 use crate::world::{NodeId, World};
 
 /// SYNC_FLUSH and power cuts.
 pub const POWER_CUT: Scenario = Scenario {
     name: "store_power_cut",
-    mark: "",
+    mark: "a crash took records that were not synced",
     story: "SYNC_FLUSH: the power goes at any moment; nothing acknowledged is lost, nothing was read too early",
     draft: |d| draft(d, FlushDiskType::SyncFlush, &["power_cut", "power_cut", "kill"]),
     play: |world, plan| run(world, plan).boxed_local(),
@@ -35,7 +37,7 @@ pub const POWER_CUT: Scenario = Scenario {
 /// Long lives, in which everything that is saved now and then is saved.
 pub const LONG: Scenario = Scenario {
     name: "store_long",
-    mark: "",
+    mark: "a recovery began from the queue table",
     story: "SYNC_FLUSH: the power goes after a long life; what was saved on the side agrees with the log",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
@@ -50,12 +52,13 @@ pub const LONG: Scenario = Scenario {
 /// Messages that reach over several sectors.
 pub const TORN: Scenario = Scenario {
     name: "store_torn",
-    mark: "",
+    mark: "a crash took records that were not synced",
     story: "SYNC_FLUSH: the power goes while large messages are written; none is taken for whole that is not",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
         d.producers(1..=1, 300..=500, &[4])
             .fault(6..=12, "cuts", |d| Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: 1_000 }));
+        d.before_sync(4..=8, &["power_cut"]);
         // Of small ones it is the properties that reach that far.
         let small = d.random("small").below(3) == 0;
         d.sizes(if small { 8..=40 } else { 1_000..=3_500 });
@@ -66,7 +69,7 @@ pub const TORN: Scenario = Scenario {
 /// A disk that stalls, so that much is written and nothing is synced when the power goes.
 pub const STALLED: Scenario = Scenario {
     name: "store_stalled",
-    mark: "",
+    mark: "a crash took records that were not synced",
     story: "SYNC_FLUSH: the power goes while the disk stalls; queues, index and log still agree",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
@@ -87,7 +90,7 @@ fn cut(d: &mut Draw<'_>) -> Fault {
 /// ASYNC_FLUSH and the end of the process.
 pub const KILL: Scenario = Scenario {
     name: "store_kill",
-    mark: "",
+    mark: "a process inherited records that were not synced",
     story: "ASYNC_FLUSH: the process dies at any moment; nothing acknowledged is lost",
     draft: |d| draft(d, FlushDiskType::AsyncFlush, &["kill"]),
     play: |world, plan| run(world, plan).boxed_local(),
@@ -96,7 +99,7 @@ pub const KILL: Scenario = Scenario {
 /// ASYNC_FLUSH and power cuts.
 pub const ASYNC_POWER_CUT: Scenario = Scenario {
     name: "store_async_power_cut",
-    mark: "",
+    mark: "a crash took records that were not synced",
     story: "ASYNC_FLUSH: the power goes at any moment; the store opens, with dense offsets and no damaged message",
     draft: |d| draft(d, FlushDiskType::AsyncFlush, &["power_cut", "power_cut", "kill"]),
     play: |world, plan| run(world, plan).boxed_local(),
@@ -113,6 +116,9 @@ pub const GROUP: &str = "billing";
 fn draft(d: &mut Draft, flush: FlushDiskType, kinds: &[&str]) {
     settings(d, flush);
     d.producers(1..=1, 30..=600, &[1, 1, 10]).faults(1..=4, kinds);
+    d.before_sync(3..=5, kinds).aimed(1..=3, kinds, &[Moment::SegmentRoll, Moment::FileRoll, Moment::Restart]);
+    // The run ends with the work, not with the wait for an event that does not come.
+    d.each_fault(|timed| timed.after.iter_mut().for_each(|trigger| trigger.within_us = 0));
 }
 
 /// Files that are soon full.
@@ -141,10 +147,10 @@ async fn run(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(node).settle();
     let options = options(&plan);
     let work = StoreWork::new(plan.clients.iter().flat_map(|client| client.sends().to_vec()));
-    let (again, lives) = (options.clone(), work.clone());
+    let (again, lives, config) = (options.clone(), work.clone(), plan.config().unwrap_or_default());
     world.set_program(node, move |world| {
         let process = StoreProcess::new(world.clone(), node, again.clone(), lives.clone());
-        world.spawn(node, process.run());
+        world.spawn(node, process.watched(config.clone()).run());
     });
     world.run_program(node);
     begin_faults(&world, &plan);
@@ -152,17 +158,13 @@ async fn run(world: World, plan: Arc<Plan>) -> Verdict {
     while !work.is_done() || world.now() < world.began() + plan.faults_end() {
         world.sleep(Duration::from_millis(10)).await;
     }
+    triggers::end(&world).await;
     heal(&world);
     world.sleep(Duration::from_millis(100)).await;
     world.kill(node);
     world.restart(node);
     settle(&world, node, &options).await?;
-    let events = world.history().events();
-    if plan.may_lose() {
-        // Unsynced messages may be gone and their offsets be given out again.
-        let last: Vec<Event> = events.into_iter().filter(|event| matches!(event, Event::Found(..))).collect();
-        return offsets_dense(&last);
-    }
+    let events: Vec<Event> = promised(&plan, &world).into_iter().map(|(_, event)| event).collect();
     acknowledged_kept(&events)?;
     stored_once(&events)?;
     offsets_dense(&events)?;

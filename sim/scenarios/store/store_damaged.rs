@@ -20,7 +20,7 @@ use crate::world::{NodeId, World};
 /// The log is all that counts.
 pub const DAMAGED: Scenario = Scenario {
     name: "store_damaged",
-    mark: "",
+    mark: "a store with a whole log and other damage was opened",
     story: "writes are lost or misdirected, bits rot, sectors go bad; nothing panics and no message is given for another; if the \
             log is whole, `store check` tells of what is missed, and all comes back once the other files are removed",
     draft: |_| {},
@@ -37,6 +37,7 @@ async fn play(world: World) -> Verdict {
     world.restart(node);
     spoil(&world, node, &mut random);
     let log_is_whole = contents(&world, node, is_log) == log;
+    sometimes!(log_is_whole && world.disk(node).is_spoiled(), "a store with a whole log and other damage was opened");
     let checked = check_store(&world.env(node).disk, &options().root, &CheckOptions::new(DelayLevels::default()));
     if readable(&world, node).await? == MESSAGES || !log_is_whole {
         return Ok(());
@@ -61,7 +62,7 @@ async fn play(world: World) -> Verdict {
 
 /// Stores the messages and closes the store. In every other run some writes go astray meanwhile.
 async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Result<()> {
-    let (env, disk, astray) = (world.env(node), world.disk(node), random.chance(500));
+    let (env, disk, astray) = (world.env(node), world.disk(node), random.chance(250));
     let Opened { mut writer, mut dispatcher, .. } = open(&env, options()).await?;
     let mut tempt = || match random.below(if astray { 60 } else { 1 }) {
         1 => disk.misdirect_writes(1),
@@ -85,7 +86,10 @@ async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Resul
 /// Flips bits and spoils sectors.
 fn spoil(world: &World, node: NodeId, random: &mut Stream) {
     let (files, disk) = (contents(world, node, |_| true), world.disk(node));
-    for _ in 0..random.below(4) {
+    // In most runs the log is spared, so that all messages have to come back.
+    let spares_log = random.chance(850);
+    let files: Vec<_> = files.into_iter().filter(|(path, _)| !(spares_log && is_log(path))).collect();
+    for _ in 0..random.between(1, 4) {
         let (path, bytes) = random.pick(&files);
         let Some(used) = bytes.iter().rposition(|byte| *byte != 0) else { continue };
         let at = random.between(0, used as u64);

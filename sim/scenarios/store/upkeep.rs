@@ -17,13 +17,14 @@ use crate::judge::judge;
 use crate::plan::{Expect, Plan};
 use crate::scenarios::replication::slaves::{begin_in_sync, end_well, send_to};
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::World;
 
 /// The last messages come behind a sync that hangs.
 pub const LONG_STALL: Scenario = Scenario {
     name: "long_stall",
-    mark: "",
+    mark: "a recovery began from the queue table",
     story: "ASYNC_FLUSH: the disk stalls for minutes and sends end meanwhile; soon after it goes on, a power cut takes nothing",
     draft: |d| {
         d.flush(&[AsyncFlush]).set("mappedFileSizeCommitLog", 1 << 20).producers(1..=1, 30..=60, &[400]);
@@ -34,7 +35,7 @@ pub const LONG_STALL: Scenario = Scenario {
 /// Waits are no business of the wall clock.
 pub const SET_BACK: Scenario = Scenario {
     name: "clock_set_back",
-    mark: "",
+    mark: "a send waited for its sync too long",
     story: "SYNC_FLUSH: the clock is set back while a send waits for the disk; it is answered in time, and queues are synced",
     draft: |d| {
         d.set("syncFlushTimeout", 1_000);
@@ -45,7 +46,7 @@ pub const SET_BACK: Scenario = Scenario {
 /// A part of the log comes while the one before is synced.
 pub const SLAVE_SYNCS: Scenario = Scenario {
     name: "slave_syncs_at_once",
-    mark: "",
+    mark: "all sends were acknowledged between a slave's periodic syncs",
     story: "SYNC_MASTER, SYNC_FLUSH, no fault: no send waits for the slave's next periodic sync",
     draft: |d| {
         d.slaves(1..=1).set("brokerRole", "SYNC_MASTER").set("flushIntervalCommitLog", 60_000);
@@ -57,7 +58,7 @@ pub const SLAVE_SYNCS: Scenario = Scenario {
 /// What one process has left undone, the next one must not take for done.
 pub const INHERITED: Scenario = Scenario {
     name: "segment_inherited",
-    mark: "",
+    mark: "a broker wrote into a segment whose name it had not made",
     story: "SYNC_FLUSH: a broker is killed before the name of a new segment is synced; the next one writes into it and loses \
             its power; nothing acknowledged is lost",
     draft: |_| {},
@@ -67,7 +68,7 @@ pub const INHERITED: Scenario = Scenario {
 /// An outage that lasts.
 pub const NAMESERVER_OUT: Scenario = Scenario {
     name: "nameserver_out",
-    mark: "",
+    mark: "a broker could not register",
     story: "for five minutes a NameServer hangs up or says nothing: a broker tries no more often and holds no more connections",
     draft: |_| {},
     play: |world, plan| nameserver_out(world, plan).boxed_local(),
@@ -117,6 +118,8 @@ async fn slave_syncs(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = begin_in_sync(&world, &plan).await?;
     let workload = Workload::start(&cluster, &plan);
     workload.finished().await;
+    let is_early = world.now() < Duration::from_secs(10) && workload.acknowledged() == plan.operations() as u64;
+    sometimes!(is_early, "all sends were acknowledged between a slave's periodic syncs");
     cluster.find_all().await;
     judge(&plan, &world, workload.acknowledged())
 }
@@ -161,6 +164,7 @@ async fn inherited(world: World, plan: Arc<Plan>) -> Verdict {
     disk.open(&segment, OpenMode::CreateNew).expect("no fault").allocate(len).await.expect("no fault");
     world.run_program(broker);
     all_take_messages(&cluster, &[0], SOON, "a broker takes messages").await?;
+    sometimes!("a broker wrote into a segment whose name it had not made");
     world.power_cut(broker);
     end_well(&cluster, &plan).await?;
     acknowledged_kept(&world.history().events())

@@ -10,13 +10,13 @@ pub const SUBJECT: Subject = Subject {
     name: "swarm",
     about: "Any faults at once, and the simulator itself",
     scenarios: &[
-        (ping::SCENARIO, 2),
-        (processes::PROCESSES, 2),
-        (swarms::NETWORK, 2),
-        (swarms::SYNC, 2),
-        (swarms::EVERYTHING, 2),
+        (ping::SCENARIO, 1),
+        (processes::PROCESSES, 1),
+        (swarms::NETWORK, 1),
+        (swarms::SYNC, 3),
+        (swarms::EVERYTHING, 6),
     ],
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &["a ping needed a second connection"];

@@ -13,13 +13,14 @@ use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::begin_faults;
 use crate::world::{NodeId, World};
 
 /// The scenario.
 pub const SCENARIO: Scenario = Scenario {
     name: "ping",
-    mark: "",
+    mark: "a ping needed a second connection",
     story: "two actors exchange numbers while one of them is killed, cut off and restarted",
     draft: |d| {
         d.fault(3..=3, "faults", |d| {
@@ -139,6 +140,7 @@ async fn run(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     let asking = world.spawn(client, ask(world.env(client), world.clone(), client));
     let connections = asking.await.map_err(|_| Violation::new("ping", "the client was killed"))??;
+    sometimes!(connections > 1, "a ping needed a second connection");
     world.note(client, "done", &[connections], "");
     Ok(())
 }

@@ -24,7 +24,7 @@ pub const PROCESSES: Scenario = Scenario::new(
         d.faults(2..=5, &["cut", "cut_one_way", "clog", "isolate", "partition", "slow_link", "reset_connections"]);
         d.each_fault(|timed| shorten(&mut timed.fault));
     },
-);
+).reaches("a fault struck while another was on");
 
 fn shorten(fault: &mut Fault) {
     let time = match fault {

@@ -4,8 +4,9 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::cluster::GROUP;
 use crate::draft::Draft;
-use crate::faults::Harm;
+use crate::faults::{Fault, Harm, NetFault};
 use crate::scenarios::Scenario;
+use crate::triggers::Moment;
 
 /// Scenario 34: links that clog and open in another order.
 pub const NETWORK: Scenario = Scenario::new(
@@ -14,8 +15,12 @@ pub const NETWORK: Scenario = Scenario::new(
     |d| {
         workload(d);
         d.faults(3..=12, &["cut", "cut_one_way", "clog", "clog", "isolate", "partition"]);
+        d.aimed_fault(1..=2, "sends", &[Moment::Acknowledged], |d| {
+            Fault::Net(NetFault::Isolate { machine: d.broker(), for_us: d.random.between(4_000_000, 20_000_000) })
+        });
     },
-);
+)
+.reaches("a send ended without a clear answer");
 
 /// Every fault that SYNC_FLUSH promises to survive.
 pub const SYNC: Scenario = Scenario::new(
@@ -23,9 +28,10 @@ pub const SYNC: Scenario = Scenario::new(
     "SYNC_FLUSH: any faults at once; nothing acknowledged is lost, all come to life again",
     |d| {
         workload(d);
-        d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Time]).minority_lost();
+        faults(d);
     },
-);
+)
+.reaches("a fault struck at the event that it was aimed at");
 
 /// Scenario 35: everything.
 pub const EVERYTHING: Scenario = Scenario::new(
@@ -34,9 +40,21 @@ pub const EVERYTHING: Scenario = Scenario::new(
     |d| {
         d.flush(&[SyncFlush, AsyncFlush]);
         workload(d);
-        d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Time]).minority_lost();
+        faults(d);
     },
-);
+)
+.reaches("a fault struck at the event that it was aimed at");
+
+/// A third of the brokers' faults wait for an event, and so do one or two more.
+fn faults(d: &mut Draft) {
+    use Moment::{Delivery, FileRoll, LogSync, LogWrite, OtherSync, Restart, Save, SegmentRoll, Serving};
+    d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Time]).minority_lost();
+    d.aim_some(
+        333,
+        &[LogWrite, LogSync, OtherSync, Save(String::new()), SegmentRoll, FileRoll, Delivery, Restart, Serving],
+    );
+    d.aimed(1..=2, &["power_cut", "kill", "fail_syncs", "stall"], &[LogWrite, OtherSync, Save(String::new())]);
+}
 
 /// Who is there and what they do.
 fn workload(d: &mut Draft) {
@@ -46,7 +64,7 @@ fn workload(d: &mut Draft) {
     if random.below(3) == 0 {
         d.consumer("shipping", 0);
     }
-    d.producers(1..=4, 50..=300, &[1, 20, 200, 1_000]);
+    d.producers(1..=4, 50..=200, &[1, 20, 200, 1_000]);
     if random.below(3) == 0 {
         d.delayed(*random.pick(&[20, 300]));
     }

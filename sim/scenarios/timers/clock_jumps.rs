@@ -25,7 +25,7 @@ use crate::scenarios::promotion::promoted::of_transactions;
 /// Timed and delayed messages and transactions.
 pub const JUMPS: Scenario = Scenario {
     name: "clock_jumps",
-    mark: "",
+    mark: "a message that waited through a restart was delivered",
     story: "the broker's clock jumps by hours, both ways, and the broker is restarted meanwhile; no message comes before that \
             clock has shown its time, a delayed one at the latest when its time has passed, and all come",
     draft: |d| {

@@ -12,12 +12,13 @@ use metaq::proto::remoting::{request, Command};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults;
+use crate::faults::{self, DiskFault, Fault};
 use crate::inspect::only_in_read_queues;
 use crate::judge::judge;
 use crate::plan::{Expect, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::{begin_faults, Bounds};
+use crate::triggers::{self, Moment};
 use crate::workload::Workload;
 use crate::world::World;
 
@@ -27,10 +28,11 @@ pub const CALM: Scenario = Scenario::new(
     "no fault: timed messages come in their second, once, and not at all if they were taken back",
     |d| {
         d.flush(&[SyncFlush, AsyncFlush]).set("recallMessageEnable", true);
-        d.consumer(GROUP, 0).producers(1..=2, 50..=200, &[20, 100]).timed(700, 500..=20_000).recalled(200);
+        d.consumer(GROUP, 0).producers(1..=2, 50..=120, &[20, 100]).timed(700, 500..=20_000).recalled(200);
         d.expect(Expect::NoFailures).expect(Expect::NoDuplicates).expect(Expect::TimedWithin(3_000));
     },
-);
+)
+.reaches("a timed message was taken back");
 
 /// SYNC_FLUSH: nothing is lost and nothing comes twice, whenever the broker dies.
 pub const POWER_CUT: Scenario = Scenario::new(
@@ -38,18 +40,25 @@ pub const POWER_CUT: Scenario = Scenario::new(
     "SYNC_FLUSH: the broker is killed or loses its power; timed messages come all the same, once and not early",
     |d| {
         crashes(d).faults(1..=4, &["power_cut", "power_cut", "kill", "crash_loop"]);
+        d.aimed(3..=5, &["power_cut", "power_cut", "kill"], &[Moment::Delivery, Moment::Delivery, Moment::Serving]);
     },
-);
+)
+.reaches("a message that waited through a restart was delivered");
 
 /// ASYNC_FLUSH: what a power cut takes is what was sent last, not what had long been waiting.
 pub const ASYNC_POWER_CUT: Scenario = Scenario::new(
     "timers_async_power_cut",
     "ASYNC_FLUSH: the power goes; timed messages that were on disk come all the same, and none comes twice",
     |d| {
-        crashes(d.flush(&[AsyncFlush])).timed(900, 7_000..=20_000).brokers(1..=1).set("flushIntervalCommitLog", 2_000);
-        d.faults(1..=4, &["power_cut", "power_cut", "kill"]);
+        crashes(d.flush(&[AsyncFlush])).timed(900, 500..=20_000).brokers(1..=1).set("flushIntervalCommitLog", 2_000);
+        d.faults(1..=2, &["power_cut", "power_cut", "kill"]);
+        d.aimed(3..=5, &["power_cut"], &[Moment::Delivery]);
+        // These come later, when more has been waiting for long.
+        let mut random = d.random("later");
+        d.each_fault(|timed| timed.at_us += random.below(20_000_000));
     },
-);
+)
+.reaches("a crash took a delivery that was not synced");
 
 /// DLY-1, DLY-3, DLY-6: a disk that refuses delays what is due, and neither loses nor doubles it.
 pub const FULL: Scenario = Scenario::new(
@@ -57,10 +66,14 @@ pub const FULL: Scenario = Scenario::new(
     "the disk is full for a while: what is due meanwhile comes afterwards, once",
     |d| {
         d.flush(&[SyncFlush, AsyncFlush]).set("recallMessageEnable", true);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]).timed(900, 500..=20_000).recalled(100);
-        d.faults(1..=2, &["disk_full"]);
+        d.consumer(GROUP, 0).producers(1..=2, 80..=120, &[200]).delayed(300).timed(600, 500..=20_000).recalled(100);
+        d.faults(0..=1, &["disk_full"]).aimed_fault(1..=1, "full", &[Moment::Delivery], |d| {
+            let (machine, for_us) = (d.broker(), d.random.between(11_000_000, 30_000_000));
+            Fault::Disk(DiskFault::DiskFull { machine, free_kib: d.random.below(8), for_us })
+        });
     },
-);
+)
+.reaches("a broker found its disk above the limit for writes");
 
 /// Messages wait long enough to leave memory.
 pub const UNREADABLE: Scenario = Scenario::new(
@@ -68,23 +81,26 @@ pub const UNREADABLE: Scenario = Scenario::new(
     "all is read from the disk, which fails at that now and then: what is due meanwhile comes afterwards",
     |d| {
         d.set("accessMessageInMemoryMaxRatio", 0).set("recallMessageEnable", true);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]).delayed(300).timed(600, 500..=5_000).recalled(300);
-        d.faults(10..=30, &["read_errors"]);
+        d.consumer(GROUP, 0).producers(1..=2, 80..=120, &[200]).delayed(300).timed(600, 500..=5_000).recalled(300);
+        d.faults(8..=14, &["read_errors"]);
     },
-);
+)
+.reaches("a due message could not be delivered at once");
 
 /// What waits is put again before retention takes it.
 pub const RETENTION: Scenario = Scenario {
     name: "timers_retention",
-    mark: "",
+    mark: "a master deleted its oldest segment",
     story: "files expire at once while messages wait in them; each is put again before its file goes, and comes once",
     draft: |d| {
         d.set("recallMessageEnable", true).set("cleanResourceInterval", 1_000);
-        d.consumer(GROUP, 0).producers(1..=2, 150..=300, &[20, 50]).timed(1_000, 60_000..=90_000).recalled(50);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=160, &[20, 50]).timed(1_000, 60_000..=90_000).recalled(50);
         d.sizes(200..=2_000).faults(0..=2, &["kill", "power_cut"]);
         // A crash may come at any time until the messages are due.
         let mut random = d.random("while files go");
         d.each_fault(|fault| fault.at_us = random.below(50_000_000));
+        // The first deliveries are the copies that let files go.
+        d.flush(&[SyncFlush, AsyncFlush]).aimed(1..=2, &["power_cut", "kill"], &[Moment::Delivery]);
     },
     play: |world, plan| retention(world, plan).boxed_local(),
 };
@@ -92,15 +108,17 @@ pub const RETENTION: Scenario = Scenario {
 /// OPN-11: the same for messages in delay levels, which move to the timer.
 pub const LEVELS_RETENTION: Scenario = Scenario {
     name: "delays_retention",
-    mark: "",
+    mark: "a master deleted its oldest segment",
     story:
         "files expire at once while messages wait in delay levels; the files go, and each message comes all the same",
     draft: |d| {
         d.set("messageDelayLevel", LONG_LEVELS).set("cleanResourceInterval", 1_000);
-        d.consumer(GROUP, 0).producers(1..=2, 150..=300, &[20, 50]).delayed(1_000);
+        d.consumer(GROUP, 0).producers(1..=2, 100..=160, &[20, 50]).delayed(1_000);
         d.sizes(200..=2_000).faults(0..=3, &["kill", "power_cut"]);
         let mut random = d.random("while files go");
         d.each_fault(|fault| fault.at_us = random.below(50_000_000));
+        // The first deliveries are the copies that let files go.
+        d.flush(&[SyncFlush, AsyncFlush]).aimed(1..=2, &["power_cut", "kill"], &[Moment::Delivery]);
     },
     play: |world, plan| retention(world, plan).boxed_local(),
 };
@@ -108,7 +126,7 @@ pub const LEVELS_RETENTION: Scenario = Scenario {
 /// OPN-12: what waits goes to the queues that the topic has when it is due.
 pub const QUEUES_REMOVED: Scenario = Scenario {
     name: "queues_removed",
-    mark: "",
+    mark: "due messages are delivered",
     story: "a topic loses queues while delayed and timed messages wait for them, through crashes; each comes in a queue that is read",
     draft: |d| {
         d.set("messageDelayLevel", LONG_LEVELS).consumer(GROUP, 0).producers(1..=2, 50..=150, &[20, 50]);
@@ -129,7 +147,7 @@ fn crashes(d: &mut Draft) -> &mut Draft {
     d.set("recallMessageEnable", true);
     d.brokers(1..=2)
         .consumer(GROUP, 0)
-        .producers(1..=4, 100..=400, &[10, 50, 100])
+        .producers(1..=4, 80..=160, &[50, 100, 300])
         .timed(900, 500..=20_000)
         .recalled(100)
 }
@@ -159,6 +177,7 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
         world.sleep(Duration::from_secs(1)).await;
     }
     cluster.ask(0, change(KEEP_ALL)).await?;
+    triggers::end(&world).await;
     faults::heal(&world);
     world.sleep(Duration::from_secs(100) + Bounds::of(&plan).delivered).await;
     cluster.find_all().await;

@@ -13,6 +13,7 @@ use super::faults::{eio, DiskFaults, FailedPages};
 use super::pages::PAGE;
 use super::tree::{lock, FileRef, Tree};
 use crate::agenda::Agenda;
+use crate::ledger::Ledger;
 use crate::random::Stream;
 use crate::trace::Trace;
 use crate::world::NodeId;
@@ -68,6 +69,7 @@ pub struct Drive {
     pub(super) node: NodeId,
     clock: Arc<dyn Clock>,
     state: Mutex<State>,
+    pub(super) ledger: Mutex<Ledger>,
 }
 
 impl Drive {
@@ -89,7 +91,7 @@ impl Drive {
             latency: Stream::new(seed, &format!("disk {}", node.0)),
             crashes: Stream::new(seed, &format!("crash {}", node.0)),
         };
-        Arc::new(Drive { agenda, trace, node, clock, state: Mutex::new(state) })
+        Arc::new(Drive { agenda, trace, node, clock, state: Mutex::new(state), ledger: Mutex::default() })
     }
 
     /// Draws everything from now on from other streams.

@@ -1,9 +1,11 @@
 //! Reads for checkers. They take no time, note no event and meet no fault, so they do not change the run.
 
 use std::path::Path;
+use std::sync::{MutexGuard, PoisonError};
 
 use super::drive::{Drive, DriveSettings};
 use super::tree::lock;
+use crate::ledger::Ledger;
 
 impl Drive {
     /// The names in a directory as a process sees them, in order; none if it does not exist.
@@ -23,6 +25,21 @@ impl Drive {
         let file = self.lock().tree.durable_file(path)?;
         let bytes = lock(&file).durable.slice(at, len);
         Some(bytes)
+    }
+
+    /// True if a power cut cannot take these bytes.
+    pub(crate) fn holds(&self, path: &Path, at: u64, bytes: &[u8]) -> bool {
+        self.peek_durable(path, at, bytes.len()).is_some_and(|durable| durable == bytes)
+    }
+
+    /// True if the file has writes that no fsync has covered.
+    pub(crate) fn is_dirty(&self, path: &Path) -> bool {
+        self.lock().tree.file(path).is_ok_and(|file| lock(&file).dirty_bytes() > 0)
+    }
+
+    /// What brokers wrote to the commit log on this machine.
+    pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// From now on an fsync takes less than a millisecond unless a fault delays it, so a scenario can check tight deadlines.

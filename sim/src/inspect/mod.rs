@@ -3,6 +3,8 @@
 //! Each is a plain function or state machine over what was seen, tested with sights that it must reject and sights that it
 //! must accept, like the [`checkers`](crate::checkers) of histories.
 
+mod deliveries;
+mod durability;
 mod expiry;
 mod holdings;
 mod lives;
@@ -16,6 +18,8 @@ mod slave_offsets;
 mod stores;
 mod tables;
 
+pub(crate) use deliveries::PUNCTUAL;
+pub(crate) use durability::{at_risk, without_lost, Records, DURABLE_FIRST};
 pub use expiry::{only_oldest_expire, OLDEST_GO};
 pub use holdings::Holdings;
 pub use lives::Lives;
@@ -42,13 +46,28 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let spoiled = world.has_spoiled_data();
     follow(&as_promised(world, plan, &brokers, spoiled))?;
     world.lesser_violation().map_or(Ok(()), Err)?;
+    if !spoiled {
+        ledgers_agree(world, plan, &brokers)?;
+    }
     for server in brokers.iter().chain(&nameservers) {
         reconnects::have_pauses(world, *server)?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
     }
     let stopped = stores::stop(world, &brokers).await?;
+    world.lesser_violation().map_or(Ok(()), Err)?;
     // What a disk has spoiled may stay damaged, also where it was copied to.
     stopped.into_iter().filter(|_| !spoiled).try_for_each(|node| stores::is_sound(world, plan, node))
+}
+
+/// What clients were told, and when due messages came, fits what the brokers wrote and synced.
+fn ledgers_agree(world: &World, plan: &Plan, brokers: &[NodeId]) -> Verdict {
+    if plan.is_sync_flush() {
+        let drives: Vec<_> = brokers.iter().map(|node| world.disk(*node)).collect();
+        let ledgers: Vec<_> = drives.iter().map(|drive| drive.ledger()).collect();
+        let records = Records::new(ledgers.iter().flat_map(|ledger| &ledger.records));
+        world.history().shown_to(|history| durability::durable_first(history, &records))?;
+    }
+    brokers.iter().filter(|_| plan.slaves == 0).try_for_each(|node| deliveries::check(world, *node))
 }
 
 /// The history for the model. Where the promise allows losses, every end of a broker may be one; where a disk has `spoiled` a

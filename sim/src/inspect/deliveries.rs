@@ -1,0 +1,209 @@
+//! Delayed and timed messages as the [ledger](crate::ledger) shows them, where no network or consumer blurs the times.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metaq::config::broker::{BrokerConfig, FlushDiskType};
+use metaq::proto::message::properties::{TIMER_DELAY_MS, TIMER_OUT_MS};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+
+use crate::checkers::Violation;
+use crate::disk::DriveSettings;
+use crate::ledger::{Process, Record};
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+pub(crate) const PUNCTUAL: &str = "due messages are written on time";
+pub(crate) const IN_ORDER: &str = "due messages keep their order";
+pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
+
+/// A delay level that has caught up sleeps for 100 ms.
+const LATE_MAX: Duration = Duration::from_millis(200);
+/// The scheduler tries again this often to save progress that waits for the log's fsync.
+const SAVE_RETRY_MS: u64 = 500;
+
+/// A master without slaves, and what happened to its machine.
+#[derive(Debug, Default)]
+pub(crate) struct Machine<'a> {
+    records: &'a [Record],
+    processes: &'a [Process],
+    /// When processes began to serve, and when they ended.
+    starts: Vec<Duration>,
+    ends: Vec<Duration>,
+    /// The periods in which the clock was set or wrong.
+    clock_faults: Vec<(Duration, Duration)>,
+    /// From when on deliveries may have been refused for lack of space.
+    small_disk_from: Option<Duration>,
+}
+
+/// Whether a pause or a disk error held a process up between two moments.
+type Hindered<'a> = &'a dyn Fn(&Process, Duration, Duration) -> bool;
+
+/// Judges the deliveries of a master that has no slaves.
+pub(super) fn check(world: &World, node: NodeId) -> Verdict {
+    let drive = world.disk(node);
+    let ledger = drive.ledger();
+    if ledger.records.iter().all(|record| record.origin.is_none()) {
+        return Ok(());
+    }
+    let mut machine = Machine { records: &ledger.records, processes: &ledger.processes, ..Machine::default() };
+    world.noted(node, |noted| {
+        match noted.what {
+            "broker serves" => machine.starts.push(noted.at),
+            "killed" | "power cut" | "os crash" => machine.ends.push(noted.at),
+            "clock shifted" => machine.clock_faults.push((noted.at, noted.at)),
+            "clock disturbed" => {
+                machine.clock_faults.push((noted.at, noted.at + Duration::from_micros(noted.numbers[0])))
+            }
+            "disk capacity" if noted.numbers[0] < DriveSettings::SSD.capacity => {
+                machine.small_disk_from.get_or_insert(noted.at);
+            }
+            _ => {}
+        }
+        None::<()>
+    });
+    let verdict = machine.check(&|process, from, to| process.was_hindered(world, node, from..=to));
+    verdict.map_err(|found| Violation::new(found.checker, format!("{}: {}", world.name(node), found.finding)))
+}
+
+impl Machine<'_> {
+    fn check(&self, hindered: Hindered<'_>) -> Verdict {
+        // What retention moves to the timer holds up the deliveries behind it.
+        let has_moves = self.records.iter().any(|record| record.origin.is_some() && record.topic == TIMER_TOPIC);
+        let (mut last_copies, mut last_of_series) = (BTreeMap::new(), BTreeMap::new());
+        for copy in self.records.iter().filter(|record| record.topic != TIMER_TOPIC) {
+            let (Some(index), process) = (copy.origin, &self.processes[copy.process]) else { continue };
+            let (origin, Some(config)) = (&self.records[index], &process.config) else { continue };
+            sometimes!(origin.process < copy.process, "a message that waited through a restart was delivered");
+            sometimes!(copy.durable_at.is_none(), "a crash took a delivery that was not synced");
+            let is_hindered = |from| {
+                self.small_disk_from.is_some_and(|small| small <= copy.written_at)
+                    || hindered(process, from, copy.written_at)
+            };
+            self.is_punctual(origin, copy, config, &|from| has_moves || is_hindered(from))?;
+            if let Some(first) = last_copies.insert(index, copy) {
+                self.may_repeat(first, copy, hindered)?;
+            }
+            // A level is one series, and so is each second of the timer.
+            let series = (copy.process, &origin.topic, origin.queue_id, timer_second(origin));
+            let before = last_of_series.insert(series, origin).filter(|before| before.offset > origin.offset);
+            if let Some(before) = before.filter(|_| !is_hindered(copy.written_at)) {
+                return Err(Violation::new(IN_ORDER, format!("{origin} was delivered after {before}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn is_punctual(
+        &self,
+        origin: &Record,
+        copy: &Record,
+        config: &BrokerConfig,
+        excused: &dyn Fn(Duration) -> bool,
+    ) -> Verdict {
+        let level_ms = || config.delay_levels().delay_ms(origin.queue_id as i32 + 1);
+        // A store time that is ahead of the clock stems from before the clock was set back.
+        let due = timer_second(origin).or_else(|| Some(origin.store_time.min(origin.wall).0 + level_ms()?));
+        let Some(due) = due else { return Ok(()) };
+        let clock_moved = |from| self.clock_faults.iter().any(|(begin, end)| *begin <= copy.written_at && *end >= from);
+        if copy.wall.0 < due && !clock_moved(origin.written_at) {
+            let finding = format!("{copy} was written {} ms before it was due", due - copy.wall.0);
+            return Err(Violation::new(PUNCTUAL, finding));
+        }
+        let asked = origin.number(TIMER_DELAY_MS).filter(|_| origin.topic == TIMER_TOPIC && origin.origin.is_none());
+        let due = asked.map_or(due, |delay_ms| due.min(origin.wall.0 + delay_ms + 1_000));
+        let process = &self.processes[copy.process];
+        let serves_at = self.starts.iter().copied().find(|at| *at >= process.started_at).unwrap_or(copy.written_at);
+        let due_at = origin.written_at + Duration::from_millis((due - origin.wall.0).max(0) as u64);
+        let from = due_at.max(serves_at);
+        let late = process.activity.idle(from, copy.written_at);
+        if late <= LATE_MAX || clock_moved(Duration::ZERO) || excused(from) {
+            return Ok(());
+        }
+        Err(Violation::new(PUNCTUAL, format!("{copy} was due at {due_at:.3?} and written at {:.3?}", copy.written_at)))
+    }
+
+    /// A second copy is needless if the process that wrote the first one had the time to save its progress.
+    fn may_repeat(&self, first: &Record, second: &Record, hindered: Hindered<'_>) -> Verdict {
+        let process = &self.processes[first.process];
+        let (Some(config), Some(_)) = (&process.config, first.durable_at) else { return Ok(()) };
+        let ended_at = self.ends.iter().copied().find(|at| *at >= first.written_at).unwrap_or(Duration::MAX);
+        let until = ended_at.min(second.written_at);
+        let sync_ms = match config.flush_disk_type {
+            FlushDiskType::SyncFlush => 0,
+            FlushDiskType::AsyncFlush => config.flush_interval_commit_log,
+        };
+        // An earlier snapshot may have to wait for the log, and then the one that covers this delivery.
+        let saved_within = config.flush_delay_offset_interval.max(100) + 2 * (sync_ms + SAVE_RETRY_MS);
+        let limit = Duration::from_millis(saved_within + saved_within / 50);
+        let had_time = first.process == second.process || process.activity.idle(first.written_at, until) > limit;
+        if !had_time || hindered(process, first.written_at, until) {
+            return Ok(());
+        }
+        let (first_at, second_at) = (first.written_at, second.written_at);
+        let finding = format!(
+            "{first} was written at {first_at:.3?} and again at {second_at:.3?}; progress is saved within {limit:?}"
+        );
+        Err(Violation::new(REPEATED, finding))
+    }
+}
+
+/// The time at which a record of the timer topic is due: the end of the second that it names.
+fn timer_second(origin: &Record) -> Option<i64> {
+    (origin.topic != SCHEDULE_TOPIC).then(|| origin.number(TIMER_OUT_MS)).flatten().map(|out_ms| out_ms + 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use metaq::env::Millis;
+
+    use super::*;
+    use crate::inspect::judges;
+
+    /// Copies of two messages of the level `1s` that were stored at 0 ms: which one, when, and by which process. The
+    /// first process ends at the given time.
+    type Sight = (&'static [(usize, u64, usize)], u64);
+
+    fn check((copies, end_ms): &Sight) -> Verdict {
+        let ms = Duration::from_millis;
+        let mut records = vec![Record::default(); 2 + copies.len()];
+        for (offset, origin) in records[..2].iter_mut().enumerate() {
+            (origin.topic, origin.offset) = (SCHEDULE_TOPIC.to_owned(), offset as u64);
+        }
+        for (copy, (origin, at_ms, process)) in records[2..].iter_mut().zip(*copies) {
+            (copy.topic, copy.origin, copy.process) = ("orders".to_owned(), Some(*origin), *process);
+            (copy.written_at, copy.wall, copy.durable_at) = (ms(*at_ms), Millis(*at_ms as i64), Some(ms(*at_ms)));
+        }
+        let config = Some(Arc::new(BrokerConfig::default()));
+        let starts = vec![ms(0), ms(end_ms + 1)];
+        let processes =
+            [0, 1].map(|index| Process { started_at: starts[index], config: config.clone(), ..Process::default() });
+        let machine =
+            Machine { records: &records, processes: &processes, starts, ends: vec![ms(*end_ms)], ..Machine::default() };
+        machine.check(&|_, _, _| false)
+    }
+
+    #[test]
+    fn deliveries_are_punctual_ordered_and_repeated_only_after_a_crash() {
+        judges::<Sight, _>(
+            check,
+            &[
+                ((&[(0, 999, 0)], 60_000), "it is a millisecond early"),
+                ((&[(0, 1_300, 0)], 60_000), "it is late"),
+                ((&[(1, 1_000, 0), (0, 1_000, 0)], 60_000), "the second overtakes the first"),
+                ((&[(0, 1_000, 0), (0, 1_100, 0)], 60_000), "one process delivers it twice"),
+                ((&[(0, 1_000, 0), (0, 60_010, 1)], 60_000), "there was a minute to save the progress"),
+            ],
+            &[
+                ((&[(0, 1_000, 0)], 60_000), "it is on time"),
+                ((&[(0, 1_100, 0)], 60_000), "the level slept"),
+                ((&[(0, 1_000, 0), (1, 1_000, 0)], 60_000), "they are in order"),
+                ((&[(0, 1_000, 0), (1, 1_000, 0), (0, 5_010, 1)], 5_000), "the crash came before the save"),
+                ((&[(0, 1_000, 1)], 500), "the next process delivers it"),
+            ],
+        );
+    }
+}

@@ -1,0 +1,168 @@
+//! Compares what clients were told with the [ledgers](crate::ledger) of the brokers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use metaq::proto::message::properties::{TIMER_DEL_UNIQKEY, UNIQ_KEY};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+
+use crate::checkers::Violation;
+use crate::history::{Event, Message, Timed};
+use crate::ledger::Record;
+use crate::scenarios::Verdict;
+
+/// The promise of SYNC_FLUSH.
+pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
+
+/// Records by the message that they are about. A recall is about the message that it names.
+pub(crate) struct Records<'a>(BTreeMap<Message, Vec<&'a Record>>);
+
+impl<'a> Records<'a> {
+    pub fn new(all: impl Iterator<Item = &'a Record>) -> Records<'a> {
+        let (mut records, mut timed) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        for record in all {
+            let mut message = record.message;
+            if let Some(key) = (record.topic == TIMER_TOPIC).then(|| record.property(UNIQ_KEY)).flatten() {
+                message = if is_recall(record) { *timed.get(key).unwrap_or(&0) } else { message };
+                timed.insert(key, message);
+            }
+            records.entry(message).or_default().push(record);
+        }
+        Records(records)
+    }
+
+    /// The records that an event tells a client about.
+    fn behind(&self, event: &Event) -> Vec<&'a Record> {
+        let about = |message: &Message, fits: &dyn Fn(&Record) -> bool| {
+            self.0.get(message).into_iter().flatten().copied().filter(|record| fits(record)).collect()
+        };
+        match event {
+            Event::Acknowledged(message, (queue, offset)) | Event::Consumed(_, message, (queue, offset)) => {
+                about(message, &|record| {
+                    (record.offset, record.queue_id, &*record.topic) == (*offset, queue.id, &*queue.topic)
+                })
+            }
+            Event::Scheduled(message, _) | Event::TimedFor(message, _) => {
+                about(message, &|record| record.waits() && record.origin.is_none() && !is_recall(record))
+            }
+            Event::Recalled(message) => about(message, &is_recall),
+            Event::HandedBack(_, message) => about(message, &|record| record.topic == SCHEDULE_TOPIC),
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn is_recall(record: &Record) -> bool {
+    record.property(TIMER_DEL_UNIQKEY).is_some()
+}
+
+/// Under SYNC_FLUSH, a client hears of a record only after the record has reached a device.
+pub(crate) fn durable_first(history: &[Timed], records: &Records<'_>) -> Verdict {
+    for (at, event) in history {
+        let behind = records.behind(event);
+        let is_durable = behind.iter().any(|record| record.durable_at.is_some_and(|durable| durable <= *at));
+        if let Some(record) = behind.first().filter(|_| !is_durable) {
+            let durable = record.durable_at.map_or("never".to_owned(), |at| format!("at {at:.6?}"));
+            let event = event.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
+            return Err(Violation::new(
+                DURABLE_FIRST,
+                format!("`{event}` at {at:.6?}; {record} became durable {durable}"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The records that ASYNC_FLUSH may lose: those that were not durable at one of these `crashes` of their machine.
+pub(crate) fn at_risk<'a>(records: &'a [Record], crashes: &'a [Duration]) -> impl Iterator<Item = &'a Record> {
+    let last_crash = crashes.iter().max();
+    records.iter().filter(move |record| record.durable_at.is_none() && last_crash >= Some(&record.written_at))
+}
+
+/// The history without what clients were told about `lost` records, which are among `all`.
+pub(crate) fn without_lost(history: &[Timed], all: &Records<'_>, lost: &[&Record]) -> Vec<Timed> {
+    let lost: BTreeSet<*const Record> = lost.iter().map(|record| std::ptr::from_ref(*record)).collect();
+    let is_lost = |record: &&Record| lost.contains(&std::ptr::from_ref(*record));
+    let amend = |(at, event): &Timed| {
+        let behind = all.behind(event);
+        let is_void = match event {
+            // A consumer may have been handed it back more than once.
+            Event::HandedBack(..) => behind.iter().any(is_lost),
+            _ => !behind.is_empty() && behind.iter().all(is_lost),
+        };
+        match event {
+            _ if !is_void => Some((*at, event.clone())),
+            Event::Acknowledged(message, _) | Event::Scheduled(message, _) | Event::TimedFor(message, _) => {
+                Some((*at, Event::Unknown(*message)))
+            }
+            _ => None,
+        }
+    };
+    history.iter().filter_map(amend).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::Queue;
+    use crate::inspect::judges;
+
+    fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    fn record(topic: &str, message: Message, properties: &str, durable_ms: Option<u64>) -> Record {
+        let mut record = Record::default();
+        (record.topic, record.message, record.properties) = (topic.to_owned(), message, properties.to_owned());
+        (record.written_at, record.durable_at) = (ms(5), durable_ms.map(ms));
+        record
+    }
+
+    fn log() -> Vec<Record> {
+        vec![
+            record("orders", 1, "", Some(10)),
+            record(SCHEDULE_TOPIC, 2, "", Some(10)),
+            record(TIMER_TOPIC, 3, "UNIQ_KEY\u{1}k\u{2}", Some(10)),
+            record(TIMER_TOPIC, 0, "UNIQ_KEY\u{1}k\u{2}TIMER_DEL_UNIQKEY\u{1}orders+k\u{2}", Some(20)),
+            record("orders", 4, "", None),
+        ]
+    }
+
+    fn acknowledged(message: Message) -> Event {
+        Event::Acknowledged(message, (Queue::new("broker-0", "orders", 0), 0))
+    }
+
+    #[test]
+    fn clients_hear_only_of_durable_records() {
+        let log = log();
+        let consumed = Event::Consumed("billing".into(), 1, (Queue::new("broker-0", "orders", 0), 0));
+        judges(
+            |timed: &Timed| durable_first(std::slice::from_ref(timed), &Records::new(log.iter())),
+            &[
+                ((ms(9), acknowledged(1)), "the response precedes the fsync"),
+                ((ms(9), consumed.clone()), "the pull precedes the fsync"),
+                ((ms(9), Event::Scheduled(2, ms(1_000))), "a delayed message needs its fsync too"),
+                ((ms(15), Event::Recalled(3)), "the message is durable, but not its recall"),
+                ((ms(99), acknowledged(4)), "it never became durable"),
+            ],
+            &[
+                ((ms(10), acknowledged(1)), "the fsync has just ended"),
+                ((ms(11), consumed), "it is durable"),
+                ((ms(15), Event::TimedFor(3, ms(1_000))), "its recall does not count"),
+                ((ms(20), Event::Recalled(3)), "the recall is durable"),
+                ((ms(6), Event::Unknown(4)), "nothing was promised"),
+            ],
+        );
+    }
+
+    #[test]
+    fn only_what_was_unsynced_at_a_crash_is_excused() {
+        let (log, history) = (log(), [(ms(6), acknowledged(1)), (ms(6), acknowledged(4))]);
+        let amended = |crash_ms| {
+            let crashes = [ms(crash_ms)];
+            without_lost(&history, &Records::new(log.iter()), &at_risk(&log, &crashes).collect::<Vec<_>>())
+        };
+        assert_eq!(amended(4), history);
+        assert_eq!(amended(30), [history[0].clone(), (ms(6), Event::Unknown(4))]);
+    }
+}

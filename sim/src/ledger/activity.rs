@@ -1,0 +1,78 @@
+//! When a process waited for its disk, and what else held it up.
+//!
+//! Time bounds count idle time only. So they are tight on a fast disk and still hold on one that stalls.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::Process;
+use crate::world::{NodeId, World};
+
+/// The fsyncs and allocations of one process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Activity {
+    running: usize,
+    /// The periods in which at least one ran. The last one may be open.
+    busy: Vec<(Duration, Duration)>,
+}
+
+impl Activity {
+    pub fn begin(&mut self, now: Duration) {
+        if self.running == 0 {
+            self.busy.push((now, Duration::MAX));
+        }
+        self.running += 1;
+    }
+
+    pub fn end(&mut self, now: Duration) {
+        self.running -= 1;
+        if let (0, Some((_, end))) = (self.running, self.busy.last_mut()) {
+            *end = now;
+        }
+    }
+
+    pub fn is_busy(&self) -> bool {
+        self.running > 0
+    }
+
+    /// The part of `from..to` in which none ran.
+    pub fn idle(&self, from: Duration, to: Duration) -> Duration {
+        let first = self.busy.partition_point(|(_, end)| *end <= from);
+        let overlapping = self.busy[first..].iter().take_while(|(begin, _)| *begin < to);
+        let busy: Duration = overlapping.map(|(begin, end)| to.min(*end).saturating_sub(from.max(*begin))).sum();
+        to.saturating_sub(from).saturating_sub(busy)
+    }
+}
+
+impl Process {
+    /// True if it was paused within `period`, or if a disk call has failed before the end of that.
+    pub fn was_hindered(&self, world: &World, node: NodeId, period: RangeInclusive<Duration>) -> bool {
+        let hindrances = world.noted(node, |noted| match noted.what {
+            "paused" | "resumed" => period.contains(&noted.at).then_some(()),
+            "disk error" | "disk full" | "disk sync failed" | "disk sync tells of a failure" => {
+                (self.started_at..=*period.end()).contains(&noted.at).then_some(())
+            }
+            _ => None,
+        });
+        !hindrances.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overlapping_calls_are_one_busy_period() {
+        let (mut activity, ms) = (Activity::default(), Duration::from_millis);
+        activity.begin(ms(10));
+        activity.begin(ms(15));
+        activity.end(ms(20));
+        activity.end(ms(30));
+        activity.begin(ms(50));
+        assert_eq!(activity.idle(ms(0), ms(40)), ms(20));
+        assert_eq!(activity.idle(ms(12), ms(28)), ms(0));
+        assert_eq!(activity.idle(ms(25), ms(90)), ms(20));
+        assert_eq!(activity.idle(ms(40), ms(35)), ms(0));
+    }
+}

@@ -1,0 +1,223 @@
+//! What each broker wrote to its commit log and when it became durable, as seen from the disk.
+//!
+//! A history shows a missing fsync only if a power cut happens to hit. The ledger shows it at once: [`watch`] puts a tap
+//! between a broker and its disk, which compares every file that vouches for data with what the device holds. The checkers
+//! in [`crate::inspect`] read the ledger after the run.
+
+mod activity;
+mod tap;
+mod vouched;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metaq::config::broker::BrokerConfig;
+use metaq::env::{Env, Millis};
+use metaq::proto::message::properties;
+use metaq::proto::message::record::{parse, BodyCrc, Parsed, RecordView, BLANK_SIZE, MAGIC_AT, MAGIC_BLANK};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+
+pub(crate) use activity::Activity;
+pub(crate) use vouched::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
+
+use crate::disk::Drive;
+use crate::history::Message;
+use crate::world::{NodeId, World};
+
+/// The environment of a broker process that starts now, with a tap on its disk.
+pub(crate) fn watch(world: &World, node: NodeId, config: &BrokerConfig) -> Env {
+    let mut env = world.env(node);
+    env.disk = tap::on(env.disk, world, node, config);
+    env
+}
+
+/// A record of a commit log, or the filler at the end of a segment, which has no topic.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Record {
+    pub position: u64,
+    pub topic: String,
+    pub queue_id: u32,
+    pub offset: u64,
+    /// The first eight bytes of the body.
+    pub message: Message,
+    pub properties: String,
+    pub store_time: Millis,
+    /// Index of the process that wrote it.
+    pub process: usize,
+    pub written_at: Duration,
+    /// The machine's clock at that moment.
+    pub wall: Millis,
+    /// When it was first seen on the device, with everything before it.
+    pub durable_at: Option<Duration>,
+    /// Index of the delayed or timed record that it delivers or moves.
+    pub origin: Option<usize>,
+    /// One of the records that deliver or move this one is durable.
+    is_delivered: bool,
+    is_entry_checked: bool,
+    /// The file and its first position.
+    segment: Option<(Arc<Path>, u64)>,
+    bytes: Vec<u8>,
+}
+
+impl Record {
+    pub fn property(&self, name: &str) -> Option<&str> {
+        properties::find(&self.properties, name)
+    }
+
+    pub fn number(&self, name: &str) -> Option<i64> {
+        properties::find_number(&self.properties, name)
+    }
+
+    /// True if it waits in a delay level or in the timer.
+    pub fn waits(&self) -> bool {
+        self.topic == SCHEDULE_TOPIC || self.topic == TIMER_TOPIC
+    }
+
+    fn end(&self) -> u64 {
+        self.position + self.bytes.len() as u64
+    }
+
+    fn is_cached(&self, drive: &Drive) -> bool {
+        let read = |(path, base): &(Arc<Path>, u64)| drive.peek_cached(path, self.position - base, self.bytes.len());
+        self.segment.as_ref().and_then(read).is_some_and(|bytes| bytes == self.bytes)
+    }
+
+    fn is_on_device(&self, drive: &Drive) -> bool {
+        self.segment.as_ref().is_some_and(|(path, base)| drive.holds(path, self.position - base, &self.bytes))
+    }
+}
+
+impl std::fmt::Display for Record {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Record { message, offset, topic, queue_id, position, .. } = self;
+        match topic.is_empty() {
+            true => write!(f, "the filler at log position {position}"),
+            false => write!(f, "message {message} (offset {offset} of {topic}/{queue_id}, log position {position})"),
+        }
+    }
+}
+
+/// One broker process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Process {
+    pub started_at: Duration,
+    /// Its settings; `None` once a request has changed any.
+    pub config: Option<Arc<BrokerConfig>>,
+    pub activity: Activity,
+}
+
+/// What a record shares with its copies: body checksum, born time, reconsume times and UNIQ_KEY.
+type Identity = (u32, Millis, i32, String);
+
+/// The commit log of one machine over a whole run.
+#[derive(Debug, Default)]
+pub(crate) struct Ledger {
+    /// All that were ever written, in that order.
+    pub records: Vec<Record>,
+    pub processes: Vec<Process>,
+    /// The records that the files hold now: position and index.
+    present: BTreeMap<u64, usize>,
+    /// Positions of those that are not durable.
+    unsynced: BTreeSet<u64>,
+    waiting: BTreeMap<Identity, Vec<usize>>,
+    claims: vouched::Claims,
+}
+
+impl Ledger {
+    fn unsynced(&self) -> impl Iterator<Item = &Record> {
+        self.unsynced.iter().map(|position| &self.records[self.present[position]])
+    }
+
+    /// Enters the records of a write at `position`. `template` has the fields that they share.
+    fn written(&mut self, drive: &Drive, mut position: u64, mut bytes: &[u8], template: &Record) {
+        if self.present.range(position..).next().is_some() {
+            self.forget_lost(drive);
+        }
+        while bytes.len() >= BLANK_SIZE {
+            let is_filler = bytes[MAGIC_AT..BLANK_SIZE] == MAGIC_BLANK.to_be_bytes();
+            let view = match parse(bytes, BodyCrc::Trust) {
+                Ok(Parsed::Record(view)) if view.physical_offset().0 == position => Some(view),
+                _ if is_filler => None,
+                _ => return,
+            };
+            let (own, rest) = bytes.split_at(view.map_or(BLANK_SIZE, |view| view.bytes().len()));
+            // Recovery writes the end of the log again.
+            if !self.present.contains_key(&position) {
+                self.enter(Record { position, bytes: own.to_vec(), ..template.clone() }, view);
+            }
+            (position, bytes) = (position + own.len() as u64, if is_filler { &[] } else { rest });
+        }
+    }
+
+    fn enter(&mut self, mut record: Record, view: Option<RecordView<'_>>) {
+        if let Some(view) = view {
+            (record.topic, record.properties) = (view.topic().into_owned(), view.properties().into_owned());
+            (record.queue_id, record.offset) = (view.queue_id() as u32, view.queue_offset().0);
+            record.message = view.body().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+            record.store_time = view.store_timestamp();
+            if record.property(properties::REAL_TOPIC).is_some() {
+                let key = record.property(properties::UNIQ_KEY).unwrap_or_default().to_owned();
+                let identity = (view.body_crc(), view.born_timestamp(), view.reconsume_times(), key);
+                record.origin = self.origin_of(&record, &identity);
+                if record.waits() {
+                    self.waiting.entry(identity).or_default().push(self.records.len());
+                }
+            }
+        }
+        self.present.insert(record.position, self.records.len());
+        self.unsynced.insert(record.position);
+        self.records.push(record);
+    }
+
+    /// The waiting record of which `copy` is a copy; `None` also if several could be.
+    fn origin_of(&self, copy: &Record, identity: &Identity) -> Option<usize> {
+        let is_moved = copy.topic == TIMER_TOPIC && copy.property(properties::TIMER_ROLL_TIMES).is_some();
+        let fits = |index: &usize| {
+            let origin = &self.records[*index];
+            self.present.get(&origin.position) == Some(index)
+                && (is_moved || origin.property(properties::REAL_TOPIC) == Some(&copy.topic))
+        };
+        let candidates = self.waiting.get(identity)?.iter().copied().filter(fits);
+        let (timed, delayed): (Vec<usize>, Vec<usize>) =
+            candidates.partition(|index| self.records[*index].topic == TIMER_TOPIC);
+        let number = copy.number(properties::TIMER_QUEUE_OFFSET);
+        let timed = timed.into_iter().find(|index| Some(self.records[*index].offset as i64) == number);
+        timed.or(delayed.first().copied().filter(|_| delayed.len() == 1))
+    }
+
+    /// Notes which records have reached the device. One behind a gap has not: recovery stops at the gap.
+    fn synced(&mut self, drive: &Drive, now: Duration) {
+        while let Some(index) = self.unsynced.first().map(|position| self.present[position]) {
+            if !self.records[index].is_on_device(drive) {
+                return;
+            }
+            self.unsynced.pop_first();
+            self.records[index].durable_at = Some(now);
+            if let Some(origin) = self.records[index].origin {
+                self.records[origin].is_delivered = true;
+            }
+        }
+    }
+
+    /// Forgets the end of the log, as far as a crash or a truncation has taken it.
+    fn forget_lost(&mut self, drive: &Drive) {
+        let mut lost_from = None;
+        for record in self.present.values().rev().map(|index| &self.records[*index]) {
+            if !record.is_cached(drive) {
+                lost_from = Some(record.position);
+            } else if record.durable_at.is_some() {
+                break;
+            }
+        }
+        if let Some(position) = lost_from {
+            self.forget(position..u64::MAX);
+        }
+    }
+
+    fn forget(&mut self, positions: std::ops::Range<u64>) {
+        self.present.retain(|position, _| !positions.contains(position));
+        self.unsynced.retain(|position| !positions.contains(position));
+    }
+}

@@ -1,0 +1,279 @@
+//! Passes a broker's disk calls on unchanged, and shows them to the ledger.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, MutexGuard};
+
+use futures::future::BoxFuture;
+use metaq::config::broker::BrokerConfig;
+use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
+
+use super::{Ledger, Process, Record};
+use crate::clock::Oscillator;
+use crate::disk::Drive;
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+/// One process on one machine.
+pub(super) struct Tap {
+    pub world: World,
+    pub node: NodeId,
+    pub drive: Arc<Drive>,
+    pub clock: Arc<Oscillator>,
+    /// The settings with which it was started.
+    pub config: Arc<BrokerConfig>,
+    pub root: PathBuf,
+    pub process: usize,
+    pub disk: Arc<dyn Disk>,
+}
+
+/// `disk` with a tap, for a process that starts now.
+pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &BrokerConfig) -> Arc<dyn Disk> {
+    let (drive, config) = (world.disk(node), Arc::new(config.clone()));
+    let process = {
+        let mut ledger = drive.ledger();
+        let (unsynced, has) =
+            (ledger.unsynced.len(), |name| disk.exists(&Path::new(&config.store_path_root_dir).join(name)));
+        ledger.forget_lost(&drive);
+        sometimes!(ledger.unsynced.len() < unsynced, "a crash took records that were not synced");
+        sometimes!(!ledger.unsynced.is_empty(), "a process inherited records that were not synced");
+        sometimes!(has("queueTable") && has("abort"), "a recovery began from the queue table");
+        sometimes!(has("queueTable") && !has("abort"), "a store was opened after a clean stop");
+        let unchanged = (!disk.exists(&config.settings_path())).then(|| config.clone());
+        ledger.processes.push(Process { started_at: world.now(), config: unchanged, ..Process::default() });
+        ledger.processes.len() - 1
+    };
+    let (root, clock) = (PathBuf::from(&config.store_path_root_dir), world.oscillator(node));
+    Arc::new(TappedDisk(Arc::new(Tap { world: world.clone(), node, drive, clock, config, root, process, disk })))
+}
+
+/// What a file is to the store.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// A segment of the commit log, with its first position.
+    Segment(u64),
+    /// A file of the timer log, with its first position.
+    TimerLog(u64),
+    Checkpoint,
+    Other,
+}
+
+impl Tap {
+    fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.drive.ledger()
+    }
+
+    fn role(&self, path: &Path) -> Role {
+        let mut names = path.iter().rev().map(|name| name.to_str().unwrap_or_default());
+        let (name, directory) = (names.next().unwrap_or_default(), names.next());
+        match (directory, name.parse()) {
+            (Some("commitlog"), Ok(base)) => Role::Segment(base),
+            (Some("timer"), Ok(base)) => Role::TimerLog(base),
+            _ if name == "checkpoint" => Role::Checkpoint,
+            _ => Role::Other,
+        }
+    }
+
+    /// A disk that has changed or lost what was synced proves nothing about its broker.
+    fn check(&self, check: impl FnOnce(&mut Ledger) -> Verdict) {
+        let verdict = check(&mut self.ledger());
+        if let Some(mut violation) = verdict.err().filter(|_| !self.world.has_spoiled_data()) {
+            violation.finding = format!("{}: {}", self.world.name(self.node), violation.finding);
+            self.world.violated_too(violation);
+        }
+    }
+
+    fn written(&self, path: &Arc<Path>, role: Role, at: u64, bytes: &[u8]) {
+        match role {
+            Role::Segment(base) => {
+                let (written_at, wall, segment) = (self.world.now(), self.clock.now(), Some((path.clone(), base)));
+                let template = Record { process: self.process, written_at, wall, segment, ..Record::default() };
+                self.ledger().written(&self.drive, base + at, bytes, &template);
+            }
+            Role::TimerLog(base) => self.check(|ledger| ledger.on_timer_units(base + at, bytes)),
+            Role::Checkpoint => self.check(|ledger| ledger.on_checkpoint(self, bytes)),
+            Role::Other => {}
+        }
+    }
+
+    /// The process waits for its disk until `call` ends or is dropped.
+    fn waiting(self: &Arc<Tap>, call: BoxFuture<'static, io::Result<()>>) -> BoxFuture<'static, io::Result<()>> {
+        self.check(|ledger| ledger.is_synced_in_time(self));
+        self.ledger().processes[self.process].activity.begin(self.world.now());
+        let waiting = Waiting(self.clone());
+        Box::pin(async move {
+            let result = call.await;
+            let tap = &waiting.0;
+            if result.is_ok() {
+                tap.ledger().synced(&tap.drive, tap.world.now());
+            }
+            result
+        })
+    }
+}
+
+struct Waiting(Arc<Tap>);
+
+impl Drop for Waiting {
+    fn drop(&mut self) {
+        self.0.ledger().processes[self.0.process].activity.end(self.0.world.now());
+    }
+}
+
+struct TappedDisk(Arc<Tap>);
+
+impl Disk for TappedDisk {
+    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        let file = self.0.disk.open(path, mode)?;
+        Ok(Arc::new(TappedFile { tap: self.0.clone(), file, path: path.into(), role: self.0.role(path) }))
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.0.disk.create_dir_all(path)
+    }
+
+    fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
+        self.0.disk.read_dir(path)
+    }
+
+    fn metadata(&self, path: &Path) -> io::Result<Metadata> {
+        self.0.disk.metadata(path)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.0.disk.rename(from, to)?;
+        if from.extension().is_some_and(|extension| extension == "tmp") {
+            self.0.check(|ledger| ledger.on_save(&self.0, to));
+        }
+        Ok(())
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        let (tap, before) = (&self.0, self.0.disk.metadata(path));
+        tap.disk.remove_file(path)?;
+        match (tap.role(path), before) {
+            (Role::Segment(base), Ok(segment)) => {
+                tap.check(|ledger| ledger.on_segment_removed(tap, base, segment));
+                tap.ledger().forget(base..base + tap.config.mapped_file_size_commit_log);
+            }
+            _ if path.ends_with("abort") => tap.check(|ledger| ledger.on_closed(tap)),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.0.ledger().claims.has_removed_queues |= path.starts_with(self.0.root.join("consumequeue"));
+        self.0.disk.remove_dir_all(path)
+    }
+
+    fn sync_dir(&self, path: &Path) -> BoxFuture<'static, io::Result<()>> {
+        self.0.waiting(self.0.disk.sync_dir(path))
+    }
+
+    fn space(&self, path: &Path) -> io::Result<Space> {
+        self.0.disk.space(path).inspect(|space| self.0.ledger().on_space(&self.0, *space))
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
+        self.0.disk.lock(path)
+    }
+}
+
+struct TappedFile {
+    tap: Arc<Tap>,
+    file: Arc<dyn File>,
+    path: Arc<Path>,
+    role: Role,
+}
+
+impl File for TappedFile {
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+
+    fn read_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        self.file.read_at(at, into)
+    }
+
+    fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
+        let result = self.file.write_at(at, bytes);
+        if result.is_ok() {
+            self.tap.written(&self.path, self.role, at, bytes);
+        } else if matches!(self.role, Role::Segment(_)) {
+            // A write that fails may leave whole records.
+            let there = self.tap.drive.peek_cached(&self.path, at, bytes.len()).unwrap_or_default();
+            let same = there.iter().zip(bytes).take_while(|(there, given)| there == given).count();
+            self.tap.written(&self.path, self.role, at, &bytes[..same]);
+        }
+        result
+    }
+
+    fn make_pages(&self, at: u64, len: u64) -> io::Result<()> {
+        self.file.make_pages(at, len)
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.file.set_len(len)?;
+        if matches!(self.role, Role::Segment(_)) {
+            self.tap.ledger().forget_lost(&self.tap.drive);
+        }
+        Ok(())
+    }
+
+    fn allocate(&self, len: u64) -> BoxFuture<'static, io::Result<()>> {
+        self.tap.waiting(self.file.allocate(len))
+    }
+
+    fn sync(&self) -> BoxFuture<'static, io::Result<()>> {
+        self.tap.waiting(self.file.sync())
+    }
+
+    fn map(&self, len: u64) -> io::Result<Arc<dyn Mapping>> {
+        let (mapping, tap, path) = (self.file.map(len)?, self.tap.clone(), self.path.clone());
+        Ok(Arc::new(TappedMapping { tap, mapping, path, role: self.role }))
+    }
+}
+
+struct TappedMapping {
+    tap: Arc<Tap>,
+    mapping: Arc<dyn Mapping>,
+    path: Arc<Path>,
+    role: Role,
+}
+
+impl Mapping for TappedMapping {
+    fn len(&self) -> usize {
+        self.mapping.len()
+    }
+
+    fn read(&self, at: usize, into: &mut [u8]) {
+        self.mapping.read(at, into);
+    }
+
+    fn append_to(&self, at: usize, len: usize, out: &mut Vec<u8>) {
+        self.mapping.append_to(at, len, out);
+    }
+
+    fn write(&self, at: usize, bytes: &[u8]) {
+        self.mapping.write(at, bytes);
+        self.tap.written(&self.path, self.role, at as u64, bytes);
+    }
+
+    fn prefault(&self, at: usize, len: usize) {
+        self.mapping.prefault(at, len);
+    }
+
+    fn write_back(&self, at: usize, len: usize) {
+        self.mapping.write_back(at, len);
+    }
+
+    fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
+        self.mapping.load(at, len)
+    }
+
+    fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {
+        self.mapping.release(at, len)
+    }
+}

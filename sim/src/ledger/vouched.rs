@@ -1,0 +1,270 @@
+//! Invariants that are checked at the moment of a disk call, so that they need no lucky power cut.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use metaq::config::broker::{BrokerRole, FlushDiskType};
+use metaq::env::{Metadata, Millis, Space};
+use metaq::proto::body::{from_slice, DelayOffsetSerializeWrapper};
+use metaq::proto::message::system::{SCHEDULE_TOPIC, TIMER_TOPIC};
+use metaq::store::checkpoint::Checkpoint;
+use metaq::store::snapshot::{self, Kind};
+use metaq::store::timer::{Unit, UNIT_SIZE};
+use metaq::store::CQ_UNIT_SIZE;
+
+use super::tap::Tap;
+use super::{Ledger, Record};
+use crate::checkers::Violation;
+use crate::scenarios::Verdict;
+use crate::sometimes;
+
+/// Checkpoint, queue table, delay progress, timer log and the removal of `abort` or of a segment all state that
+/// something is on the disk. Recovery believes them.
+pub(crate) const VOUCHED: &str = "what a file vouches for is durable";
+/// Under SYNC_FLUSH at once, under ASYNC_FLUSH within `flushIntervalCommitLog`.
+pub(crate) const SYNCED_IN_TIME: &str = "the log is synced in time";
+/// INV-RET-1.
+pub(crate) const NEEDLESS: &str = "retention deletes nothing needlessly";
+
+/// For group commit and the rounding of timers.
+const SYNC_SLACK: Duration = Duration::from_millis(30);
+const QUEUE_TABLE: Kind = Kind { magic: *b"metaqCQT", version: 1 };
+
+/// The file `queueTable`: five numbers, of which the first is the log's end, and each queue's min, next and last end.
+type QueueTable = ([u64; 5], BTreeMap<(String, u32), [u64; 3]>);
+
+/// What the files have stated so far.
+#[derive(Debug, Default)]
+pub(super) struct Claims {
+    checkpoint: Checkpoint,
+    delay_progress: BTreeMap<i32, i64>,
+    /// For each record of the timer topic: the position of its unit, and its second.
+    timer_units: BTreeMap<u64, (u64, i64)>,
+    /// The bytes that forced cleaning may still delete, and the clock, as of the broker's last look at its disk.
+    excess: u64,
+    looked_at: Millis,
+    pub has_removed_queues: bool,
+}
+
+fn not_durable(claim: impl std::fmt::Display, record: Option<&Record>) -> Verdict {
+    record.map_or(Ok(()), |record| Err(Violation::new(VOUCHED, format!("{claim}, but {record} is not durable"))))
+}
+
+impl Ledger {
+    /// Before each disk call that waits: the oldest unsynced record has not been left alone for too long.
+    pub(super) fn is_synced_in_time(&self, tap: &Tap) -> Verdict {
+        let (process, now) = (&self.processes[tap.process], tap.world.now());
+        let oldest = self.unsynced().next().filter(|record| record.process == tap.process);
+        let Some((record, config)) = oldest.zip(process.config.as_ref()) else { return Ok(()) };
+        let interval = match config.flush_disk_type {
+            FlushDiskType::SyncFlush => Duration::ZERO,
+            FlushDiskType::AsyncFlush => Duration::from_millis(config.flush_interval_commit_log.clamp(10, 10_000)),
+        };
+        // A drifting clock is wrong by 1 % at most.
+        let (idle, limit) = (process.activity.idle(record.written_at, now), interval + interval / 50 + SYNC_SLACK);
+        if idle <= limit || process.was_hindered(&tap.world, tap.node, record.written_at..=now) {
+            return Ok(());
+        }
+        let finding = format!("{record} is not durable after {idle:?} of an idle disk; the limit is {limit:?}");
+        Err(Violation::new(SYNCED_IN_TIME, finding))
+    }
+
+    /// `path` has just been replaced by its temporary file.
+    pub(super) fn on_save(&mut self, tap: &Tap, path: &Path) -> Verdict {
+        if tap.drive.is_dirty(path) {
+            return Err(Violation::new(VOUCHED, format!("{} was renamed into place before its fsync", path.display())));
+        }
+        let content = || tap.drive.peek_cached(path, 0, usize::MAX).unwrap_or_default();
+        if path.ends_with("queueTable") {
+            let table =
+                snapshot::decode(QUEUE_TABLE, &content()).expect("the simulator knows the queue table's format");
+            return self.on_queue_table(tap, &table);
+        }
+        if path.ends_with("delayOffset.json") {
+            return self.on_delay_progress(from_slice(&content()).unwrap_or_default());
+        }
+        if path == tap.config.settings_path() {
+            self.processes[tap.process].config = None;
+        }
+        Ok(())
+    }
+
+    fn on_queue_table(&mut self, tap: &Tap, ([log_end, ..], queues): &QueueTable) -> Verdict {
+        let claim = format!("queueTable covers the log up to {log_end}");
+        not_durable(&claim, self.unsynced().next().filter(|record| record.end() <= *log_end))?;
+        // The table may be older than the deletion of a topic.
+        let has_deleted_topics = self.claims.has_removed_queues || tap.disk.exists(&tap.root.join("deletedTopics"));
+        for index in self.present.range(..*log_end).rev().map(|(_, index)| *index) {
+            let record = &mut self.records[index];
+            if std::mem::replace(&mut record.is_entry_checked, true) {
+                break;
+            }
+            let extent = queues.get(&(record.topic.clone(), record.queue_id));
+            let is_listed = extent.is_some_and(|[min, next, _]| (*min..*next).contains(&record.offset));
+            let has_files = || !tap.drive.peek_names(&queue_directory(tap, record)).is_empty();
+            entry_is_durable(tap, record, is_listed && !has_deleted_topics && has_files(), &claim)?;
+        }
+        Ok(())
+    }
+
+    /// Deliveries that a power cut would take, with the records that waited for them.
+    fn unsynced_deliveries(&self) -> impl Iterator<Item = (&Record, &Record)> {
+        let with_origin = self.unsynced().filter_map(|copy| Some((copy, &self.records[copy.origin?])));
+        with_origin.filter(|(_, origin)| !origin.is_delivered)
+    }
+
+    fn on_delay_progress(&mut self, saved: DelayOffsetSerializeWrapper) -> Verdict {
+        let before = std::mem::replace(&mut self.claims.delay_progress, saved.offset_table);
+        for (copy, origin) in self.unsynced_deliveries().filter(|(_, origin)| origin.topic == SCHEDULE_TOPIC) {
+            let level = origin.queue_id as i32 + 1;
+            let [from, to] = [&before, &self.claims.delay_progress].map(|table| table.get(&level).map_or(0, |at| *at));
+            let is_passed = (from..to).contains(&(origin.offset as i64));
+            not_durable(format_args!("delayOffset.json has level {level} at {to}"), is_passed.then_some(copy))?;
+        }
+        Ok(())
+    }
+
+    /// Units were written to the timer log at `position`.
+    pub(super) fn on_timer_units(&mut self, position: u64, bytes: &[u8]) -> Verdict {
+        for (index, unit) in bytes.chunks_exact(UNIT_SIZE).enumerate() {
+            let (done_second, done_below) = match unit.first_chunk().and_then(Unit::decode) {
+                Some(Unit::Done { second, through, .. }) => (Some(second), through.0 + 1),
+                Some(Unit::Trimmed { below, .. }) => (None, below.0),
+                Some(Unit::Pending(pending)) => {
+                    let at = position + (index * UNIT_SIZE) as u64;
+                    self.claims.timer_units.insert(pending.number.0, (at, pending.second));
+                    continue;
+                }
+                Some(Unit::Mark(_)) | None => continue,
+            };
+            let is_done =
+                |(at, second): &(u64, i64)| *at < done_below && done_second.is_none_or(|done| done == *second);
+            let early = self.unsynced_deliveries().find(|(_, origin)| {
+                origin.topic == TIMER_TOPIC && self.claims.timer_units.get(&origin.offset).is_some_and(is_done)
+            });
+            not_durable("the timer log says that a message is delivered", early.map(|(copy, _)| copy))?;
+        }
+        Ok(())
+    }
+
+    /// Only values that have risen are claims of this process.
+    pub(super) fn on_checkpoint(&mut self, tap: &Tap, bytes: &[u8]) -> Verdict {
+        let saved = Checkpoint::decode(bytes);
+        let before = std::mem::replace(&mut self.claims.checkpoint, saved);
+        let oldest = self.unsynced().find(|record| !record.topic.is_empty());
+        let (confirmed, time) = (saved.confirmed().0, saved.physic_msg_timestamp);
+        if confirmed > before.confirmed().0 {
+            let covered = oldest.filter(|record| record.end() <= confirmed);
+            not_durable(format_args!("the checkpoint confirms the log up to {confirmed}"), covered)?;
+        }
+        if time > before.physic_msg_timestamp {
+            let covered = oldest.filter(|record| record.store_time < time);
+            not_durable(format_args!("the checkpoint covers store times up to {}", time.0), covered)?;
+        }
+        match saved.index_msg_timestamp > before.index_msg_timestamp {
+            true => index_is_durable(tap, saved.index_msg_timestamp),
+            false => Ok(()),
+        }
+    }
+
+    /// The file `abort` was removed: the next start reads nothing.
+    pub(super) fn on_closed(&self, tap: &Tap) -> Verdict {
+        let claim = "the store is marked as closed";
+        not_durable(claim, self.unsynced().next())?;
+        let records = self.present.values().map(|index| &self.records[*index]);
+        records
+            .filter(|record| !record.is_entry_checked)
+            .try_for_each(|record| entry_is_durable(tap, record, false, claim))
+    }
+
+    /// The broker looks at its disk. While it waits for the disk it may still act on an earlier look.
+    pub(super) fn on_space(&mut self, tap: &Tap, space: Space) {
+        let config = &tap.config;
+        let percent = config
+            .disk_space_clean_forcibly_ratio
+            .clamp(30, 85)
+            .min(config.disk_space_warning_level_ratio.clamp(35, 90));
+        let excess = (space.total - space.available).saturating_sub(space.total / 100 * u64::from(percent));
+        let limit = space.total / 100 * u64::from(config.disk_space_warning_level_ratio);
+        sometimes!(space.total - space.available > limit, "a broker found its disk above the limit for writes");
+        let claims = &mut self.claims;
+        if !self.processes[tap.process].activity.is_busy() {
+            (claims.excess, claims.looked_at) = Default::default();
+        }
+        (claims.excess, claims.looked_at) = (claims.excess.max(excess), claims.looked_at.max(tap.clock.now()));
+    }
+
+    /// Slaves also remove segments when they truncate their log or start over, so only masters are judged.
+    pub(super) fn on_segment_removed(&mut self, tap: &Tap, base: u64, segment: Metadata) -> Verdict {
+        let (positions, excess) = (base..base + segment.len, self.claims.excess);
+        self.claims.excess = excess.saturating_sub(segment.len);
+        let oldest = self.present.values().next().map(|index| &self.records[*index]);
+        let is_oldest =
+            oldest.is_some_and(|record| positions.contains(&record.position) && record.durable_at.is_some());
+        if !is_oldest || tap.config.broker_role == BrokerRole::Slave {
+            return Ok(());
+        }
+        sometimes!("a master deleted its oldest segment");
+        let claim = format!("segment {base} is deleted");
+        for record in self.present.range(positions.clone()).map(|(_, index)| &self.records[*index]) {
+            entry_is_durable(tap, record, false, &claim)?;
+        }
+        if excess == 0 {
+            let moved = self.unsynced_deliveries().find(|(_, origin)| positions.contains(&origin.position));
+            not_durable(&claim, moved.map(|(copy, _)| copy))?;
+        }
+        let Some(config) = &self.processes[tap.process].config else { return Ok(()) };
+        let age_ms = self.claims.looked_at.max(tap.clock.now()).since(segment.modified);
+        if age_ms >= config.file_reserved_time * 3_600_000 || config.clean_file_forcibly_enable && excess > 0 {
+            return Ok(());
+        }
+        let (hours, forcibly) = (config.file_reserved_time, config.clean_file_forcibly_enable);
+        let finding = format!(
+            "{claim} at the age of {age_ms} ms; fileReservedTime is {hours} h, cleanFileForciblyEnable is {forcibly}, and the \
+             disk is {excess} bytes above its limit"
+        );
+        Err(Violation::new(NEEDLESS, finding))
+    }
+}
+
+fn queue_directory(tap: &Tap, record: &Record) -> PathBuf {
+    tap.root.join(format!("consumequeue/{}/{}", record.topic, record.queue_id))
+}
+
+/// The device has the record's consume queue entry if the file has it, and in any case if it `must_exist`.
+fn entry_is_durable(tap: &Tap, record: &Record, must_exist: bool, claim: &str) -> Verdict {
+    let (at, size) = (record.offset * CQ_UNIT_SIZE as u64, tap.config.mapped_file_size_consume_queue);
+    let path = queue_directory(tap, record).join(format!("{:020}", at - at % size));
+    let entry = tap.drive.peek_cached(&path, at % size, CQ_UNIT_SIZE);
+    let names_record = |entry: &Vec<u8>| {
+        entry.starts_with(&record.position.to_be_bytes())
+            && entry[8..].starts_with(&(record.bytes.len() as u32).to_be_bytes())
+    };
+    let state = match entry.filter(names_record) {
+        Some(entry) if !tap.drive.holds(&path, at % size, &entry) => "not durable",
+        None if must_exist => "not written",
+        _ => return Ok(()),
+    };
+    Err(Violation::new(VOUCHED, format!("{claim}, but the consume queue entry of {record} is {state}")))
+}
+
+/// Recovery trusts the index files that end before `time`.
+fn index_is_durable(tap: &Tap, time: Millis) -> Verdict {
+    /// Where an index file's header has the store time of its last entry.
+    const END_TIME_AT: u64 = 8;
+    let directory = tap.root.join("index");
+    for path in tap.drive.peek_names(&directory).iter().map(|name| directory.join(name)) {
+        let end = tap
+            .drive
+            .peek_cached(&path, END_TIME_AT, 8)
+            .and_then(|bytes| bytes.try_into().ok())
+            .map(i64::from_be_bytes);
+        if end.is_some_and(|end| (1..time.0).contains(&end)) && tap.drive.is_dirty(&path) {
+            let finding =
+                format!("the checkpoint covers the index up to {}, but {} is not synced", time.0, path.display());
+            return Err(Violation::new(VOUCHED, finding));
+        }
+    }
+    Ok(())
+}
