@@ -43,6 +43,11 @@ const AGREE: &str = "queues and log agree";
 const AGAIN: &str = "handed back messages come again";
 const FREED: &str = "a freed disk takes messages again";
 const AS_DECIDED: &str = "a transaction takes effect exactly as first decided";
+const ENDS_ONCE: &str = "a transaction ends once in the log";
+const COUNTED: &str = "back-checks are counted";
+const HEARD: &str = "only back-checks that are sent count";
+const PROGRESS: &str = "transaction progress is behind the durable log";
+const ROUTES_MATCH: &str = "routes match the brokers' topics";
 const MATCHES: &str = "a filtered group gets exactly what matches";
 const STAYS: &str = "a route stays while its broker registers";
 
@@ -176,11 +181,15 @@ pub const ALL: &[Planted] = &[
     row(Canary::AbsentSlaveCounts, "slave_disk_lost_counted", &[KEPT, EARLY, DENSE]),
     row(Canary::OrderedSendsSpread, "ordered_promotion", &["messages of a key keep their order"]),
     row(Canary::NoNewEpoch, "replication_tail_lost", &[COPIED, KEPT, DENSE]),
-    row(Canary::CommitAfterRollback, "transactions", &[AS_DECIDED]),
-    row(Canary::CommitAgain, "transactions", &[AS_DECIDED]),
+    row(Canary::CommitAfterRollback, "transactions", &[AS_DECIDED, ENDS_ONCE]),
+    row(Canary::CommitAgain, "transactions", &[AS_DECIDED, ENDS_ONCE]),
     row(Canary::RepeatedDecisionUnsafe, "promotion_waiting", &["a decision is as safe as a message"]),
-    row(Canary::HalvesApart, "transactions", &[AS_DECIDED]),
+    row(Canary::HalvesApart, "transactions", &[AS_DECIDED, ENDS_ONCE, COUNTED, PROGRESS]),
     row(Canary::NoGivenUpTopic, "transactions", &[AS_DECIDED]),
+    row(Canary::ProgressBeforeSync, "transactions_async", &[PROGRESS]),
+    row(Canary::BackCheckNotSent, "half_message_back_check", &[HEARD]),
+    row(Canary::ChangedQueuesIgnored, "route_changes", &[ROUTES_MATCH]),
+    row(Canary::ChangedQueuesIgnored, "nameserver_model", &["a NameServer answers as its reference model"]),
     row(Canary::UnaskedCounts, "transactions_group_gone", &[AS_DECIDED]),
     row(Canary::FailOnPurpose, "calm", &["the pipeline canary"]),
     row(Canary::RealEntropy, "calm", &[REPLAY]),

@@ -442,6 +442,12 @@ impl Draft {
         self
     }
 
+    /// A fault that begins when the others have ended, and that the rest of the cluster must go on with.
+    pub(crate) fn lasting(&mut self, fault: Fault) -> &mut Draft {
+        self.plan.lasting.push(fault);
+        self
+    }
+
     /// So many pairs of faults, the second one at most `within_us` after the first.
     pub fn chained(
         &mut self,

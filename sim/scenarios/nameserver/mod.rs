@@ -16,11 +16,11 @@ pub const SUBJECT: Subject = Subject {
     name: "nameserver",
     about: "NameServers, registration and routes",
     scenarios: &[
-        (nameservers::DISAGREEMENT, 2),
-        (nameservers::MINORITY_LOST, 2),
-        (nameserver_disk::KV_CONFIG, 2),
-        (lockstep::MODEL, 6),
-        (route_changes::CHANGES, 6),
+        (nameservers::DISAGREEMENT, 1),
+        (nameservers::MINORITY_LOST, 1),
+        (nameserver_disk::KV_CONFIG, 12),
+        (lockstep::MODEL, 12),
+        (route_changes::CHANGES, 10),
         (goodbyes::GOODBYES, 2),
     ],
 };

@@ -37,7 +37,9 @@ pub const MINORITY_LOST: Scenario = Scenario::new(
     "one broker or NameServer of several does not come back; the others go on without it",
     |d| {
         d.nameservers(2..=2).brokers(2..=2).consumer(GROUP, 0).producers(1..=2, 20..=40, &[100]);
-        d.faults(0..=2, &["kill", "power_cut", "cut"]).minority_lost();
+        d.faults(0..=2, &["kill", "power_cut", "cut"]);
+        let lost = *d.random("lost").pick(&["broker-1", "ns-1"]);
+        d.lasting(Fault::lost_for_good(lost.to_owned()));
     },
 )
 .reaches("a broker and a NameServer were apart for longer than the expiry");

@@ -13,9 +13,10 @@ use metaq::proto::remoting::{request, response, Command};
 
 use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
-use crate::client::Remote;
-use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT};
+use crate::client::{Asker, Remote};
+use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
 use crate::faults;
+use crate::model::{Answer, Request};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
@@ -56,6 +57,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     faults::heal(&world);
     reach_mark(&cluster, FILE);
     operator.compare().await?;
+    operator.delete_with_offsets().await?;
     operator.limits().await
 }
 
@@ -112,6 +114,24 @@ impl Operator<'_> {
         }
         let command = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST).with_body(to_vec(&list));
         self.cluster.ask(0, command).await.map(drop)
+    }
+
+    /// A deleted group keeps its offsets unless the request says otherwise.
+    async fn delete_with_offsets(&self) -> Verdict {
+        let (cluster, queue) = (self.cluster, (TOPIC.to_owned(), 0));
+        let address = format!("{}:{BROKER_PORT}", cluster.world.ip(cluster.brokers[0]));
+        let mut asker = Asker::new(&cluster.world, cluster.admin, &address, &cluster.broker_name(0));
+        for (group, clean_offset) in [(name(0), false), (name(1), true)] {
+            asker.ask(&Request::Commit(group.clone(), "tool".to_owned(), queue.clone(), 0), "tool").await;
+            let delete = DeleteSubscriptionGroup { group_name: group.as_str().into(), clean_offset };
+            cluster.ask(0, Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&delete)).await?;
+            let told = asker.ask(&Request::Offset(group.clone(), queue.clone(), false), "tool").await;
+            if matches!(told, Some(Answer::Offset(Some(_)))) == clean_offset {
+                let finding = format!("{group} was deleted with cleanOffset={clean_offset}, and has {told:?}");
+                return Err(Violation::new("a group's offsets are deleted on request only", finding));
+            }
+        }
+        Ok(())
     }
 
     /// A group that is asked for is created only if the settings allow it, and never above `groupsMax`.

@@ -114,6 +114,11 @@ impl Account {
         Ok(())
     }
 
+    /// The newest transaction of a message.
+    pub fn of(&self, message: Message) -> Option<&Transaction> {
+        self.by_message.get(&message).map(|index| &self.transactions[*index])
+    }
+
     /// The transactions that no op has closed.
     pub fn open(&self) -> impl Iterator<Item = &Transaction> {
         self.transactions.iter().filter(|transaction| transaction.ended_at.is_none())

@@ -128,7 +128,11 @@ fn unruly(world: &World) -> Habits {
 
 fn failures(d: &mut Draft) {
     let at_broker = [Moment::Commit, Moment::Decision, Moment::Check, saved_progress()];
-    d.aimed_fault(2..=3, "crash", &at_broker, crash).faults(0..=1, &["clean_stop", "stall"]);
+    d.aimed_fault(2..=3, "crash", &at_broker, crash).faults(0..=1, &["clean_stop"]);
+    // Longer than `syncFlushTimeout` and shorter than a producer waits.
+    d.draw("syncFlushTimeout", &[5_000, 1_000, 1_000]).aimed_fault(0..=2, "stall", &[Moment::Decision], |d| {
+        Fault::Disk(DiskFault::Stall { machine: d.broker(), for_us: d.random.between(1_100_000, 2_500_000) })
+    });
     d.aimed(0..=1, &["client_dies"], &[Moment::Prepared, Moment::Check]);
     d.aimed_fault(0..=2, "link", &[Moment::Prepared, Moment::Check], |d| {
         let (seller, broker, for_us) = (d.random.pick(&SELLERS).to_string(), d.broker(), d.us_up_to(8_000));

@@ -16,11 +16,12 @@ use super::transaction_support::{Database, Habits, Seller, COMMIT, ROLLBACK};
 use crate::checkers::Violation;
 use crate::client::{message_of, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, TOPIC};
+use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
-use crate::triggers::Moment;
+use crate::triggers::{Moment, Trigger};
 use crate::world::World;
 
 /// One request after the other, each with a known response.
@@ -40,11 +41,20 @@ pub const GUARDS: Scenario = Scenario {
             timed.at_us = 0;
             timed.after.iter_mut().for_each(|trigger| (trigger.nth, trigger.delay_us) = (1, 0));
         });
+        if d.random("unsaved").chance(600) {
+            // TRANS_CHECK_MAX_TIME_TOPIC cannot be saved when it is first needed, and then the broker dies.
+            let (machine, event) = ("broker-0".to_owned(), Moment::Step(ABANDONED.to_owned()));
+            let after = |delay_us| Some(Trigger { event: event.clone(), on: None, nth: 1, delay_us, within_us: 0 });
+            let calls = Calls { machine: machine.clone(), count: 1_000, for_us: 4_500_000 };
+            d.push(0, after(0), Fault::Disk(DiskFault::RenameErrors(calls)));
+            d.push(0, after(4_200_000), Fault::Process(ProcessFault::Kill { machine, down_us: 500_000 }));
+        }
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 const REFUSED: &str = "transaction requests get the documented response";
+const ABANDONED: &str = "abandoned";
 /// Where the broker may crash.
 const STEPS: [&str; 4] = ["sent twice", "full", "given up", "resumed"];
 
@@ -155,7 +165,9 @@ impl Script {
         seller.run(0);
         // The seller's local transaction runs, so it has no answer to back-checks.
         let half = self.prepare_as(seller.begin(), None).await?;
-        world.sleep(Duration::from_secs(4)).await;
+        self.step(ABANDONED).await?;
+        world.sleep(Duration::from_secs(12)).await;
+        self.remote.disconnect();
         self.expect("a commit after giving up", half.end(COMMIT), ILLEGAL_OPERATION).await?;
         self.step("given up").await?;
         let pulled = self.expect("a pull of what was given up", pull_given_up(0), SUCCESS).await?;

@@ -16,13 +16,13 @@ pub const SUBJECT: Subject = Subject {
     name: "transactions",
     about: "Half messages, decisions and back-checks",
     scenarios: &[
-        (decisions::TRANSACTIONS, 2),
-        (decisions::ASYNC, 2),
-        (decisions::CUT, 2),
-        (decisions::GROUP_GONE, 2),
-        (decisions::LIBRARY, 2),
-        (decisions::SWARM, 2),
-        (guards::GUARDS, 2),
+        (decisions::TRANSACTIONS, 14),
+        (decisions::ASYNC, 8),
+        (decisions::CUT, 5),
+        (decisions::GROUP_GONE, 3),
+        (decisions::LIBRARY, 5),
+        (decisions::SWARM, 7),
+        (guards::GUARDS, 5),
     ],
 };
 

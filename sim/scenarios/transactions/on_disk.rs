@@ -11,11 +11,12 @@ use metaq::proto::message::system::{
 };
 use metaq::proto::message::{parse, properties, sys_flag, BodyCrc, Parsed, RecordView};
 
-use super::account::{Account, Record, PROGRESS};
+use super::account::{Account, Record, Transaction, PROGRESS};
 use crate::checkers::Violation;
 use crate::client::message_of;
-use crate::cluster::STORE;
+use crate::cluster::{Cluster, STORE};
 use crate::disk::Drive;
+use crate::history::Event;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
 
@@ -101,6 +102,35 @@ fn progress_in(file: &[u8]) -> (u64, u64) {
 /// The offsets of the half queue and the op queue from which the next start would read.
 pub(super) fn saved_progress(disk: &Drive) -> (u64, u64) {
     progress_in(&offsets_file(disk))
+}
+
+/// Under SYNC_FLUSH a half message or a decision is synced before a client hears of it.
+pub(super) fn watch_acknowledgements(cluster: &Cluster) {
+    let (world, config) = (cluster.world.clone(), cluster.config.clone());
+    let mut logs: Vec<_> =
+        cluster.brokers.iter().map(|node| (world.disk(*node), LogReader::durable(&config))).collect();
+    cluster.world.history().watch(move |event| {
+        let (message, is_durable): (_, fn(&Transaction) -> bool) = match event {
+            Event::Prepared(message) => (*message, |_| true),
+            Event::Decided(message, false) => (*message, |it| it.ended_at.is_some()),
+            Event::Decided(message, true) | Event::Consumed(_, message, _) => (*message, |it| it.is_committed),
+            _ => return,
+        };
+        // Recovery may have truncated what was read before, so only a new reading convicts.
+        for anew in [false, true] {
+            for (disk, log) in &mut logs {
+                if anew {
+                    *log = LogReader::durable(&config);
+                }
+                // A log that breaks the rules is reported at the end.
+                if log.read_on(disk).is_err() || log.account.of(message).is_some_and(is_durable) {
+                    return;
+                }
+            }
+        }
+        let finding = format!("no durable log has the record behind `{event}`");
+        world.violated(Violation::new("transactions are synced before clients hear of them", finding));
+    });
 }
 
 /// Whenever a broker saves the progress of transactions, everything that it counts on is synced already.

@@ -54,6 +54,11 @@ pub(super) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
         (properties::TAGS, "sale"),
     ];
     pairs.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
+    // None of these may change what becomes of a half message.
+    let ignored = [(properties::WAIT, "false"), (properties::DELAY, "3"), (properties::TRANSACTION_CHECK_TIMES, "99")];
+    for (name, value) in ignored.into_iter().filter(|_| random.chance(150)) {
+        properties::append(&mut text, name, value);
+    }
     if let Some(seconds) = immunity_s {
         properties::append(&mut text, properties::CHECK_IMMUNITY_TIME_IN_SECONDS, &seconds.to_string());
     }
@@ -103,6 +108,7 @@ pub(super) fn pull_given_up(queue_offset: i64) -> Command {
     })
 }
 
-fn key(message: u64) -> String {
+/// The id of a message's transaction.
+pub(super) fn key(message: u64) -> String {
     format!("K{message:08}")
 }

@@ -9,7 +9,7 @@ use metaq::config::broker::FlushDiskType;
 
 use super::account::Account;
 use super::back_checks::Schedule;
-use super::on_disk::{saved_progress, watch_progress, LogReader};
+use super::on_disk::{saved_progress, watch_acknowledgements, watch_progress, LogReader};
 use super::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::checkers::{transactions_as_decided, Promises, Violation};
 use crate::cluster::Cluster;
@@ -55,6 +55,9 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
             world.disk(*broker).make_steady();
         }
         world.spawn_here(watch_progress(world.clone(), *broker, cluster.config.clone()));
+    }
+    if plan.is_sync_flush() {
+        watch_acknowledgements(&cluster);
     }
     let mut sellers = SELLERS.map(|name| Seller::new(&cluster, name, &database, habits));
     for seller in &mut sellers {

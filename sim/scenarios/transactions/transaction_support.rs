@@ -14,10 +14,10 @@ use metaq::proto::remoting::requests::CheckTransactionState;
 use metaq::proto::remoting::{request, response, Command, Head, RawFrame};
 
 use super::back_checks::Talk;
-use super::requests::{half, prepared, pull_given_up, Prepared};
+use super::requests::{half, key, prepared, pull_given_up, Prepared};
 use crate::checkers::Violation;
 use crate::client::message_of;
-use crate::cluster::{Cluster, QUEUES};
+use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::history::Event;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
@@ -347,6 +347,11 @@ impl Answers {
         let header = CheckTransactionState::decode(&ext).ok()?;
         let half = iterate(&question.body, BodyCrc::Verify).next()?.ok()?;
         let message = message_of(&half).ok()?;
+        let (topic, ids) = (half.topic(), [header.msg_id.as_deref(), header.transaction_id.as_deref()]);
+        if topic != TOPIC || ids != [Some(key(message).as_str()); 2] {
+            let finding = format!("the back-check of {message} has topic {topic} and the ids {ids:?}");
+            self.seller.world.violated(Violation::new("a back-check shows the message as it was sent", finding));
+        }
         let decision = self.seller.answer(message);
         let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
         Some(Prepared { message, offset, position }.answer(decision))
