@@ -202,6 +202,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::ClientOutlivesLock, "client_ordered", &["a queue has one owner"]),
     row(Canary::ClientForgetsFailures, "client_retries", &[CONSUMED]),
     row(Canary::ClientCallsOneByOne, "client_waiting", &["who waits is told"]),
+    row(Canary::ClientPartsWithoutCommit, "client_handover", &["only what was not committed comes again"]),
+    row(Canary::ClientIgnoresNotices, "client_handover", &["queues are shared evenly, with one owner each"]),
+    row(Canary::MemberHeartbeatIgnored, "member_heartbeats", &["exactly the living members are listed"]),
     row(Canary::ClientSeeksAlone, "client_seek", &["a group is where it was told to be"]),
     row(Canary::StaleRouteKept, "promotion_clients", &["a healed cluster works"]),
 ];

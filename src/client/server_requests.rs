@@ -11,6 +11,7 @@ use super::members::GroupMember;
 use super::message::Received;
 use super::producer::Named;
 use crate::actors::net::{Answer, ConnectionHandle, Output, Service};
+use crate::env::Canary;
 use crate::proto::body::{from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody};
 use crate::proto::message::properties;
 use crate::proto::remoting::requests::{
@@ -52,7 +53,10 @@ impl ServerRequests {
         match head.code {
             request::NOTIFY_CONSUMER_IDS_CHANGED => {
                 let header = NotifyConsumerIdsChanged::decode(&head.ext)?;
-                self.member(&header.consumer_group)?.members_changed();
+                let member = self.member(&header.consumer_group)?;
+                if !self.client.upgrade().is_some_and(|client| client.env.canary(Canary::ClientIgnoresNotices)) {
+                    member.members_changed();
+                }
                 Ok(Reply::Now(Response::success()))
             }
             request::RESET_CONSUMER_CLIENT_OFFSET => {

@@ -197,6 +197,12 @@ pub enum Canary {
     ClientCallsOneByOne,
     /// The client library commits how far it was, not where a seek goes on.
     ClientSeeksAlone,
+    /// The client library gives a queue back without committing how far it got.
+    ClientPartsWithoutCommit,
+    /// The client library does not rebalance when a broker notifies it of a change of its group.
+    ClientIgnoresNotices,
+    /// A heartbeat of a known member does not put off its expiry.
+    MemberHeartbeatIgnored,
     /// The client library keeps a route whose brokers have no master until it asks for routes by itself.
     StaleRouteKept,
     /// A promotion asks only the slaves that run.

@@ -81,7 +81,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start_with(&world, &plan, &[("/data/eighth.wasm", &module)]).await;
     let mut random = world.random("play");
     let pace = *random.pick(&[100, 400]);
-    if random.chance(300) {
+    if plan.seed % 4 == 1 {
         send_backlog(&world, &cluster).await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }
     let producers: Vec<_> = (0..2).map(|index| produce(&world, &cluster, index, pace)).collect();

@@ -187,7 +187,7 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     if random.chance(500) {
         members.push(join(&cluster, "member-3"));
     }
-    world.sleep(Duration::from_millis(random.below(60_000))).await;
+    world.sleep(Duration::from_millis(random.between(45_000, 60_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     if random.chance(500) {
         sometimes!("a promoted broker dies soon");

@@ -173,7 +173,7 @@ impl Core {
     }
 
     async fn part_with(&self, leaving: &Leaving) {
-        if self.may_act(&leaving.owned) && self.commits() {
+        if self.may_act(&leaving.owned) && self.commits() && !self.client.env.canary(Canary::ClientPartsWithoutCommit) {
             let to = leaving.offset.filter(|_| !self.client.env.canary(Canary::ClientSeeksAlone));
             if let Err(error) = self.commit_last(&leaving.owned, to).await {
                 tracing::debug!(queue = ?leaving.owned.queue, %error, "the last offset was not committed");

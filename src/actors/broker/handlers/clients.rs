@@ -5,10 +5,11 @@ use crate::actors::broker::still_master::is_still_master;
 use crate::broker::clients::{on_heartbeat, Connection, HeartbeatTables};
 use crate::broker::pull::check_expression;
 use crate::broker::{BrokerError, Effect, QueueKey};
+use crate::env::Canary;
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
 use crate::proto::body::{
-    from_slice, to_vec, CheckClientRequestBody, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody,
-    MessageQueue,
+    from_slice, to_vec, CheckClientRequestBody, ConsumerData, HeartbeatData, LockBatchRequestBody,
+    LockBatchResponseBody, MessageQueue,
 };
 use crate::proto::remoting::requests::{GetConsumerListByGroup, HeartbeatResponse, UnregisterClient};
 use crate::proto::remoting::{response, Response};
@@ -32,6 +33,10 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         let (mut topics, mut groups, mut clients) = (shared.topics(), shared.groups(), shared.clients());
         // The connection may have closed while this request waited its turn: then nobody would take it out again.
         if call.connection.is_closed() {
+            return Ok(Response::success());
+        }
+        let is_member = |of: &ConsumerData| clients.consumers.client_of(&of.group_name, connection.id).is_some();
+        if shared.env.canary(Canary::MemberHeartbeatIgnored) && data.consumer_data_set.iter().any(is_member) {
             return Ok(Response::success());
         }
         let mut tables = HeartbeatTables {
