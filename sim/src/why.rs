@@ -5,12 +5,16 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::runner::Outcome;
 use crate::sweep::{child_of_plan, in_parallel};
 use crate::trace::transcript::{strikes, Line, Strike};
 use crate::trace::Noted;
 use crate::triggers::{self, Trigger};
+
+/// A fault's time in the plan and in the trace differ by less than this.
+const TIMER_SLACK: Duration = Duration::from_millis(1);
 
 /// How hard to try.
 #[derive(Clone, Debug)]
@@ -109,12 +113,19 @@ pub fn why(plan: &Plan, outcome: &Outcome, effort: &Effort, progress: &dyn Fn(&M
 /// from them. A trigger that is still waiting at `at` does nothing in a branch.
 fn without_faults_from(plan: &Plan, outcome: &Outcome, at: Duration) -> Plan {
     let mut plan = plan.clone();
-    for timed in plan.faults.iter_mut().filter(|timed| outcome.began + Duration::from_micros(timed.at_us) >= at) {
-        let (event, within_us) = (triggers::Moment::Step(String::new()), timed.fault.lasts().as_micros() as u64);
-        timed.after.get_or_insert(Trigger { event, on: None, nth: u32::MAX, delay_us: 0, within_us });
+    let mut earlier = strikes(&outcome.recording);
+    earlier.retain(|strike| strike.at < at);
+    // A timer fires a little late, so only the events tell on which side of `at` a fault struck.
+    let has_struck = |fault: &Fault, due: Duration| {
+        earlier.iter().any(|strike| strike.at + TIMER_SLACK >= due && strike.fault.as_ref() == Some(fault))
+    };
+    for timed in &mut plan.faults {
+        if timed.after.is_none() && !has_struck(&timed.fault, outcome.began + Duration::from_micros(timed.at_us)) {
+            let (event, within_us) = (triggers::Moment::Step(String::new()), timed.fault.lasts().as_micros() as u64);
+            timed.after = Some(Trigger { event, on: None, nth: u32::MAX, delay_us: 0, within_us });
+        }
     }
-    let mut earlier = strikes(&outcome.recording).into_iter().filter(|strike| strike.at < at);
-    if !earlier.any(|strike| strike.fault.is_some_and(|fault| plan.lasting.contains(&fault))) {
+    if !plan.lasting.iter().any(|fault| has_struck(fault, outcome.began)) {
         plan.lasting.clear();
     }
     plan
@@ -134,7 +145,7 @@ fn branches(plan: &Plan, at: Duration, checker: &str, effort: &Effort) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::{Fault, ProcessFault};
+    use crate::faults::ProcessFault;
     use crate::plan::Timed;
     use crate::scenarios;
     use crate::trace::Recording;
@@ -153,7 +164,7 @@ mod tests {
         };
         let json = serde_json::to_string(&fault).unwrap();
         let events = vec![noted(2, 0, "fault", &json), noted(2, 1, "killed", ""), noted(5, 1, "power cut", "")];
-        plan.faults = vec![Timed { at_us: 1_000_000, after: None, fault }];
+        plan.faults = vec![Timed { at_us: 999_999, after: None, fault }];
         let recording = Recording { names: vec!["world".into(), "broker-0".into()], events };
         let (began, simulated) = (Duration::from_secs(1), Duration::from_secs(9));
         (plan, Outcome { violation: None, hash: 0, events: 3, simulated, began, recording })

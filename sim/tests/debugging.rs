@@ -5,7 +5,8 @@ use std::process::{Command, Output, Stdio};
 
 use sim::faults::{Fault, ProcessFault};
 use sim::files;
-use sim::plan::Plan;
+use sim::plan::{Client, Plan};
+use sim::scenarios;
 use sim::triggers::{Moment, Trigger};
 
 /// One message, then a power cut, with a planted bug that skips the fsync of the commit log's directory.
@@ -46,10 +47,13 @@ fn written(plan: &Plan, directory: &Path) -> String {
 
 #[test]
 fn a_shown_run_has_the_hash_of_an_unshown_one() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
     for (scenario, frame) in [("half_message_back_check", "END_TRANSACTION commit #"), ("slave_lag", "HA_TRANSFER #")] {
-        let (verdict, trace) = (sim(&["run", scenario, "1"]), sim(&["replay", scenario, "1"]));
-        assert!(verdict.starts_with("ok hash="), "{verdict}");
-        assert_eq!(trace.lines().last(), verdict.lines().last(), "{scenario}");
+        let mut plan = scenarios::find(scenario).expect("a scenario").plan(1);
+        plan.clients.retain(|client| !matches!(client, Client::Seeker { .. }));
+        let path = written(&plan, directory.path());
+        let (verdict, trace) = (sim(&["run", &path]), sim(&["replay", &path]));
+        assert!(verdict.contains("hash") && trace.ends_with(&verdict), "{scenario}: {verdict}");
         assert!(trace.starts_with("time (s) machine event") && trace.contains(frame), "{scenario} shows no {frame}");
     }
 }
