@@ -1,5 +1,54 @@
 //! A slave falls behind its master and catches up.
+//!
+//! The master is a SYNC_MASTER: it responds with SEND_OK only when `inSyncReplicas` machines have the message. Each SEND_OK
+//! and each delivery is compared with the simulated disks at that moment. After the faults every slave must have its master's
+//! log, byte for byte. In half of the runs a slave then replaces its master, and must have every acknowledged message.
 
+use futures::FutureExt;
+use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+
+use super::replication::{copies, settings};
+use crate::cluster::GROUP;
+use crate::faults::{DiskFault, Draw, Fault, NetFault, ProcessFault, WireFault};
 use crate::scenarios::Scenario;
+use crate::triggers::Moment;
 
-pub const SCENARIO: Scenario = Scenario { name: "slave_lag", ..super::replication::copies::LAGGING };
+pub const SCENARIO: Scenario = Scenario {
+    name: "slave_lag",
+    mark: "a slave lagged half a second behind its master",
+    story: "SYNC_MASTER: slaves lag behind a clogged link, a stalled disk or a restart; nothing is acknowledged that too few \
+            replicas have, and the slaves catch up",
+    draft: |d| {
+        // One master with one or two slaves, a consumer group, and producers that send for a few seconds.
+        d.slaves(1..=2).flush(&[SyncFlush, SyncFlush, AsyncFlush]);
+        d.consumer(GROUP, 0).producers(2..=3, 60..=100, &[200]);
+        settings::any_quorum(d);
+        // Faults at any time, and one right after a slave has written to its log.
+        d.fault(1..=2, "clog", clogged_link);
+        d.aimed_fault(0..=1, "kill", &[Moment::LogWrite], slave_killed);
+        // The slave reconnects while its fsync is stalled, so it has records that it must not report yet.
+        d.chained(1..=2, "reconnect", [stalled_disk, connection_reset], 500_000);
+    },
+    play: |world, plan| copies::play(world, plan).boxed_local(),
+};
+
+fn clogged_link(d: &mut Draw<'_>) -> Fault {
+    let (from, to) = (d.roster.brokers[0].clone(), d.random.pick(&d.roster.slaves).clone());
+    Fault::Net(NetFault::Clog { from, to, for_us: d.random.between(1_000_000, 5_000_000) })
+}
+
+fn slave_killed(d: &mut Draw<'_>) -> Fault {
+    let machine = d.random.pick(&d.roster.slaves).clone();
+    Fault::Process(ProcessFault::Kill { machine, down_us: d.us_up_to(3_000) })
+}
+
+fn stalled_disk(d: &mut Draw<'_>) -> Fault {
+    Fault::Disk(DiskFault::Stall {
+        machine: d.roster.slaves[0].clone(),
+        for_us: d.random.between(2_000_000, 5_000_000),
+    })
+}
+
+fn connection_reset(d: &mut Draw<'_>) -> Fault {
+    WireFault::reset_connections(d.roster.brokers[0].clone(), d.roster.slaves[0].clone())
+}

@@ -25,6 +25,7 @@ use crate::disk::Atlas;
 use crate::history::{Event, Queue};
 use crate::inspect::Masters;
 use crate::plan::{broker_name, Plan};
+use crate::replicas::quorum::QuorumWatch;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
@@ -85,6 +86,7 @@ pub struct Cluster {
     named: bool,
     /// By broker; shared with all clones.
     masters: Arc<[Mutex<Masters>]>,
+    quorum: Arc<Mutex<QuorumWatch>>,
 }
 
 impl Cluster {
@@ -124,8 +126,23 @@ impl Cluster {
         let groups = plan.groups().into_iter().map(str::to_owned).collect();
         let (world, named) = (world.clone(), plan.named);
         let masters = brokers.iter().map(|first| Mutex::new(Masters::new(*first))).collect();
-        let cluster =
-            Cluster { world: world.clone(), admin, nameservers, brokers, slaves, config, groups, named, masters };
+        let replicas = brokers.iter().enumerate().map(|(broker, master)| {
+            let slaves = slaves.iter().filter(|slave| slave.broker == broker).map(|slave| slave.node);
+            [*master].into_iter().chain(slaves).collect()
+        });
+        let quorum = QuorumWatch::new(replicas.collect(), config.replicas_needed(), plan.is_sync_flush()).start(&world);
+        let cluster = Cluster {
+            world: world.clone(),
+            admin,
+            nameservers,
+            brokers,
+            slaves,
+            config,
+            groups,
+            named,
+            masters,
+            quorum,
+        };
         for node in &cluster.nameservers {
             let (node, settings) = (*node, plan.nameserver_config().expect("a plan has good settings"));
             world.set_program(node, move |world| run_nameserver(world, node, settings.clone()));
@@ -164,6 +181,7 @@ impl Cluster {
         self.world.disk(lost).wipe();
         let mut config = config;
         config.broker_role = BrokerRole::AsyncMaster;
+        self.quorum().set_needed(1);
         self.world.set_program(node, move |world| run_broker(world, node, config.clone()));
         self.world.boot(node);
         self.brokers[slave.broker] = node;
@@ -173,6 +191,11 @@ impl Cluster {
     /// Who may take the messages of broker `index`, as far as promotions have told.
     pub fn masters(&self, index: usize) -> MutexGuard<'_, Masters> {
         self.masters[index].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The checker of replicas. A story tells it of promotions, and when it changes `inSyncReplicas`.
+    pub(crate) fn quorum(&self) -> MutexGuard<'_, QuorumWatch> {
+        self.quorum.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A slave has become the master while it ran, and is from its next start on. The old master comes back as a slave.

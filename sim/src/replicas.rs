@@ -1,5 +1,8 @@
 //! Whether slaves have what their masters have, read from their disks.
 
+pub(crate) mod log_index;
+pub(crate) mod quorum;
+
 use std::future::poll_fn;
 use std::io;
 use std::path::Path;

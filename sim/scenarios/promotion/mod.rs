@@ -6,6 +6,7 @@ pub(crate) mod promoted;
 mod promotion_fails;
 mod reconfigured;
 pub(crate) mod retried;
+mod rules;
 mod succession;
 mod superseded;
 
@@ -15,6 +16,7 @@ pub const SUBJECT: Subject = Subject {
     name: "promotion",
     about: "A slave takes its master's place",
     scenarios: &[
+        (rules::RULES, 5),
         (client_promotion::CLIENTS, 2),
         (promoted::WAITING, 2),
         (promoted::RETENTION, 2),
@@ -37,4 +39,15 @@ pub const SUBJECT: Subject = Subject {
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a promotion was refused for a slave that is away, and for one that has more",
+    "producers of the library sent across a promotion",
+    "a promoted broker started with the settings of a slave",
+    "a master came back as a slave and was promoted",
+    "a slave was promoted after the quorum had changed",
+    "a list of NameServers changed while one of them hung",
+    "a master started with an old disk",
+    "every broker was restarted under load",
+    "four masters delivered delayed messages in turn",
+    "the old master ran when its successor took messages",
+];

@@ -12,7 +12,7 @@ use crate::sometimes;
 use crate::world::NodeId;
 
 /// Between two sends to a member.
-const PAUSE: Duration = Duration::from_millis(250);
+const PAUSE: Duration = Duration::from_millis(700);
 
 /// Sends go on until this is dropped.
 #[must_use]

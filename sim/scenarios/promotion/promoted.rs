@@ -17,10 +17,11 @@ use crate::cluster::{Cluster, GROUP};
 use crate::draft::Draft;
 use crate::history::{Event, Timed};
 use crate::plan::Plan;
-use crate::replicas::logs_become_equal;
 use crate::routes::routes_are_true;
+use crate::scenarios::replication::ending::slaves_are_copies;
+use crate::scenarios::replication::script::{at_step, hold_log, master_is_lost, Script, MASTER};
 use crate::scenarios::replication::slaves::{
-    ask, begin_in_sync, bring_back, hold_log, lose_master, promote_newest, COPIED,
+    a_while, ask, begin_in_sync, bring_back, promote_newest, Lost, COPIED, WORKING,
 };
 use crate::scenarios::transactions::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::scenarios::{Scenario, Verdict};
@@ -32,14 +33,22 @@ use crate::world::World;
 /// Half messages, delayed ones, and such with a time of their own.
 pub const WAITING: Scenario = Scenario {
     name: "promotion_waiting",
-    mark: "",
+    mark: "an old master came back after a promotion",
     story: "SYNC_MASTER: a slave takes the place of a master at which half, delayed and timed messages wait, whose tables \
             may be ahead of its log; all are decided and delivered there, none too early, and what was confirmed is not lost",
     draft: |d| {
         members(d);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=200, &[100]).delayed(200).timed(600, 500..=40_000).recalled(100);
+        d.consumer(GROUP, 0).producers(1..=2, 60..=100, &[200]).delayed(200).timed(600, 500..=40_000).recalled(100);
         d.set("transactionCheckInterval", INTERVAL_MS).set("transactionTimeOut", TIMEOUT_MS);
         d.set("transactionCheckMax", CHECKS_MAX);
+        let (mut random, within_us) = (d.random("log"), d.plan().workload_us());
+        match random.chance(500) {
+            true => {
+                at_step(d, WORKING, 1, random.below(within_us.max(1)), hold_log());
+                master_is_lost(d, HELD, 15_000_000);
+            }
+            false => master_is_lost(d, HELD, within_us),
+        }
     },
     play: |world, plan| waiting(world, plan).boxed_local(),
 };
@@ -47,19 +56,22 @@ pub const WAITING: Scenario = Scenario {
 /// Slaves delete what has expired, and the messages that wait in those files are delivered by one of them.
 pub const RETENTION: Scenario = Scenario {
     name: "promotion_retention",
-    mark: "",
+    mark: "a slave deleted what its master has deleted",
     story:
         "files expire at slaves while messages wait in them for their time, then one of the slaves becomes the master; \
             every message comes, once",
     draft: |d| {
         members(d);
         d.set("cleanResourceInterval", 1_000);
-        d.consumer(GROUP, 0).producers(1..=2, 150..=300, &[20, 50]).timed(1_000, 80_000..=120_000);
-        d.sizes(200..=2_000);
+        d.consumer(GROUP, 0).producers(1..=2, 50..=80, &[20, 50]).timed(1_000, 50_000..=70_000);
+        d.sizes(500..=2_000).set("mappedFileSizeCommitLog", 16 << 10);
+        master_is_lost(d, EXPIRED, 1);
     },
     play: |world, plan| retention(world, plan).boxed_local(),
 };
 
+const HELD: &str = "slaves may be behind";
+const EXPIRED: &str = "files have expired";
 const INTERVAL_MS: u64 = 2_000;
 const TIMEOUT_MS: u64 = 1_500;
 const CHECKS_MAX: u64 = 8;
@@ -79,7 +91,7 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
     let (bounds, mut random) = (Bounds::of(&plan), world.random("promotion"));
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let habits = Habits {
-        count: 40,
+        count: 25,
         pace_ms: *random.pick(&[60, 400]),
         never: 50,
         silent: *random.pick(&[50, 300]),
@@ -92,26 +104,24 @@ async fn waiting(world: World, plan: Arc<Plan>) -> Verdict {
         (0..2).map(|index| Seller::new(&cluster, &format!("seller-{index}"), &database, habits)).collect();
     sellers.iter().for_each(|seller| seller.run(habits.count));
     let workload = Workload::start(&cluster, &plan);
-    world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
-    let master = cluster.brokers[0];
-    if world.random("log").chance(500) {
-        hold_log(&cluster);
-        let held = world.now();
-        world.sleep(Duration::from_millis(world.random("held").below(15_000))).await;
+    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    let held = script.step(WORKING, &[(MASTER, master)]).await.then(|| world.now());
+    script.step(HELD, &[(MASTER, master)]).await;
+    if let Some(held) = held {
         world.history().shown_to(|history| nothing_decided_since(history, held))?;
     }
-    let trouble = lose_master(&cluster, &mut random);
+    let trouble = Lost::of(&world, master);
     world.sleep(Duration::from_millis(random.below(6_000))).await;
     promote_newest(&mut cluster).await?;
     sellers.iter().for_each(|seller| seller.find_brokers(&cluster));
-    world.sleep(Duration::from_millis(random.between(100, 40_000))).await;
+    world.sleep(a_while(&mut random, 40_000)).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     workload.finished().await;
     crate::faults::heal(&world);
     routes_are_true(&cluster, bounds.registered).await?;
     all_take_messages(&cluster, &[0], bounds.registered, "a promoted broker takes messages").await?;
     world.sleep(bounds.delivered + Duration::from_millis(INTERVAL_MS * (CHECKS_MAX + 6))).await;
-    logs_become_equal(&cluster, COPIED).await?;
+    slaves_are_copies(&cluster, COPIED).await?;
     cluster.find_all().await;
     find_given_up(&cluster).await?;
     let events = world.history().events();
@@ -167,13 +177,13 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     workload.finished().await;
     let master = cluster.brokers[0];
     // Sometimes the master deletes too, what it has put again.
-    if random.chance(500) {
+    if random.chance(800) {
         keep(&cluster, master, KEEP_NOTHING).await?;
     }
     for slave in cluster.slaves.clone() {
         keep(&cluster, slave.node, KEEP_NOTHING).await?;
     }
-    world.sleep(Duration::from_millis(random.between(5_000, 30_000))).await;
+    world.sleep(Duration::from_millis(random.between(22_000, 35_000))).await;
     let oldest = |node| world.env(node).disk.read_dir(Path::new("/data/store/commitlog")).unwrap_or_default();
     let deleted = cluster
         .slaves
@@ -183,13 +193,14 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     for node in cluster.members() {
         keep(&cluster, node, KEEP_ALL).await?;
     }
-    let trouble = lose_master(&cluster, &mut random);
+    Script::begin(&world, &plan).step(EXPIRED, &[(MASTER, master)]).await;
+    let trouble = Lost::of(&world, master);
     promote_newest(&mut cluster).await?;
     world.sleep(Duration::from_millis(random.between(100, 10_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     crate::faults::heal(&world);
     routes_are_true(&cluster, bounds.registered).await?;
-    world.sleep(Duration::from_secs(130) + bounds.delivered).await;
+    world.sleep(bounds.delivered).await;
     cluster.find_all().await;
     messages_intact(&world.history().events())?;
     judge_timed(&world.history().timed())

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{join, FutureExt};
+use futures::FutureExt;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::remoting::{request, Command};
@@ -12,51 +12,71 @@ use metaq::proto::remoting::{request, Command};
 use super::one_master::OneMaster;
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, STORE};
-use crate::disk::Drive;
+use crate::faults::{Calls, DiskFault, Fault};
 use crate::plan::Plan;
+use crate::replicas::log_length;
 use crate::scenarios::replication::lost_masters::started;
+use crate::scenarios::replication::script::{at_step, kill, power_cut, restart, Script, HELD_US, MASTER};
+use crate::scenarios::replication::settings;
 use crate::scenarios::replication::slave_metadata::make_topic;
-use crate::scenarios::replication::slaves::{ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest};
+use crate::scenarios::replication::slaves::{
+    ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, WORKING,
+};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::triggers::{Moment, Trigger};
 use crate::workload::Workload;
 use crate::world::World;
 
 /// What the steps before the failed one have done must hinder nobody.
 pub const PROMOTION_FAILS: Scenario = Scenario {
     name: "promotion_fails",
-    mark: "",
+    mark: "a promotion failed",
     story: "SYNC_MASTER: a promotion fails at the slave's disk; it is tried again, or the old master comes back as the master; \
             nothing is lost, and slaves have the master's log and tables",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=200, &[200]);
-        d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 50..=80, &[300]);
+        settings::sync_master(d);
+        let mut random = d.random("faults");
+        at_step(d, WORKING, 1, random.below(d.plan().workload_us() / 2 + 1), kill(MASTER));
+        // The disk of the chosen slave fails from a step on that saves files; such failures leave the store usable.
+        let (nth, most_us) = (*random.pick(&[4, 5, 5, 5, 7]), *random.pick(&[1, 1_000, 5_000]));
+        let (delay_us, fail) = (random.below(most_us), *random.pick(&[DiskFault::RenameErrors, DiskFault::DirSyncErrors]));
+        for machine in d.plan().roster().slaves {
+            let trigger = Trigger { event: Moment::RoleChange, on: Some(machine.clone()), nth, delay_us, within_us: 0 };
+            d.push(0, Some(trigger), Fault::Disk(fail(Calls { machine, count: 2, for_us: HELD_US })));
+        }
+        if random.chance(500) {
+            at_step(d, TRIED, 1, 0, power_cut(CANDIDATE, HELD_US));
+        }
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
+
+const TRIED: &str = "a promotion was tried";
+const CANDIDATE: &str = "candidate";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("promotion"));
     ask(&cluster, cluster.brokers[0], make_topic(1)).await;
     let workload = Workload::start(&cluster, &plan);
-    world.sleep(Duration::from_micros(random.below(plan.workload_us() / 2 + 1))).await;
     let (master, slave, watch) = (cluster.brokers[0], *random.pick(&cluster.slaves), OneMaster::watch(&cluster));
-    world.kill(master);
+    let mut script = Script::begin(&world, &plan);
+    script.step(WORKING, &[(MASTER, master)]).await;
     world.sleep(Duration::from_millis(random.below(3_000))).await;
-
-    // A few syncs into the promotion the disk begins to fail; such failures leave the store usable.
-    let (disk, syncs) = (world.disk(slave.node), random.below(18) as usize);
-    let fail = *random.pick(&[Drive::fail_renames, Drive::fail_dir_syncs]);
-    let synced = || world.noted(slave.node, |noted| noted.what.starts_with("disk sync").then_some(())).len();
-    let (before, until) = (synced(), world.now() + Duration::from_millis(300));
-    let trouble = async {
-        while synced() < before + syncs && world.now() < until {
-            world.sleep(Duration::from_micros(500)).await;
+    // A slave that has less than the other one would be refused before it touches its disk.
+    let slave = cluster.slaves.iter().fold(slave, |best, other| {
+        match log_length(&world, other.node) > log_length(&world, best.node) {
+            true => *other,
+            false => best,
         }
-        fail(&disk, 2);
-    };
-    let (promoted, ()) = join(promote(&mut cluster, slave), trouble).await;
-    disk.repair();
+    });
+    let promoted = promote(&mut cluster, slave).await;
+    script.disarm();
+    // A fault that was triggered by the last steps is still to come.
+    world.sleep(Duration::from_millis(5)).await;
+    world.disk(slave.node).repair();
+    world.take_excuse(slave.node);
     sometimes!(promoted.is_err(), "a promotion failed");
     // Either file makes a master of it at its next start: the promotion's record has to, and the settings may.
     let (files, config) = (world.env(slave.node).disk, Path::new(STORE).join("config"));
@@ -65,14 +85,12 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if files.exists(&config.join("promotion.json")) != promoted.is_ok() || (says_master && promoted.is_err()) {
         return Err(Violation::new("a broker has one master", format!("the slave's files contradict {promoted:?}")));
     }
-    if random.chance(500) {
-        world.power_cut(slave.node);
-        started(&cluster, slave.node).await;
-    }
+    script.step(TRIED, &[(CANDIDATE, slave.node)]).await;
+    started(&cluster, slave.node).await;
     if promoted.is_err() && random.chance(500) {
         promote_newest(&mut cluster).await?;
     }
-    world.boot(master);
+    restart(&world, master);
     workload.finished().await;
     drop(watch);
     end_without_loss(&cluster, &plan).await?;

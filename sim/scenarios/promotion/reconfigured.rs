@@ -11,25 +11,27 @@ use metaq::proto::remoting::{own_request, request, response, Command};
 use super::one_master::OneMaster;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, Slave, GROUP, START_LIMIT};
+use crate::draft::Draft;
 use crate::plan::Plan;
-use crate::random::Stream;
 use crate::routes::routes_are_true;
+use crate::scenarios::replication::script::{at_step, crash, hang, kill, stop, Script, MASTER};
 use crate::scenarios::replication::slaves::{
-    ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to,
+    ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to, WORKING,
 };
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::World;
 
 /// OPN-27.
 pub const STALE: Scenario = Scenario {
     name: "promotion_stale_settings",
-    mark: "",
+    mark: "a promoted broker started with the settings of a slave",
     story: "SYNC_MASTER: a promoted slave restarts with its old settings and stays the master, until another one is promoted; \
             nothing acknowledged is lost",
     draft: |d| {
-        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 150..=250, &[300]);
-        d.set("brokerRole", "SYNC_MASTER");
+        members(d);
+        master_crashes(d, 4);
     },
     play: |world, plan| stale(world, plan).boxed_local(),
 };
@@ -37,30 +39,41 @@ pub const STALE: Scenario = Scenario {
 /// OPN-27.
 pub const SAME_ADDRESS: Scenario = Scenario {
     name: "promotion_same_address",
-    mark: "",
+    mark: "a master came back as a slave and was promoted",
     story: "SYNC_MASTER: the master comes back as a slave and is promoted; its slaves follow it within seconds",
-    draft: STALE.draft,
+    draft: |d| {
+        members(d);
+        // No power cut: it may take records that a slave has, and then the promotion is rightly refused.
+        let mut random = d.random("kills");
+        (1..=2).for_each(|nth| at_step(d, SERVES, nth, random.below(4_000_000), kill(MASTER)));
+    },
     play: |world, plan| same_address(world, plan).boxed_local(),
 };
 
 /// OPN-13.
 pub const QUORUM: Scenario = Scenario {
     name: "quorum_changed",
-    mark: "",
+    mark: "a slave was promoted after the quorum had changed",
     story:
         "requests change under load how many nodes the master waits for; once it waits for a slave again, a promotion \
             loses nothing",
-    draft: STALE.draft,
+    draft: |d| {
+        members(d);
+        let away = d.random("away").pick(&d.plan().roster().slaves).clone();
+        at_step(d, WORKING, 1, 0, kill(&away));
+        master_crashes(d, 1);
+    },
     play: |world, plan| quorum(world, plan).boxed_local(),
 };
 
 /// OPN-13.
 pub const NAMESERVERS: Scenario = Scenario {
     name: "nameservers_changed",
-    mark: "",
+    mark: "a list of NameServers changed while one of them hung",
     story: "requests change a broker's list of NameServers, also while it registers; exactly those on the list name it",
     draft: |d| {
-        d.nameservers(3..=3);
+        let mut random = d.nameservers(3..=3).random("hangs");
+        (1..=LISTS).for_each(|nth| at_step(d, LISTING, nth, 0, hang(&format!("ns-{}", random.below(3)))));
     },
     play: |world, plan| nameservers(world, plan).boxed_local(),
 };
@@ -68,21 +81,37 @@ pub const NAMESERVERS: Scenario = Scenario {
 /// How long a group may take to acknowledge again: well below the 60 s for which slaves avoid a master that they have left.
 const RECOVERED: Duration = Duration::from_secs(20);
 
+const SERVES: &str = "a master serves";
+const LISTING: &str = "the list is about to change";
+const LISTS: u32 = 8;
+
+fn members(d: &mut Draft) {
+    d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=100, &[400]);
+    d.set("brokerRole", "SYNC_MASTER");
+}
+
+fn master_crashes(d: &mut Draft, times: u32) {
+    let mut random = d.random("crashes");
+    (1..=times).for_each(|nth| at_step(d, SERVES, nth, random.below(4_000_000), crash(MASTER, &mut random)));
+}
+
 async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
     let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
     let (first, slaves) = (cluster.brokers[0], cluster.slaves.clone());
-    end_process(&world, first, &mut random).await;
+    let mut script = Script::begin(&world, &plan);
+    end_master(&cluster, &mut script).await;
     promote_newest(&mut cluster).await?;
     let as_it_was = *slaves.iter().find(|slave| slave.node == cluster.brokers[0]).expect("one of them was promoted");
     world.boot(first);
     for _ in 0..random.between(1, 2) {
-        end_process(&world, as_it_was.node, &mut random).await;
+        end_master(&cluster, &mut script).await;
         cluster.boot_once_as_slave(as_it_was);
         acknowledges(&cluster, "a promoted broker stays the master").await?;
+        sometimes!("a promoted broker started with the settings of a slave");
     }
     in_sync(&cluster).await?;
-    end_process(&world, as_it_was.node, &mut random).await;
+    end_master(&cluster, &mut script).await;
     promote_newest(&mut cluster).await?;
     acknowledges(&cluster, "a promoted broker takes messages").await?;
     // If it took itself for the master again it would be fenced, and never get the log.
@@ -96,10 +125,10 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
     let (cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
     let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));
     let node = cluster.brokers[0];
+    let mut script = Script::begin(&world, &plan);
     for id in 7..=random.between(7, 8) {
-        // No power cut: it may take records that a slave has, and then the promotion is rightly refused.
-        world.sleep(Duration::from_millis(random.below(8_000))).await;
-        world.kill(node);
+        end_master(&cluster, &mut script).await;
+        cluster.quorum().set_promoting(true);
         cluster.boot_once_as_slave(Slave { node, broker: 0, id });
         let promote = Command::request(own_request::PROMOTE_BROKER)
             .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
@@ -111,6 +140,8 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
             world.sleep(Duration::from_millis(random.between(100, 2_000))).await;
             ask(&cluster, node, promote.clone()).await;
         }
+        cluster.quorum().set_promoting(false);
+        sometimes!("a master came back as a slave and was promoted");
         acknowledges(&cluster, "slaves follow a newer master at once").await?;
     }
     workload.finished().await;
@@ -121,8 +152,9 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
 async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
     let workload = Workload::start(&cluster, &plan);
-    let (master, away) = (cluster.brokers[0], random.pick(&cluster.slaves).node);
-    world.kill(away);
+    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    script.step(WORKING, &[]).await;
+    cluster.quorum().set_needed(1);
     let changes = [
         "inSyncReplicas=1",
         "inSyncReplicas=2",
@@ -135,11 +167,13 @@ async fn quorum(world: World, plan: Arc<Plan>) -> Verdict {
         cluster.ask(0, update(random.pick(&changes).to_string())).await?;
     }
     cluster.ask(0, update("brokerRole=SYNC_MASTER\ninSyncReplicas=2".to_owned())).await?;
+    cluster.quorum().set_needed(2);
     // A slave that has this message has all before it.
     acknowledges(&cluster, "a master takes messages").await?;
-    world.boot(away);
-    end_process(&world, master, &mut random).await;
+    cluster.slaves.iter().for_each(|slave| world.boot(slave.node));
+    end_master(&cluster, &mut script).await;
     promote_newest(&mut cluster).await?;
+    sometimes!("a slave was promoted after the quorum had changed");
     let needed = replication_at(&cluster, cluster.brokers[0]).await.and_then(|told| told.nodes_needed);
     if needed != Some(2) {
         return Err(Violation::new(
@@ -156,17 +190,18 @@ async fn nameservers(world: World, plan: Arc<Plan>) -> Verdict {
     let (cluster, mut random) = (Cluster::start(&world, &plan).await, world.random("reconfigured"));
     routes_are_true(&cluster, START_LIMIT).await?;
     let addresses = cluster.nameserver_addresses();
-    for _ in 0..8 {
+    let mut script = Script::begin(&world, &plan);
+    for _ in 0..LISTS {
         let mut listed = Vec::new();
         // The later ones overtake the registrations of the earlier ones, which a NameServer that hangs holds up.
-        let hangs = *random.pick(&cluster.nameservers);
-        world.pause(hangs);
+        let hangs = script.step(LISTING, &[]).await;
         for _ in 0..random.between(1, 3) {
             let chosen = random.between(1, 7);
             listed = (0..3).filter(|index| chosen & (1 << index) != 0).map(|index| addresses[index].as_str()).collect();
             cluster.ask(0, update(format!("namesrvAddr={}", listed.join(";")))).await?;
         }
-        world.resume_fully(hangs);
+        sometimes!(hangs, "a list of NameServers changed while one of them hung");
+        cluster.nameservers.iter().for_each(|node| world.resume_fully(*node));
         world.sleep(Duration::from_secs(10)).await;
         for (index, address) in addresses.iter().enumerate() {
             let known = cluster.brokers_known_to(index).await;
@@ -183,13 +218,10 @@ fn update(text: String) -> Command {
     Command::request(request::UPDATE_BROKER_CONFIG).with_body(text)
 }
 
-/// After a while, kills the machine's process or cuts its power.
-async fn end_process(world: &World, node: NodeId, random: &mut Stream) {
-    world.sleep(Duration::from_millis(random.below(8_000))).await;
-    match random.chance(500) {
-        true => world.kill(node),
-        false => world.power_cut(node),
-    }
+/// The master's process ends: by a fault of the plan, or else by its operator.
+async fn end_master(cluster: &Cluster, script: &mut Script) {
+    script.step(SERVES, &[(MASTER, cluster.brokers[0])]).await;
+    stop(&cluster.world, cluster.brokers[0]);
 }
 
 /// The master answers a send with SEND_OK within [`RECOVERED`].

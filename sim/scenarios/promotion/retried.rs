@@ -14,27 +14,33 @@ use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_
 use crate::client::{Producer, Routes};
 use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults;
+use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::plan::{Plan, Send};
 use crate::routes::routes_are_true;
-use crate::scenarios::replication::slaves::promote_newest;
+use crate::scenarios::replication::script::{at_step, crash, restart, Script, MASTER};
+use crate::scenarios::replication::slaves::{promote_newest, WORKING};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds};
+use crate::stage::Bounds;
+use crate::triggers::{self, Moment};
 use crate::world::World;
 
 /// One broker that dies between storing and answering.
 pub const RETRIED: Scenario = Scenario {
     name: "retried_sends",
-    mark: "",
+    mark: "a message was sent again until it was acknowledged",
     story:
         "SYNC_FLUSH, with a de-duplication window: answers are lost and the broker dies; each message is sent until it is \
             acknowledged, to another queue each time, and stored once",
     draft: |d| {
         window(d);
-        d.faults(2..=6, &["kill", "power_cut", "cut", "cut_one_way", "clog", "stall"]);
+        d.faults(1..=4, &["kill", "power_cut", "cut", "cut_one_way", "clog", "stall"]);
         d.set("deduplicationMaxKeys", 2_000);
+        // Between storing a message and responding.
+        d.aimed_fault(1..=2, "unanswered", &[Moment::LogSync], |d| {
+            Fault::Process(ProcessFault::Kill { machine: d.broker(), down_us: d.us_up_to(2_000) })
+        });
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -42,29 +48,37 @@ pub const RETRIED: Scenario = Scenario {
 /// A master whose slave takes its place.
 pub const PROMOTED: Scenario = Scenario {
     name: "retried_sends_promoted",
-    mark: "",
+    mark: "a message was sent again until it was acknowledged",
     story:
         "SYNC_MASTER, with a de-duplication window: the master dies and a slave is promoted; what was sent to the one and \
             not answered is sent to the other, and stored once",
     draft: |d| {
         window(d);
         d.slaves(1..=2).set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+        let mut random = d.random("master");
+        let (delay_us, fault) = (random.between(500_000, 6_000_000), crash(MASTER, &mut random));
+        // The slaves' reports are held back, so they have messages that the master has not acknowledged.
+        for from in d.plan().roster().slaves {
+            let clog = NetFault::Clog { from, to: MASTER.to_owned(), for_us: 1_000_000 };
+            at_step(d, WORKING, 1, delay_us - 300_000, Fault::Net(clog));
+        }
+        at_step(d, WORKING, 1, delay_us, fault);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 /// Producers, and how many messages each sends.
 const PRODUCERS: u64 = 2;
-const COUNT: u64 = 150;
+const COUNT: u64 = 70;
 /// Half and timed messages.
-const WAITING: u64 = 12;
+const WAITING: u64 = 6;
 /// How long one of these may take.
 const LIMIT: Duration = Duration::from_secs(3);
 /// How long one message may take once nothing is wrong any more.
 const SENT_WITHIN: Duration = Duration::from_secs(120);
 
 fn window(d: &mut Draft) {
-    d.flush(&[FlushDiskType::SyncFlush]).set("deduplicationWindowMs", 3_600_000).rest(30_000);
+    d.flush(&[FlushDiskType::SyncFlush]).set("deduplicationWindowMs", 3_600_000).own_clients(&[], 7).rest(15_000);
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -72,19 +86,15 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
     let sending: Vec<_> = (0..PRODUCERS).map(|index| send_until_acknowledged(&cluster, index)).collect();
     let repeating = repeat_waiting(&cluster);
-    begin_faults(&world, &plan);
+    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
     if plan.slaves > 0 {
-        let (mut random, master) = (world.random("master"), cluster.brokers[0]);
-        world.sleep(Duration::from_millis(random.between(500, 20_000))).await;
-        match random.chance(500) {
-            true => world.kill(master),
-            false => world.power_cut(master),
-        }
+        script.step(WORKING, &[(MASTER, master)]).await;
         promote_newest(&mut cluster).await?;
-        world.boot(master);
+        restart(&world, master);
     }
     let end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
     world.sleep(end.saturating_sub(world.now())).await;
+    triggers::end(&world).await;
     faults::heal(&world);
     let deadline = world.now() + SENT_WITHIN;
     for producer in sending.into_iter().chain([repeating]) {

@@ -9,26 +9,39 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::checkers::{acknowledged_kept, messages_intact, timed_kept, Violation};
 use crate::cluster::{Cluster, GROUP};
+use crate::draft::Draft;
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{logs_become_equal, parked_on};
+use crate::replicas::{log_length, logs_become_equal, parked_on};
+use crate::scenarios::replication::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
+use crate::scenarios::replication::settings;
 use crate::scenarios::replication::slaves::{
     begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, replication_at, COPIED,
 };
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
 /// Scenario 8. No slave is told by its own settings what to wait for.
 pub const REPEATED: Scenario = Scenario {
     name: "promotions",
-    mark: "",
+    mark: "a promotion missed a slave that does not run",
     story: "SYNC_MASTER: again and again the master dies with the only slave that kept up, and the other one is back first; \
             nothing acknowledged is lost",
     draft: |d| {
-        d.slaves(2..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 200..=300, &[400]);
+        d.slaves(2..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=140, &[500]);
         d.set("brokerRole", "SYNC_MASTER");
+        let mut random = d.random("deaths");
+        for nth in 1..=PROMOTIONS {
+            let mut delay_us = 0;
+            for role in [STALE, FRESH, MASTER] {
+                delay_us += random.below(2_000_000);
+                at_step(d, FOLLOW, nth, delay_us, kill(role));
+            }
+        }
+        power_cuts_at_return(d, PROMOTIONS);
     },
     play: |world, plan| repeated(world, plan).boxed_local(),
 };
@@ -36,12 +49,18 @@ pub const REPEATED: Scenario = Scenario {
 /// The ordinary loss of an asynchronous master.
 pub const SURPLUS: Scenario = Scenario {
     name: "promotion_surplus",
-    mark: "",
+    mark: "a start parked what a promotion left behind",
     story:
         "ASYNC_MASTER: a slave that lags is promoted, and the old master comes back as a slave, through power cuts; it \
             follows, and every acknowledged message is in the log or parked",
     draft: |d| {
-        d.slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 150..=250, &[200]);
+        d.slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=120, &[400]);
+        let mut random = d.random("deaths");
+        for nth in 1..=PROMOTIONS {
+            [STALE, FRESH].into_iter().for_each(|role| at_step(d, FOLLOW, nth, 0, kill(role)));
+            at_step(d, FOLLOW, nth, random.between(500_000, 3_000_000), kill(MASTER));
+        }
+        power_cuts_at_return(d, PROMOTIONS);
     },
     play: |world, plan| surplus(world, plan).boxed_local(),
 };
@@ -49,12 +68,13 @@ pub const SURPLUS: Scenario = Scenario {
 /// Nobody has decided that anything may go.
 pub const ROLLED_BACK: Scenario = Scenario {
     name: "master_rolled_back",
-    mark: "",
+    mark: "a master started with an old disk",
     story:
         "the master starts with an old disk while its slaves are away; they keep what was confirmed, and one of them \
             takes over with all of it",
     draft: |d| {
-        d.slaves(2..=2).flush(&[SyncFlush]).producers(1..=1, 20..=60, &[20]);
+        d.slaves(2..=2).flush(&[SyncFlush]).producers(1..=1, 20..=40, &[20]);
+        at_step(d, FOLLOW, 1, 0, kill(STALE));
     },
     play: |world, plan| rolled_back(world, plan).boxed_local(),
 };
@@ -62,13 +82,13 @@ pub const ROLLED_BACK: Scenario = Scenario {
 /// Scenario 31.
 pub const ROLLING: Scenario = Scenario {
     name: "rolling_restart",
-    mark: "",
+    mark: "every broker was restarted under load",
     story:
         "SYNC_MASTER: one broker after the other is stopped and started under load; nothing is lost or cut off, and \
             logs and tables are equal in the end",
     draft: |d| {
-        d.slaves(2..=2).flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 150..=250, &[100]);
-        d.set("brokerRole", "SYNC_MASTER");
+        d.slaves(2..=2).flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=100, &[400]);
+        settings::any_quorum(d);
     },
     play: |world, plan| rolling(world, plan).boxed_local(),
 };
@@ -76,13 +96,16 @@ pub const ROLLING: Scenario = Scenario {
 /// DLY-4.
 pub const DELAYED: Scenario = Scenario {
     name: "promotions_delayed",
-    mark: "",
+    mark: "four masters delivered delayed messages in turn",
     story:
         "the master changes four times while delayed and timed messages wait; all come, timed ones once, and a delayed \
             one again only if it came just before a change",
     draft: |d| {
         d.slaves(2..=2).flush(&[SyncFlush]).set("brokerRole", "SYNC_MASTER");
-        d.consumer(GROUP, 0).producers(1..=1, 100..=150, &[800]).delayed(400).timed(400, 500..=40_000);
+        d.consumer(GROUP, 0).producers(1..=1, 70..=100, &[800]).delayed(400).timed(400, 500..=40_000);
+        let mut random = d.random("deaths");
+        (1..=4).for_each(|nth| at_step(d, FOLLOW, nth, random.below(6_000_000), kill(MASTER)));
+        power_cuts_at_return(d, 4);
     },
     play: |world, plan| dly_4_new_masters_repeat_nothing_that_is_done(world, plan).boxed_local(),
 };
@@ -90,21 +113,40 @@ pub const DELAYED: Scenario = Scenario {
 /// A slave has written down by then what its master has confirmed, and who else there is.
 const NOTED: Duration = Duration::from_secs(4);
 
+const PROMOTIONS: u32 = 2;
+/// The slave that dies first, and the other one.
+const STALE: &str = "stale";
+const FRESH: &str = "fresh";
+const OLD_MASTER: &str = "old master";
+const FOLLOW: &str = "all slaves follow";
+const RETURNS: &str = "the old master starts";
+
+/// Each time an old master starts as a slave it loses its power a few times, while it truncates its log.
+fn power_cuts_at_return(d: &mut Draft, returns: u32) {
+    let mut random = d.random("returns");
+    for nth in 1..=returns {
+        let mut delay_us = 0;
+        for _ in 0..random.below(3) {
+            let within = *random.pick(&[10_000, 50_000, 300_000]);
+            delay_us += 1 + random.below(within);
+            at_step(d, RETURNS, nth, delay_us, power_cut(OLD_MASTER, 0));
+        }
+    }
+}
+
 async fn repeated(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
     let workload = Workload::start(&cluster, &plan);
-    for _ in 0..random.between(2, 3) {
+    let mut script = Script::begin(&world, &plan);
+    for _ in 0..PROMOTIONS {
         all_follow(&cluster).await?;
         let first = random.below(2) as usize;
         let (master, stale, fresh) = (cluster.brokers[0], cluster.slaves[first].node, cluster.slaves[1 - first].node);
-        for node in [stale, fresh, master] {
-            pause(&world, &mut random, 2_000).await;
-            world.kill(node);
-        }
+        script.step(FOLLOW, &[(STALE, stale), (FRESH, fresh), (MASTER, master)]).await;
         world.boot(stale);
-        world.later(Duration::from_millis(random.below(5_000)), move |world| world.boot(fresh));
+        world.later(Duration::from_millis(random.between(500, 4_000)), move |world| world.boot(fresh));
         promote_newest(&mut cluster).await?;
-        come_back(&cluster, master, &mut random).await?;
+        come_back(&cluster, master, &mut script, &mut random).await?;
     }
     workload.finished().await;
     end_without_loss(&cluster, &plan).await
@@ -113,15 +155,15 @@ async fn repeated(world: World, plan: Arc<Plan>) -> Verdict {
 async fn surplus(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
     let workload = Workload::start(&cluster, &plan);
-    for _ in 0..random.between(1, 2) {
+    let mut script = Script::begin(&world, &plan);
+    for _ in 0..PROMOTIONS {
         all_follow(&cluster).await?;
         let master = cluster.brokers[0];
-        cluster.slaves.iter().for_each(|slave| world.kill(slave.node));
-        pause(&world, &mut random, 5_000).await;
-        world.kill(master);
+        let (first, last) = (cluster.slaves[0].node, cluster.slaves[plan.slaves - 1].node);
+        script.step(FOLLOW, &[(STALE, first), (FRESH, last), (MASTER, master)]).await;
         cluster.slaves.iter().for_each(|slave| world.boot(slave.node));
         promote_newest(&mut cluster).await?;
-        come_back(&cluster, master, &mut random).await?;
+        come_back(&cluster, master, &mut script, &mut random).await?;
     }
     workload.finished().await;
     end_in_sync(&cluster, &plan).await?;
@@ -137,10 +179,11 @@ async fn rolled_back(world: World, plan: Arc<Plan>) -> Verdict {
     let (master, old, whole) = (cluster.brokers[0], cluster.slaves[0].node, cluster.slaves[1].node);
     all_take_messages(&cluster, &[0], COPIED, "a broker takes messages").await?;
     all_follow(&cluster).await?;
-    world.kill(old);
+    Script::begin(&world, &plan).step(FOLLOW, &[(STALE, old)]).await;
     Workload::start(&cluster, &plan).finished().await;
     logs_of_running(&cluster, old).await?;
-    [whole, master].into_iter().for_each(|node| world.kill(node));
+    [old, whole, master].into_iter().for_each(|node| stop(&world, node));
+    sometimes!(log_length(&world, old) < log_length(&world, master), "a master started with an old disk");
     world.disk(master).swap_with(&world.disk(old));
     world.disk(old).wipe();
     for node in [master, whole] {
@@ -169,6 +212,7 @@ async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
         world.boot(node);
         all_follow(&cluster).await?;
     }
+    sometimes!(workload.acknowledged() > 0, "every broker was restarted under load");
     workload.finished().await;
     end_without_loss(&cluster, &plan).await?;
     match cluster.members().into_iter().find(|node| !parked_on(&world, *node).is_empty()) {
@@ -180,17 +224,18 @@ async fn rolling(world: World, plan: Arc<Plan>) -> Verdict {
 async fn dly_4_new_masters_repeat_nothing_that_is_done(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("succession"));
     let (workload, mut changes) = (Workload::start(&cluster, &plan), Vec::new());
+    let mut script = Script::begin(&world, &plan);
     for _ in 0..4 {
         all_follow(&cluster).await?;
-        pause(&world, &mut random, 10_000).await;
         let master = cluster.brokers[0];
-        world.kill(master);
+        script.step(FOLLOW, &[(MASTER, master)]).await;
         changes.push(world.now());
         promote_newest(&mut cluster).await?;
-        come_back(&cluster, master, &mut random).await?;
+        come_back(&cluster, master, &mut script, &mut random).await?;
     }
     workload.finished().await;
     end_in_sync(&cluster, &plan).await?;
+    sometimes!("four masters delivered delayed messages in turn");
     let history = world.history().timed();
     timed_kept(&history, Duration::ZERO)?;
     let (mut came, mut found) = (BTreeMap::new(), BTreeSet::new());
@@ -217,17 +262,13 @@ async fn pause(world: &World, random: &mut Stream, millis_max: u64) {
     world.sleep(Duration::from_millis(random.below(millis_max))).await;
 }
 
-/// An old master starts as a slave, and loses its power a few times while it cuts its log.
-async fn come_back(cluster: &Cluster, node: NodeId, random: &mut Stream) -> Verdict {
+/// An old master starts as a slave.
+async fn come_back(cluster: &Cluster, node: NodeId, script: &mut Script, random: &mut Stream) -> Verdict {
     let world = &cluster.world;
     pause(world, random, 2_000).await;
-    for _ in 0..random.below(4) {
-        world.boot(node);
-        let within = *random.pick(&[10_000, 50_000, 300_000]);
-        world.sleep(Duration::from_micros(random.below(within))).await;
-        world.power_cut(node);
-    }
-    world.boot(node);
+    restart(world, node);
+    script.step(RETURNS, &[(OLD_MASTER, node)]).await;
+    script.over().await;
     all_follow(cluster).await
 }
 

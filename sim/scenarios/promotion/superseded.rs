@@ -9,24 +9,33 @@ use metaq::config::broker::FlushDiskType;
 
 use super::one_master::{send_once, OneMaster};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact};
-use crate::cluster::{GROUP, HA_PORT};
+use crate::cluster::GROUP;
+use crate::faults::{DiskFault, Fault, ProcessFault};
 use crate::history::{Event, Timed};
-use crate::net::{Barred, LinkState};
 use crate::plan::Plan;
 use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::slaves::{begin_in_sync, end_well, promote_newest};
+use crate::scenarios::replication::script::{at_step, cut_from_master, hold_log, kill, stop, Script, MASTER};
+use crate::scenarios::replication::slaves::{begin_in_sync, end_well, promote_newest, PROMOTED, WORKING};
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::workload::Workload;
 use crate::world::World;
 
 /// It is told, or asks.
 pub const SUPERSEDED: Scenario = Scenario {
     name: "superseded_master",
-    mark: "",
+    mark: "the old master ran when its successor took messages",
     story: "ASYNC_MASTER: a slave is promoted while the master starts again, or goes on without its NameServers; what anybody \
             acknowledges that is sent from then on is kept",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).producers(1..=2, 400..=600, &[20]);
+        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).producers(1..=2, 150..=200, &[80]);
+        let mut random = d.random("master");
+        let delay_us = random.below(d.plan().workload_us() / 3 + 1);
+        let faults = match random.chance(500) {
+            true => d.plan().roster().nameservers.into_iter().map(cut_from_master).collect(),
+            false => vec![Fault::Process(ProcessFault::Kill { machine: MASTER.to_owned(), down_us: random.below(1_500_000) })],
+        };
+        faults.into_iter().for_each(|fault| at_step(d, WORKING, 1, delay_us, fault));
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -34,11 +43,25 @@ pub const SUPERSEDED: Scenario = Scenario {
 /// Nobody has changed its settings.
 pub const RETURNS: Scenario = Scenario {
     name: "superseded_master_returns",
-    mark: "",
+    mark: "a master started behind another one's promotion",
     story: "ASYNC_MASTER: the old master starts as one during or after a slow promotion, also when the new one has forgotten \
             it; it takes no message",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).producers(1..=2, 100..=200, &[200]);
+        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).producers(1..=2, 50..=100, &[300]);
+        let mut random = d.random("master");
+        let delay_us = random.below(d.plan().workload_us() / 2 + 1);
+        if random.chance(500) {
+            // It starts again while stalled disks hold the promotion up.
+            let down_us = random.between(200_000, 2_500_000);
+            at_step(d, WORKING, 1, delay_us, Fault::Process(ProcessFault::Kill { machine: MASTER.to_owned(), down_us }));
+            for machine in d.plan().roster().slaves {
+                at_step(d, WORKING, 1, delay_us, Fault::Disk(DiskFault::Stall { machine, for_us: 3_000_000 }));
+            }
+        } else {
+            // It starts when the new master has been restarted, and so no longer tells it.
+            at_step(d, WORKING, 1, delay_us, kill(MASTER));
+            at_step(d, PROMOTED, 1, 0, kill(MASTER));
+        }
     },
     play: |world, plan| returns(world, plan).boxed_local(),
 };
@@ -46,11 +69,19 @@ pub const RETURNS: Scenario = Scenario {
 /// Offsets reach a slave on another way than the log.
 pub const CONSUMED: Scenario = Scenario {
     name: "promotion_behind_group",
-    mark: "",
+    mark: "a promoted slave lowered an offset",
     story: "ASYNC_MASTER: a slave is promoted that has a group's offsets, but not all that the group has consumed; the group \
             gets everything that is sent from then on",
     draft: |d| {
-        d.slaves(1..=1).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=1, 200..=300, &[400]);
+        d.slaves(1..=1).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=1, 100..=130, &[500]);
+        let (mut random, consumer) = (d.random("faults"), d.plan().clients[0].name().to_owned());
+        let held_us = random.below(3_000_000);
+        let lost_us = held_us + random.between(8_000_000, 14_000_000);
+        at_step(d, WORKING, 1, held_us, hold_log());
+        at_step(d, WORKING, 1, lost_us, kill(MASTER));
+        // Producers are at the new master before the group is.
+        let down_us = random.between(1_000_000, 10_000_000);
+        at_step(d, WORKING, 1, lost_us, Fault::Process(ProcessFault::Kill { machine: consumer, down_us }));
     },
     play: |world, plan| consumed(world, plan).boxed_local(),
 };
@@ -58,20 +89,15 @@ pub const CONSUMED: Scenario = Scenario {
 async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
     let workload = Workload::start(&cluster, &plan);
-    world.sleep(Duration::from_micros(random.below(plan.workload_us() / 2 + 1))).await;
-    let (master, watch) = (cluster.brokers[0], OneMaster::watch(&cluster));
-    world.kill(master);
-    let during = random.chance(500);
-    if during {
-        cluster.slaves.iter().for_each(|slave| world.disk(slave.node).stall(Duration::from_secs(3)));
-        world.later(Duration::from_millis(random.below(2_500)), move |world| world.boot(master));
-    }
+    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
+    script.step(WORKING, &[(MASTER, master)]).await;
+    let watch = OneMaster::watch(&cluster);
     promote_newest(&mut cluster).await?;
     let promoted = world.now();
-    if !during {
-        world.kill(cluster.brokers[0]);
+    if script.step(PROMOTED, &[(MASTER, cluster.brokers[0])]).await {
         started(&cluster, cluster.brokers[0]).await;
         world.sleep(Duration::from_millis(random.between(2_000, 4_000))).await;
+        stop(&world, master);
         cluster.boot_once_as_master(master, 0);
     }
     started(&cluster, master).await;
@@ -84,19 +110,13 @@ async fn returns(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn consumed(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
+    let mut cluster = begin_in_sync(&world, &plan).await?;
     let workload = Workload::start(&cluster, &plan);
     let master = cluster.brokers[0];
-    world.sleep(Duration::from_millis(random.below(5_000))).await;
-    world.network().bar_port(master, HA_PORT, Some(Barred::Refused));
-    world.network().reset_connections(master, cluster.slaves[0].node);
-    world.sleep(Duration::from_millis(random.between(12_000, 25_000))).await;
-    // Producers are at the new master before the group is.
-    let consumer = world.find(plan.clients[0].name()).expect("the plan's consumer");
-    [master, consumer].into_iter().for_each(|node| world.kill(node));
+    Script::begin(&world, &plan).step(WORKING, &[(MASTER, master)]).await;
     promote_newest(&mut cluster).await?;
     let promoted = world.now();
-    world.later(Duration::from_millis(random.below(10_000)), move |world| world.boot(consumer));
+    stop(&world, master);
     workload.finished().await;
     end_well(&cluster, &plan).await?;
     all_delivered(&sent_since(&world, promoted), &[GROUP])
@@ -105,22 +125,14 @@ async fn consumed(world: World, plan: Arc<Plan>) -> Verdict {
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("superseded"));
     let workload = Workload::start(&cluster, &plan);
-    world.sleep(Duration::from_micros(random.below(plan.workload_us() / 2 + 1))).await;
     let master = cluster.brokers[0];
-    if random.chance(500) {
-        for node in cluster.nameservers.clone() {
-            world.shut_link(master, node, LinkState::Cut, "master not heard");
-            world.shut_link(node, master, LinkState::Cut, "master not heard");
-        }
-    } else {
-        world.kill(master);
-        world.later(Duration::from_millis(random.below(1_500)), move |world| world.boot(master));
-    }
+    Script::begin(&world, &plan).step(WORKING, &[(MASTER, master)]).await;
     world.sleep(Duration::from_millis(random.below(1_500))).await;
     promote_newest(&mut cluster).await?;
     let promoted = world.now();
+    sometimes!(world.is_alive(master), "the old master ran when its successor took messages");
     workload.finished().await;
-    world.kill(master);
+    stop(&world, master);
     end_well(&cluster, &plan).await?;
     messages_intact(&world.history().events())?;
     acknowledged_kept(&sent_since(&world, promoted))

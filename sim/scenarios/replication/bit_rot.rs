@@ -26,11 +26,11 @@ use crate::world::{NodeId, World};
 /// A master's or a slave's, which may be restarted afterwards, or promoted.
 pub const ROT: Scenario = Scenario {
     name: "bit_rot",
-    mark: "",
+    mark: "records rotted that another broker has",
     story: "SYNC_MASTER: bits rot in the log of a master or of a slave, which is restarted or promoted perhaps; nobody gets a \
             damaged message, none is lost or skipped, and in the end every log is whole again",
     draft: |d| {
-        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=250, &[60]);
+        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=160, &[60]);
         d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2).set("cleanResourceInterval", 1_000);
     },
     play: |world, plan| play(world, plan).boxed_local(),
@@ -39,11 +39,11 @@ pub const ROT: Scenario = Scenario {
 /// What no other broker has.
 pub const LAST: Scenario = Scenario {
     name: "bit_rot_last",
-    mark: "",
+    mark: "records rotted that no other broker has",
     story: "ASYNC_MASTER: bits rot in messages that no slave has yet; they are lost, nobody gets them, and slaves get past them \
             and have everything else",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 50..=150, &[60]);
+        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 40..=80, &[60]);
         d.set("cleanResourceInterval", 1_000);
     },
     play: |world, plan| last(world, plan).boxed_local(),
@@ -127,8 +127,8 @@ async fn last(world: World, plan: Arc<Plan>) -> Verdict {
     crate::faults::heal(&world);
     routes_are_true(&cluster, bounds.registered).await?;
     // Each damaged place is waited at for a minute.
-    world.sleep(bounds.delivered + Duration::from_secs(80) * rotten.len() as u32).await;
-    logs_become_equal(&cluster, COPIED).await?;
+    logs_become_equal(&cluster, COPIED + bounds.delivered + Duration::from_secs(80) * rotten.len() as u32).await?;
+    world.sleep(CHECKPOINTED).await;
     for id in 0..QUEUES {
         // Now and then it looks once more whether somebody has what is damaged, and readers wait for that.
         let mut tries = 0;

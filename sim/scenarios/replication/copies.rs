@@ -9,35 +9,48 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::requests::GetMaxOffset;
 use metaq::proto::remoting::{request, Command};
 
-use super::slaves::{ask, nothing_lost};
+use super::ending::{deliveries, slaves_are_copies};
+use super::lag::{mark_lag, mark_unsynced};
+use super::script::power_cut;
+use super::settings;
+use super::slaves::{ask, begin_in_sync, nothing_lost, COPIED};
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, synced_kept, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults::{self, Draw, Fault, ProcessFault};
+use crate::faults::{self, Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::judge::{as_sent, judge, unsafe_for};
-use crate::plan::Plan;
+use crate::plan::{Plan, Timed};
 use crate::random::Stream;
-use crate::replicas::{empty_spoiled_slaves, log_length, logs_become_equal, send_junk};
+use crate::replicas::{empty_spoiled_slaves, log_length, send_junk};
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds, GIVING_UP};
+use crate::triggers::{self, Moment};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
 /// Time for a slave to find its master again and to copy what it lacks.
 const COPIED_WITHIN: Duration = Duration::from_secs(90);
 
+/// Time for a slave that follows its master to copy and save the tables.
+const SAVED_WITHIN: Duration = Duration::from_secs(5);
+
 /// Whatever happens to whom, slaves become their master again.
 pub const COPIES: Scenario = Scenario {
     name: "replication",
-    mark: "",
+    mark: "a slave has copied a log of several epochs",
     story: "masters and slaves are killed and lose their power; in the end slaves are their masters, byte for byte",
     draft: |d| {
         members(d);
-        d.faults(0..=4, &["power_cut", "kill"]);
-        d.faults(0..=2, &["clean_stop", "pause"]);
+        d.faults(0..=2, &["power_cut", "kill"]).faults(0..=1, &["clean_stop", "pause"]);
+        d.aimed_fault(1..=2, "master", &[Moment::LogWrite, Moment::LogSync], |d| {
+            let machine = d.random.pick(&d.roster.brokers).clone();
+            Fault::Process(ProcessFault::PowerCut { machine, down_us: d.us_up_to(500) })
+        });
+        // Only a slave saves its epochs while it runs.
+        d.aimed_fault(1..=2, "slave", &[Moment::Save("epochFileCheckpoint".to_owned()), Moment::LogWrite], slave_cut);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -45,17 +58,23 @@ pub const COPIES: Scenario = Scenario {
 /// Two logs that part, and are of one length.
 pub const TAIL_LOST: Scenario = Scenario {
     name: "replication_tail_lost",
-    mark: "",
+    mark: "the end of a log was taken back",
     story: "ASYNC_FLUSH: a master loses what its slave has, and writes more than that before the slave is back; the slave notices",
     draft: |d| {
         d.slaves(1..=1).flush(&[AsyncFlush]).set("flushIntervalCommitLog", 2_000);
-        d.consumer(GROUP, 0).producers(1..=2, 200..=300, &[100]);
+        d.consumer(GROUP, 0).producers(1..=1, 100..=140, &[200]);
         let away = |d: &mut Draw<'_>| {
-            let (machine, for_us) = (d.roster.slaves[0].clone(), d.random.between(8_000_000, 15_000_000));
+            let (machine, for_us) = (d.roster.slaves[0].clone(), d.random.between(3_000_000, 6_000_000));
             Fault::Process(ProcessFault::Pause { machine, for_us })
         };
-        let cut = |d: &mut Draw<'_>| Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: 1_000 });
-        d.chained(1..=2, "parting", [away, cut], 10_000);
+        let cut = |d: &mut Draw<'_>| power_cut(&d.roster.brokers[0], 1_000);
+        d.chained(3..=3, "parting", [away, cut], 10_000);
+        // Far enough apart that the slave has copied something unsynced before each.
+        let mut nth = 0;
+        d.each_fault(|timed| {
+            timed.at_us = 1_500_000 + nth / 2 * 5_000_000 + nth % 2 * 5_000;
+            nth += 1;
+        });
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -63,11 +82,22 @@ pub const TAIL_LOST: Scenario = Scenario {
 /// SYNC_FLUSH: links and disks are slow; what slaves have when they are asked to take over is what they said they had.
 pub const LAGGING: Scenario = Scenario {
     name: "replication_lagging",
-    mark: "",
+    mark: "a slave lagged half a second behind its master",
     story: "links between masters and slaves are cut and clogged, and disks stall; slaves catch up",
     draft: |d| {
         members(d);
-        d.faults(1..=4, &["cut", "cut_one_way", "clog", "isolate"]);
+        if d.random("role").chance(500) {
+            settings::any_quorum(d);
+        }
+        d.fault(1..=2, "link", |d| {
+            let (master, slave) = (d.roster.brokers[0].clone(), d.roster.slaves[0].clone());
+            let for_us = d.random.between(1_500_000, 25_000_000);
+            Fault::Net(match d.random.below(3) {
+                0 => NetFault::Cut { a: master, b: slave, for_us },
+                _ => NetFault::CutOneWay { from: master, to: slave, for_us },
+            })
+        });
+        d.faults(0..=2, &["cut", "cut_one_way", "clog", "isolate", "reset_connections", "forget_connections"]);
         d.faults(0..=2, &["stall", "kill"]);
     },
     play: |world, plan| play(world, plan).boxed_local(),
@@ -76,11 +106,11 @@ pub const LAGGING: Scenario = Scenario {
 /// SYNC_MASTER and SYNC_FLUSH: whatever was acknowledged, or read, survives the loss of the master at any moment.
 pub const MASTER_LOST: Scenario = Scenario {
     name: "replication_master_lost",
-    mark: "",
+    mark: "a slave took over with messages",
     story: "SYNC_MASTER: the master's machine is lost at any moment, and the slave that has most takes its place",
     draft: |d| {
-        d.slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[20]);
-        d.set("brokerRole", "SYNC_MASTER");
+        d.slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=140, &[40]);
+        settings::any_quorum(d);
         d.faults(0..=3, &["cut", "cut_one_way", "clog", "kill", "power_cut", "stall", "pause"]);
     },
     play: |world, plan| master_lost(world, plan).boxed_local(),
@@ -89,12 +119,12 @@ pub const MASTER_LOST: Scenario = Scenario {
 /// SYNC_MASTER and ASYNC_FLUSH: another node is the copy, not the disk, so the slave that takes over must keep its power.
 pub const MASTER_LOST_UNSYNCED: Scenario = Scenario {
     name: "replication_master_lost_unsynced",
-    mark: "",
+    mark: "a slave took over with messages",
     story:
         "SYNC_MASTER, ASYNC_FLUSH: the master's machine is lost, and the slave that has most takes its place, unsynced",
     draft: |d| {
-        d.slaves(1..=2).flush(&[AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[20]);
-        d.set("brokerRole", "SYNC_MASTER");
+        d.slaves(1..=2).flush(&[AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=140, &[40]);
+        settings::any_quorum(d);
         d.faults(0..=3, &["cut", "cut_one_way", "clog", "kill", "stall", "pause"]);
     },
     play: |world, plan| master_lost(world, plan).boxed_local(),
@@ -103,7 +133,7 @@ pub const MASTER_LOST_UNSYNCED: Scenario = Scenario {
 /// Each node has only its own disk when the power is back.
 pub const ALL_CUT: Scenario = Scenario {
     name: "replication_all_cut",
-    mark: "",
+    mark: "two brokers were down at once",
     story: "SYNC_FLUSH: all nodes lose their power at once, and some again or alone; each has what it said it had",
     draft: |d| {
         sync_flush(d);
@@ -115,16 +145,13 @@ pub const ALL_CUT: Scenario = Scenario {
 /// What a slave loses its master has.
 pub const SLAVE_CUT: Scenario = Scenario {
     name: "replication_slave_cut",
-    mark: "",
+    mark: "a slave went down with records that it had not synced",
     story: "ASYNC_FLUSH: slaves lose their power and get from their masters what they have lost; of what a master that kept \
             running acknowledged nothing is lost",
     draft: |d| {
         members(d);
-        d.flush(&[AsyncFlush]);
-        d.fault(1..=4, "slave's power", |d| {
-            let machine = d.random.pick(&d.roster.slaves).clone();
-            Fault::Process(ProcessFault::PowerCut { machine, down_us: d.us_up_to(5_000) })
-        });
+        d.flush(&[AsyncFlush]).draw("flushIntervalCommitLog", &[500, 2_000]);
+        d.aimed_fault(2..=4, "slave's power", &[Moment::LogWrite, Moment::LogWrite, Moment::SegmentRoll], slave_cut);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -132,13 +159,13 @@ pub const SLAVE_CUT: Scenario = Scenario {
 /// REP-2: files expire on the master before a slave has them.
 pub const EXPIRED: Scenario = Scenario {
     name: "replication_expired",
-    mark: "",
+    mark: "a slave's log began anew",
     story: "a slave is away while what it lacks expires on its master; it begins anew with the oldest file",
     draft: |d| {
-        d.slaves(1..=2).flush(&[SyncFlush, AsyncFlush]).producers(1..=2, 100..=300, &[40]).sizes(100..=2_000);
+        d.slaves(1..=2).flush(&[SyncFlush, AsyncFlush]).producers(1..=2, 100..=160, &[40]).sizes(100..=2_000);
         d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
         // All queues but one fall quiet.
-        d.each_send(|send| send.queue *= u32::from(send.message % 10_000 < 40));
+        d.each_send(|send| send.queue *= u32::from(send.message % 10_000 < 25));
         let hours: Vec<String> = (0..24).map(|hour| format!("{hour:02}")).collect();
         d.set("fileReservedTime", 0).set("deleteWhen", hours.join(";"));
         d.fault(1..=3, "away", |d| {
@@ -146,46 +173,59 @@ pub const EXPIRED: Scenario = Scenario {
             Fault::Process(ProcessFault::Kill { machine, down_us: d.random.between(500_000, 20_000_000) })
         });
         d.faults(0..=2, &["cut", "kill"]);
+        let (at_us, machine) = (d.plan().workload_us() / 4, d.plan().roster().slaves.remove(0));
+        d.push(at_us, None, Fault::Process(ProcessFault::Kill { machine, down_us: 3 * at_us + 12_000_000 }));
     },
     play: |world, plan| expired(world, plan).boxed_local(),
 };
 
+fn slave_cut(d: &mut Draw<'_>) -> Fault {
+    let machine = d.random.pick(&d.roster.slaves).clone();
+    Fault::Process(ProcessFault::PowerCut { machine, down_us: d.us_up_to(2_000) })
+}
+
 /// Masters that wait for slaves, or do not.
 fn sync_flush(d: &mut Draft) {
-    d.brokers(1..=2).slaves(1..=2).flush(&[SyncFlush]).consumer(GROUP, 0).producers(1..=2, 50..=200, &[30]);
-    let mut random = d.random("role");
-    if random.chance(500) {
-        d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+    members(d);
+    d.flush(&[SyncFlush]);
+    if d.random("role").chance(600) {
+        settings::any_quorum(d);
     }
 }
 
 pub(crate) fn members(d: &mut Draft) {
-    d.brokers(1..=2).slaves(1..=2).flush(&[SyncFlush, AsyncFlush]);
-    d.consumer(GROUP, 0).producers(1..=2, 50..=200, &[30]);
+    let brokers = if d.random("two brokers").chance(250) { 2 } else { 1 };
+    d.brokers(brokers..=brokers).slaves(1..=2).flush(&[SyncFlush, AsyncFlush]);
+    d.consumer(GROUP, 0).producers(1..=2, 50..=120, &[100]);
+    settings::any_master(d);
 }
 
 pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = Cluster::start(&world, &plan).await;
     let workload = Workload::start(&cluster, &plan);
     let bounds = Bounds::of(&plan);
+    world.spawn_here(mark_lag(cluster.clone()));
+    mark_unsynced(&cluster);
     begin_faults(&world, &plan);
-    let faults_end = world.now() + plan.faults_end();
-    workload.finished().await;
-    world.sleep(faults_end.saturating_sub(world.now())).await;
-    world.note(NodeId::WORLD, "healing", &[], "");
-    faults::heal(&world);
+    heal_after(&world, &plan, &workload).await;
     let (operator, on_duty) = abortable(empty_spoiled_slaves(cluster.clone()));
     world.spawn_here(operator.map(drop));
     routes_are_true(&cluster, bounds.registered).await?;
     let all: Vec<usize> = (0..plan.brokers).collect();
     all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
-    world.sleep(bounds.delivered).await;
-    logs_become_equal(&cluster, COPIED_WITHIN).await?;
+    deliveries(&cluster, &plan).await;
+    // Corruption is found by a periodic scan, and an operator has to empty a slave whose disk has lied.
+    let needs_repair = world.has_spoiled_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
+    slaves_are_copies(&cluster, if needs_repair { COPIED_WITHIN + bounds.delivered } else { COPIED }).await?;
+    let was_wiped = |node| !world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).is_empty();
+    sometimes!(cluster.slaves.iter().any(|it| was_wiped(it.node)), "a slave copied the log to an empty disk");
     on_duty.abort();
     if !world.random("replaced").chance(500) {
         cluster.find_all().await;
         return judge(&plan, &world, workload.acknowledged());
     }
+    // A slave hears of its master's topics and groups on another connection, and saves them a moment later.
+    world.sleep(SAVED_WITHIN).await;
     for slave in cluster.slaves.clone() {
         if slave.id == 1 {
             cluster.replace_by(slave).await;
@@ -196,6 +236,21 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     routes_are_true(&cluster, bounds.registered).await?;
     cluster.find_all().await;
     judge_replaced(&plan, &world)
+}
+
+/// Waits until the producers are through and the faults are over, then ends all faults. Triggers fire only until then: the
+/// events that these stories aim at come with the workload.
+async fn heal_after(world: &World, plan: &Plan, workload: &Workload) {
+    let end = |timed: &Timed| match timed.after {
+        Some(_) => Duration::ZERO,
+        None => Duration::from_micros(timed.at_us) + timed.fault.lasts(),
+    };
+    let faults_end = world.began() + plan.faults.iter().map(end).max().unwrap_or_default();
+    workload.finished().await;
+    world.sleep(faults_end.saturating_sub(world.now())).await;
+    triggers::end(world).await;
+    world.note(NodeId::WORLD, "healing", &[], "");
+    faults::heal(world);
 }
 
 /// What slaves that took over must have. Consumers began anew there.
@@ -212,15 +267,17 @@ fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
 }
 
 async fn master_lost(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut cluster = Cluster::start(&world, &plan).await;
+    let mut cluster = begin_in_sync(&world, &plan).await?;
     let workload = Workload::start(&cluster, &plan);
     let bounds = Bounds::of(&plan);
     let mut random = world.random("lost");
     begin_faults(&world, &plan);
-    world.spawn_here(send_junk(cluster.clone(), 0));
+    let (junk, sending) = abortable(send_junk(cluster.clone(), 0));
+    world.spawn_here(junk.map(drop));
     let moment = random.below(plan.workload_us().max(1));
     world.sleep(Duration::from_micros(moment)).await;
     lose_machine(&mut cluster, &plan, &mut random).await;
+    sending.abort();
     end_replaced(&cluster, &plan, workload, bounds).await?;
     nothing_lost(&world.history().events())
 }
@@ -253,15 +310,10 @@ pub(crate) async fn lose_machine(cluster: &mut Cluster, plan: &Plan, random: &mu
 
 /// All faults end, the broker takes messages again, and all queues are read.
 pub(crate) async fn end_replaced(cluster: &Cluster, plan: &Plan, workload: Workload, bounds: Bounds) -> Verdict {
-    let world = &cluster.world;
-    let faults_end = world.now() + plan.faults_end();
-    workload.finished().await;
-    world.sleep(faults_end.saturating_sub(world.now())).await;
-    world.note(NodeId::WORLD, "healing", &[], "");
-    faults::heal(world);
+    heal_after(&cluster.world, plan, &workload).await;
     routes_are_true(cluster, bounds.registered).await?;
     all_take_messages(cluster, &[0], bounds.registered, "a healed broker takes messages").await?;
-    world.sleep(bounds.delivered).await;
+    deliveries(cluster, plan).await;
     cluster.find_all().await;
     Ok(())
 }
@@ -271,13 +323,9 @@ async fn expired(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = Workload::start(&cluster, &plan);
     let bounds = Bounds::of(&plan);
     begin_faults(&world, &plan);
-    let faults_end = world.now() + plan.faults_end();
-    workload.finished().await;
-    world.sleep(faults_end.saturating_sub(world.now())).await;
-    world.note(NodeId::WORLD, "healing", &[], "");
-    faults::heal(&world);
+    heal_after(&world, &plan, &workload).await;
     all_take_messages(&cluster, &[0], bounds.registered, "a healed broker takes messages").await?;
-    logs_become_equal(&cluster, COPIED_WITHIN).await?;
+    slaves_are_copies(&cluster, COPIED_WITHIN).await?;
     world.sleep(Duration::from_millis(HOLD_MS as u64) * 2).await;
     numbers_agree(&cluster).await?;
     messages_intact(&world.history().events())

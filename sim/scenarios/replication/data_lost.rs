@@ -3,7 +3,7 @@
 use futures::future::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::copies;
+use super::{copies, settings};
 use crate::cluster::GROUP;
 use crate::faults::Harm;
 use crate::scenarios::Scenario;
@@ -14,15 +14,16 @@ pub const DERIVED: Scenario = Scenario::new(
     "files of queues and of the index are gone or cut in half when a broker starts; it makes them of the log again",
     |d| {
         d.brokers(1..=2).flush(&[SyncFlush, AsyncFlush]);
-        d.consumer(GROUP, 0).producers(1..=2, 100..=300, &[20, 100]);
+        d.consumer(GROUP, 0).producers(1..=2, 80..=160, &[20, 100]);
         d.faults(1..=3, &["derived_lost", "derived_cut"]).faults(0..=2, &["kill", "clean_stop"]);
     },
-);
+)
+.reaches("a message outlived its broker's process");
 
 /// What a slave had its master has.
 pub const SLAVE_DISK: Scenario = Scenario {
     name: "slave_disk_lost",
-    mark: "",
+    mark: "a slave copied the log to an empty disk",
     story: "a slave's machine comes back with an empty disk, and the slave gets everything again, byte for byte",
     draft: |d| {
         copies::members(d);
@@ -34,7 +35,7 @@ pub const SLAVE_DISK: Scenario = Scenario {
 /// Whatever a slave's disk does, its master has everything; the disk of a master without slaves only loses what follows.
 pub const REPLICATED: Scenario = Scenario {
     name: "swarm_slaves",
-    mark: "",
+    mark: "a fault struck while another was on",
     story: "any faults at once, to disks of slaves also such that destroy what they have: lies, rot, loss, exchange; in the end \
             slaves are their masters, byte for byte, and what the flush mode promises is there",
     draft: |d| {
@@ -42,7 +43,7 @@ pub const REPLICATED: Scenario = Scenario {
         d.set("cleanResourceInterval", 1_000);
         // Without SYNC_FLUSH such a master needs a person after a power cut: `master_cut_unsynced` plays that.
         if d.random("role").chance(400) {
-            d.set("brokerRole", "SYNC_MASTER").set("flushDiskType", "SYNC_FLUSH");
+            settings::any_quorum(d.flush(&[SyncFlush]));
         }
         d.swarm(&[Harm::Delay, Harm::Unsynced, Harm::Process, Harm::UnsyncedAndProcess, Harm::Data]);
         d.faults(0..=2, &["disk_lost", "lying_disk", "disks_swapped", "bit_rot"]);

@@ -7,7 +7,9 @@ use futures::FutureExt;
 use metaq::config::broker::{BrokerRole, FlushDiskType};
 use metaq::proto::remoting::{request, Command};
 
-use super::slaves::{ask, begin_in_sync, end_without_loss, promote_newest};
+use super::script::{at_step, power_cut, Script, HELD_US, MASTER};
+use super::settings;
+use super::slaves::{ask, begin_in_sync, end_without_loss, promote_newest, COPIED, WORKING};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP};
 use crate::plan::Plan;
@@ -21,11 +23,11 @@ use crate::world::{NodeId, World};
 /// Disks of a master and of a slave that was away for a while are swapped.
 pub const SWAPPED: Scenario = Scenario {
     name: "disk_swap",
-    mark: "",
+    mark: "a master came back with less than a slave has",
     story: "a slave that was away for a while and its master get each other's disk; what the other slave has confirmed is not \
             given away: the master takes no messages, the slave is promoted, and nothing acknowledged is lost",
     draft: |d| {
-        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[50]);
+        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 60..=140, &[100]);
         d.set("slaveReadEnable", true);
         let mut random = d.random("role");
         if random.below(2) == 0 {
@@ -41,47 +43,74 @@ const WATCHED_MS: u64 = 8_000;
 /// The master's power is cut, and it has lost what was not synced.
 pub const CUT: Scenario = Scenario {
     name: "master_cut_unsynced",
-    mark: "",
+    mark: "a master lost in a power cut what a slave has",
     story: "SYNC_MASTER, ASYNC_FLUSH: the power of the master or of a slave is cut; a master that has less than a slave then \
             takes no messages, the slave is promoted, and nothing acknowledged is lost",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[50]);
-        d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+        d.slaves(1..=2).flush(&[FlushDiskType::AsyncFlush]).consumer(GROUP, 0).producers(1..=1, 100..=140, &[200]);
+        settings::any_quorum(d);
+        d.draw("flushIntervalCommitLog", &[2_000, 4_000]);
+        let mut random = d.random("cut");
+        for nth in 1..=CUTS {
+            let slave = random.pick(&d.plan().roster().slaves).clone();
+            let victim = if random.chance(800) { MASTER } else { &slave };
+            at_step(d, WORKING, nth, random.between(300_000, 2_000_000), power_cut(victim, HELD_US));
+        }
     },
     play: |world, plan| cut(world, plan).boxed_local(),
 };
 
+/// The power is cut so many times, or until the master has lost something.
+const CUTS: u32 = 4;
+
 async fn cut(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("cut"));
     let workload = Workload::start(&cluster, &plan);
-    world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
-    let members = cluster.members();
-    let (master, victim) = (cluster.brokers[0], *random.pick(&members));
-    world.power_cut(victim);
-    // Slaves have what the master had sent.
-    world.sleep(Duration::from_millis(random.below(3_000))).await;
-    let most = members.iter().map(|node| log_length(&world, *node)).max();
-    let copied = || cluster.slaves.iter().map(|slave| log_length(&world, slave.node)).max();
-    let before = copied();
-    world.boot(victim);
-    // What the start keeps counts: it takes away records that a power cut tore where no checksum covers them.
-    let lost = victim == master && {
-        started(&cluster, master).await;
-        Some(log_length(&world, master)) < most
-    };
-    sometimes!(lost, "a master lost in a power cut what a slave has");
-    if lost {
-        world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
-        // The master may have acknowledged what it had no time to call confirmed.
-        if copied() < before {
-            return Err(Violation::new("acknowledged messages are kept", "a slave gave up what its master has lost"));
+    let (members, master) = (cluster.members(), cluster.brokers[0]);
+    let mut script = Script::begin(&world, &plan);
+    for _ in 0..CUTS {
+        script.step(WORKING, &[(MASTER, master)]).await;
+        let is_down = !world.is_alive(master);
+        // Slaves have what the master had sent.
+        world.sleep(Duration::from_millis(random.below(1_500))).await;
+        let most = members.iter().map(|node| log_length(&world, *node)).max();
+        let copied = || cluster.slaves.iter().map(|slave| log_length(&world, slave.node)).max();
+        let before = copied();
+        members.iter().for_each(|node| world.boot(*node));
+        // What the start keeps counts: it takes away records that a power cut tore where no checksum covers them.
+        let lost = is_down && {
+            started(&cluster, master).await;
+            Some(log_length(&world, master)) < most
+        };
+        sometimes!(lost, "a master lost in a power cut what a slave has");
+        if lost {
+            world.sleep(Duration::from_millis(random.below(WATCHED_MS))).await;
+            // The master may have acknowledged what it had no time to call confirmed.
+            if copied() < before {
+                return Err(Violation::new(
+                    "acknowledged messages are kept",
+                    "a slave gave up what its master has lost",
+                ));
+            }
+            promote_newest(&mut cluster).await?;
+            world.kill(master);
+            world.boot(master);
+            break;
         }
-        promote_newest(&mut cluster).await?;
-        world.kill(master);
-        world.boot(master);
+        // One power cut at a time: ASYNC_FLUSH promises nothing if all replicas lose their page caches.
+        slaves_catch_up(&cluster).await;
     }
     workload.finished().await;
     end_without_loss(&cluster, &plan).await
+}
+
+/// Waits until the restarted machine has again what its power cut took.
+async fn slaves_catch_up(cluster: &Cluster) {
+    let world = &cluster.world;
+    let (had, deadline) = (log_length(world, cluster.brokers[0]), world.now() + COPIED);
+    while cluster.slaves.iter().any(|slave| log_length(world, slave.node) < had) && world.now() < deadline {
+        world.sleep(Duration::from_millis(500)).await;
+    }
 }
 
 /// Boots a broker, unless it runs, and waits until it answers: nobody promotes a slave while a member starts.

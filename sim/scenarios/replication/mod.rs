@@ -2,7 +2,16 @@
 
 mod bit_rot;
 pub(crate) mod copies;
+pub(crate) mod calm;
 mod data_lost;
+pub(crate) mod ending;
+mod flow_control;
+mod lag;
+mod quorum_rules;
+pub(crate) mod script;
+pub(crate) mod settings;
+mod slave_pulls;
+mod slave_tables;
 pub(crate) mod lost_masters;
 mod slave_disks;
 pub(crate) mod slave_metadata;
@@ -16,6 +25,10 @@ pub const SUBJECT: Subject = Subject {
     name: "replication",
     about: "Masters and slaves",
     scenarios: &[
+        (quorum_rules::RULES, 5),
+        (flow_control::FLOW_CONTROL, 2),
+        (slave_pulls::PULLS, 3),
+        (slave_tables::TABLES, 4),
         (slave_metadata::METADATA, 2),
         (slaves::PROMOTION, 2),
         (bit_rot::ROT, 2),
@@ -41,4 +54,17 @@ pub const SUBJECT: Subject = Subject {
 };
 
 /// The marks that only these scenarios reach.
-pub const MARKS: &[&str] = &[];
+pub const MARKS: &[&str] = &[
+    "a slave has copied a log of several epochs",
+    "a slave lagged half a second behind its master",
+    "a slave went down with records that it had not synced",
+    "a slave copied the log to an empty disk",
+    "a slave lost its disk while its master waited for it",
+    "an old master came back after a promotion",
+    "a topic was made again and slaves showed the same",
+    "a slave was promoted that lacked the log of a deleted topic",
+    "sends got SEND_OK, FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE and a refusal",
+    "flow control held a slave back",
+    "a slave's pulls were checked without its master",
+    "a slave had its master's tables after a power cut, without its master",
+];

@@ -8,6 +8,7 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::copies::{end_replaced, lose_machine};
+use super::settings;
 use super::slaves::{end_in_sync, nothing_lost};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, offsets_dense, stored_once};
 use crate::cluster::{Cluster, GROUP};
@@ -23,13 +24,13 @@ use crate::world::{NodeId, World};
 /// A slave that begins anew counts only for what it has.
 pub const COUNTED: Scenario = Scenario {
     name: "slave_disk_lost_counted",
-    mark: "",
+    mark: "a slave lost its disk while its master waited for it",
     story: "SYNC_MASTER: a slave loses its disk under load and gets everything again; nothing is lost, and nothing that was \
             sent since then is lost when the master's machine is gone at any later moment; nor what was sent before, once the \
             slave has it again",
     draft: |d| {
-        d.slaves(1..=2).flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[20]);
-        d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+        d.slaves(1..=2).flush(&[SyncFlush, AsyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=140, &[40]);
+        settings::sync_master(d);
         d.faults(0..=2, &["cut", "cut_one_way", "clog", "pause"]);
     },
     play: |world, plan| counted(world, plan).boxed_local(),
@@ -43,6 +44,7 @@ async fn counted(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Duration::from_micros(random.below(half))).await;
     let slave = *random.pick(&cluster.slaves);
     let (had, lost_at) = (log_length(&world, cluster.brokers[0]), world.now());
+    sometimes!(had > 0, "a slave lost its disk while its master waited for it");
     world.kill(slave.node);
     world.disk(slave.node).wipe();
     world.sleep(Duration::from_millis(random.below(3_000))).await;

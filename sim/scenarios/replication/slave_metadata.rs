@@ -8,6 +8,7 @@ use metaq::proto::body::{to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGro
 use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndCreateTopic, UpdateConsumerOffset};
 use metaq::proto::remoting::{request, Command};
 
+use super::script::power_cut;
 use super::slaves::{all_offsets, ask, in_sync, make_group, trouble, watch_offsets, COPIED};
 use crate::checkers::Violation;
 use crate::client::Producer;
@@ -23,20 +24,21 @@ use crate::world::{NodeId, World};
 /// Slaves copy tables while master, slaves, NameServers and links fail.
 pub const METADATA: Scenario = Scenario {
     name: "slave_metadata",
-    mark: "",
+    mark: "a group commits at a slave",
     story:
         "masters and slaves die and are cut off while topics, groups and offsets change; slaves have them all in the \
             end, and no offset ever goes back at a slave",
     draft: |d| {
         // A power cut takes from the master what its slaves have heard already.
-        d.nameservers(1..=2).slaves(1..=2).rest(60_000).set("flushConsumerOffsetInterval", 20_000);
-        d.fault(1..=4, "trouble", trouble);
+        d.nameservers(1..=2).slaves(1..=2).rest(25_000).set("flushConsumerOffsetInterval", 20_000);
+        d.own_clients(&[], 20).fault(1..=3, "trouble", trouble);
+        d.fault(1..=1, "master", |d| power_cut(&d.roster.brokers[0], d.random.between(3_000_000, 10_000_000)));
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 /// Messages in the group's queue.
-const MESSAGES: i64 = 200;
+const MESSAGES: i64 = 70;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
@@ -159,19 +161,24 @@ impl<'a> Administrator<'a> {
     }
 }
 
-fn commit(group: &str, offset: i64) -> Command {
+pub(crate) fn commit(group: &str, offset: i64) -> Command {
     let (consumer_group, topic) = (group.into(), TOPIC.into());
     let header = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(offset) };
     Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)
 }
 
 pub(crate) fn make_topic(number: u64) -> Command {
+    topic_of(&format!("topic-{number}"), 1 + number as i32 % 4, 6)
+}
+
+/// Makes a topic, or changes it.
+pub(super) fn topic_of(name: &str, queues: i32, perm: i32) -> Command {
     Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-        topic: format!("topic-{number}").into(),
+        topic: name.to_owned().into(),
         default_topic: None,
-        read_queue_nums: 1 + number as i32 % 4,
-        write_queue_nums: 1 + number as i32 % 4,
-        perm: 6,
+        read_queue_nums: queues,
+        write_queue_nums: queues,
+        perm,
         topic_filter_type: None,
         topic_sys_flag: 0,
         order: false,

@@ -29,7 +29,7 @@ use crate::world::{NodeId, World};
 /// The master goes and comes, and the group goes on.
 pub const READS: Scenario = Scenario {
     name: "slave_reads",
-    mark: "",
+    mark: "a group consumed at a slave while its master was away",
     story: "a master dies, hangs or is cut off again and again while a group consumes: the group goes on at a slave and comes \
             back, skips nothing, and what it committed there is not lost",
     draft: |d| {
@@ -52,13 +52,20 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     in_sync(&cluster).await?;
     let nameservers = cluster.nameserver_addresses().join(";");
     let admin = Client::new(&world.env(cluster.admin), &nameservers).expect("the addresses are fine");
-    let producing = produce(&world, &cluster, "producer", 400, Duration::from_millis(400));
+    let producing = produce(&world, &cluster, "producer", 120, Duration::from_millis(400));
     let listening = Listening::Concurrently(0);
     let mut members: Vec<Member> =
         (0..2).map(|index| Member::start(&world, &cluster, &format!("member-{index}"), &listening)).collect();
-    world.sleep(Duration::from_secs(10)).await;
-    for _ in 0..random.between(2, 4) {
-        world.sleep(Duration::from_millis(random.below(20_000))).await;
+    world.sleep(Duration::from_secs(5)).await;
+    for round in 0..2 {
+        world.sleep(Duration::from_millis(random.below(8_000))).await;
+        if round == 0 {
+            // The group falls behind, so that it has something to consume at a slave.
+            members.iter().for_each(|member| world.pause(member.node));
+            world.sleep(Duration::from_secs(2)).await;
+            let nodes: Vec<NodeId> = members.iter().map(|member| member.node).collect();
+            world.later(Duration::from_millis(1), move |world| nodes.iter().for_each(|node| world.resume(*node)));
+        }
         away(&cluster, &mut random, &mut members, &listening).await?;
         commits_are_consumed(&world, &cluster, &admin, false).await?;
     }
@@ -76,14 +83,14 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], listening: &Listening) -> Verdict {
     let (world, master) = (&cluster.world, cluster.brokers[0]);
     let consumed = consumed(world);
-    let ended = random.below(4);
+    let ended = *random.pick(&[0, 0, 1, 1, 2, 3]);
     match ended {
         0 => world.kill(master),
         1 => world.power_cut(master),
         2 => world.pause(master),
         _ => set_links(cluster, LinkState::Cut),
     }
-    let left = random.between(3_000, 60_000);
+    let left = random.between(8_000, 40_000);
     let ends = world.now() + Duration::from_millis(left);
     // A member that begins now finds out where the group is from a slave.
     if random.chance(400) {
@@ -104,7 +111,7 @@ async fn away(cluster: &Cluster, random: &mut Stream, members: &mut [Member], li
         if world.now() >= ends {
             break;
         }
-        world.sleep(Duration::from_millis(500)).await;
+        world.sleep(Duration::from_secs(2).min(ends - world.now())).await;
     }
     sometimes!(self::consumed(world) > consumed, "a group consumed at a slave while its master was away");
     match ended {

@@ -9,28 +9,30 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::{DeleteTopicInBroker, PullHeader, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::slaves::{begin_in_sync, hold_log, promote_newest, trouble, COPIED};
+use super::script::{at_step, hold_log, kill, stop, Script, MASTER};
+use super::slaves::{begin_in_sync, promote_newest, trouble, COPIED};
 use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, HA_PORT};
 use crate::history::{Event, Queue};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
-use crate::replicas::logs_become_equal;
+use crate::replicas::{log_length, logs_become_equal};
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};
 use crate::world::{NodeId, World};
 
 /// Deleted and made again, at once or a while later.
 pub const AGAIN: Scenario = Scenario {
     name: "slave_topics_again",
-    mark: "",
+    mark: "a topic was made again and slaves showed the same",
     story: "a topic is deleted and made again while slaves are behind, cut off and restarted; slaves show the messages that \
             their master shows, no old ones and all new ones",
     draft: |d| {
-        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush, FlushDiskType::AsyncFlush]).rest(40_000);
-        d.set("slaveReadEnable", true).fault(0..=3, "trouble", trouble);
+        d.slaves(1..=2).flush(&[FlushDiskType::SyncFlush, FlushDiskType::AsyncFlush]).rest(15_000);
+        d.set("slaveReadEnable", true).own_clients(&[], 12).fault(0..=3, "trouble", trouble);
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
@@ -38,11 +40,13 @@ pub const AGAIN: Scenario = Scenario {
 /// The deletion lies beyond the end of the promoted log, among positions that are given out again.
 pub const PROMOTED: Scenario = Scenario {
     name: "promotion_topic_again",
-    mark: "",
+    mark: "a slave was promoted that lacked the log of a deleted topic",
     story: "a slave hears that a topic was deleted, but gets no more of the log, and is promoted; what the new topic of that \
             name is sent then is shown by the other slave too, and kept over a crash",
     draft: |d| {
         d.slaves(1..=2).set("slaveReadEnable", true);
+        at_step(d, "slaves follow", 1, 0, hold_log());
+        at_step(d, "the topic is deleted", 1, d.random("master").below(20_000_000), kill(MASTER));
         // What was written for the old master must not keep the other slave from the new one.
         if d.random("pinned").below(2) == 0 {
             d.set("haMasterAddress", format!("broker-0:{HA_PORT}"));
@@ -79,6 +83,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     routes_are_true(&cluster, bounds.registered).await?;
     logs_become_equal(&cluster, COPIED).await?;
     shows_the_same(&cluster).await?;
+    sometimes!("a topic was made again and slaves showed the same");
     // What a start makes of it is the same again.
     for slave in &cluster.slaves {
         world.power_cut(slave.node);
@@ -90,13 +95,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("topics"));
     let master = cluster.brokers[0];
-    hold_log(&cluster);
+    let mut script = Script::begin(&world, &plan);
+    script.step("slaves follow", &[(MASTER, master)]).await;
     make(&cluster).await?;
     send_some(&cluster, &mut random).await;
     delete(&cluster).await?;
-    world.sleep(Duration::from_millis(random.below(20_000))).await;
-    world.kill(master);
+    script.step("the topic is deleted", &[(MASTER, master)]).await;
     promote_newest(&mut cluster).await?;
+    stop(&world, master);
+    let lacks = log_length(&world, cluster.brokers[0]) < log_length(&world, master);
+    sometimes!(lacks, "a slave was promoted that lacked the log of a deleted topic");
     let (since, registered, slave) = (world.now(), Bounds::of(&plan).registered, cluster.brokers[0]);
     cluster.slaves.retain(|other| other.node != master);
     make(&cluster).await?;

@@ -15,6 +15,9 @@ use metaq::proto::remoting::requests::{PromoteBroker, SendHeader, SendNames, Sta
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
 
+use super::ending::{deliveries, slaves_are_copies};
+use super::script::{at_step, master_is_lost, power_cut, Script, MASTER};
+use super::settings;
 use crate::checkers::{
     acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_in_order, stored_once,
     Violation,
@@ -24,31 +27,51 @@ use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};
-use crate::net::{Barred, LinkState};
+use crate::net::LinkState;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::logs_become_equal;
 use crate::routes::routes_are_true;
 use crate::scenarios::promotion::one_master::OneMaster;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
+use crate::triggers::{Moment, Trigger};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
 /// A slave becomes the master by request while everything runs.
 pub const PROMOTION: Scenario = Scenario {
     name: "promotion",
-    mark: "",
+    mark: "an old master came back after a promotion",
     story:
         "SYNC_MASTER: the master dies, hangs or is cut off, a slave is promoted while clients work, and the old master \
             comes back, as a slave or by mistake as a master; nothing acknowledged is lost and no offset goes back",
     draft: |d| {
-        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 100..=300, &[100]);
-        d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2).set("slaveReadEnable", true);
+        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=140, &[200]);
+        settings::any_quorum(d);
+        master_is_lost(d, WORKING, d.plan().workload_us());
+        let mut random = d.random("promoted");
+        match random.below(3) {
+            // Whichever slave is chosen loses its power in one of the steps of its promotion.
+            0 => {
+                let (nth, delay_us) = (random.between(3, 10) as u32, random.below(3_000));
+                for slave in d.plan().roster().slaves {
+                    let on = Some(slave.clone());
+                    let trigger = Trigger { event: Moment::RoleChange, on, nth, delay_us, within_us: 0 };
+                    d.push(0, Some(trigger), power_cut(&slave, random.below(1_000_000)));
+                }
+            }
+            1 => at_step(d, PROMOTED, 1, random.below(20_000), power_cut(MASTER, random.below(1_000_000))),
+            _ => {}
+        }
     },
     play: |world, plan| promotion(world, plan).boxed_local(),
 };
+
+/// The step at which clients have begun to work.
+pub(crate) const WORKING: &str = "clients work";
+/// The step at which a promotion has been answered.
+pub(crate) const PROMOTED: &str = "a slave was promoted";
 
 const NEVER_BACK: &str = "no offset goes back at a slave";
 const SAME: &str = "slaves have their master's tables";
@@ -78,12 +101,14 @@ async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
     for slave in &cluster.slaves {
         world.spawn_here(watch_offsets(cluster.clone(), slave.node));
     }
-    world.sleep(Duration::from_micros(random.below(plan.workload_us().max(1)))).await;
-    let master = cluster.brokers[0];
-    let (watch, trouble) = (OneMaster::watch(&cluster), lose_master(&cluster, &mut random));
-    world.sleep(Duration::from_millis(random.below(6_000))).await;
+    let (mut script, master, watch) = (Script::begin(&world, &plan), cluster.brokers[0], OneMaster::watch(&cluster));
+    script.step(WORKING, &[(MASTER, master)]).await;
+    let trouble = Lost::of(&world, master);
+    world.sleep(Duration::from_millis(random.below(3_000))).await;
     promote_newest(&mut cluster).await?;
-    world.sleep(Duration::from_millis(random.between(100, 40_000))).await;
+    script.disarm();
+    script.step(PROMOTED, &[(MASTER, cluster.brokers[0])]).await;
+    world.sleep(a_while(&mut random, 40_000)).await;
     bring_back(&cluster, master, trouble, &mut random).await;
     drop(watch);
     workload.finished().await;
@@ -106,7 +131,9 @@ pub(crate) async fn begin_in_sync(world: &World, plan: &Plan) -> Result<Cluster,
 /// In the end broker 0 takes messages, all queues have been read, and every log is the master's.
 pub(crate) async fn end_in_sync(cluster: &Cluster, plan: &Plan) -> Verdict {
     end_well(cluster, plan).await?;
-    logs_become_equal(cluster, COPIED).await
+    // Corruption is found by a periodic scan, and a slave waits a minute at a corrupt record of its master.
+    let repair = if cluster.world.has_spoiled_data() { Bounds::of(plan).delivered } else { Duration::ZERO };
+    slaves_are_copies(cluster, COPIED + repair).await
 }
 
 /// The same of a cluster in which a slave may refuse to follow.
@@ -115,7 +142,7 @@ pub(crate) async fn end_well(cluster: &Cluster, plan: &Plan) -> Verdict {
     crate::faults::heal(&cluster.world);
     routes_are_true(cluster, bounds.registered).await?;
     all_take_messages(cluster, &[0], bounds.registered, "a broker takes messages in the end").await?;
-    cluster.world.sleep(bounds.delivered).await;
+    deliveries(cluster, plan).await;
     cluster.find_all().await;
     Ok(())
 }
@@ -145,6 +172,23 @@ pub(crate) enum Lost {
     CutOff,
 }
 
+impl Lost {
+    /// What the plan's faults have done to it. One that runs may be cut off.
+    pub(crate) fn of(world: &World, master: NodeId) -> Lost {
+        match (world.is_alive(master), world.is_up(master)) {
+            (false, _) => Lost::Dead,
+            (true, false) => Lost::Hangs,
+            (true, true) => Lost::CutOff,
+        }
+    }
+}
+
+/// Up to `most_ms`, and mostly far less: idle time costs events.
+pub(crate) fn a_while(random: &mut Stream, most_ms: u64) -> Duration {
+    let most_ms = *random.pick(&[most_ms, most_ms / 5, most_ms / 10, most_ms / 20]);
+    Duration::from_millis(random.between(100, most_ms))
+}
+
 pub(crate) fn lose_master(cluster: &Cluster, random: &mut Stream) -> Lost {
     let (world, master) = (&cluster.world, cluster.brokers[0]);
     match random.below(5) {
@@ -167,27 +211,26 @@ pub(crate) fn lose_master(cluster: &Cluster, random: &mut Stream) -> Lost {
     Lost::Dead
 }
 
-/// The master's log reaches no slave any more, and its tables still do.
-pub(crate) fn hold_log(cluster: &Cluster) {
-    let (network, master) = (cluster.world.network(), cluster.brokers[0]);
-    network.bar_port(master, BROKER_PORT + 1, Some(Barred::Refused));
-    for slave in &cluster.slaves {
-        network.reset_connections(master, slave.node);
-    }
-}
-
 /// Promotes the slave whose log is newest, as `metaq broker promote` does.
 pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
     let world = cluster.world.clone();
     let deadline = world.now() + COPIED;
+    let mut asked = Vec::new();
     loop {
         let mut logs = Vec::new();
         for slave in cluster.slaves.clone() {
             let state = replication_at(cluster, slave.node).await;
+            // A slave that dies after it has saved its role, and before it responds, starts as the master.
+            if asked.contains(&slave.node) && state.as_ref().is_some_and(|state| state.master) {
+                cluster.masters(slave.broker).promoting(slave.node);
+                has_been_promoted(cluster, slave);
+                return Ok(());
+            }
             logs.push((slave, state.is_some(), Lineage::of(&state.unwrap_or_default())));
         }
         let newest = logs.into_iter().max_by(|one, other| one.1.cmp(&other.1).then(one.2.compare(&other.2)));
         let Some((slave, ..)) = newest else { return Err(Violation::new("a slave can be promoted", "there is none")) };
+        asked.push(slave.node);
         match promote(cluster, slave).await {
             Ok(()) => return Ok(()),
             Err(why) if world.now() > deadline => return Err(Violation::new("a slave can be promoted", why)),
@@ -198,19 +241,32 @@ pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
 
 /// Asks a slave once to become the master; an error says what it answered instead.
 pub(crate) async fn promote(cluster: &mut Cluster, slave: Slave) -> Result<(), String> {
+    promote_despite(cluster, slave, false).await
+}
+
+/// The same, perhaps although other slaves are away or have more.
+pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite_others: bool) -> Result<(), String> {
     let world = cluster.world.clone();
-    let promote = Command::request(own_request::PROMOTE_BROKER)
-        .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
+    let promote =
+        Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master: true, despite_others });
     let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
     cluster.masters(slave.broker).promoting(slave.node);
+    cluster.quorum().set_promoting(true);
     let answer = Remote::new(world.env(cluster.admin), address).call(promote, LIMIT * 10).await;
     if !answer.as_ref().is_ok_and(|answer| answer.code == response::SUCCESS) {
+        // Without a response it may still be under way.
+        cluster.quorum().set_promoting(answer.is_err());
         return Err(format!("{answer:?}"));
     }
-    world.note(slave.node, "promoted", &[], "");
+    has_been_promoted(cluster, slave);
+    Ok(())
+}
+
+fn has_been_promoted(cluster: &mut Cluster, slave: Slave) {
+    cluster.world.note(slave.node, "promoted", &[], "");
+    cluster.quorum().set_promoting(false);
     cluster.masters(slave.broker).promoted();
     cluster.promoted(slave);
-    Ok(())
 }
 
 /// How a broker says that its replication stands.
@@ -228,9 +284,10 @@ pub(crate) async fn bring_back(cluster: &Cluster, master: NodeId, lost: Lost, ra
     }
     if lost != Lost::Dead {
         sometimes!("an old master goes on for a while");
-        world.sleep(Duration::from_millis(random.below(60_000))).await;
+        world.sleep(a_while(random, 60_000)).await;
         world.kill(master);
     }
+    sometimes!("an old master came back after a promotion");
     world.boot(master);
 }
 
@@ -289,7 +346,8 @@ pub(crate) async fn send_to(cluster: &Cluster, node: NodeId, topic: &str) -> Opt
     call(cluster, node, send).await.map(|answer| answer.code)
 }
 
-async fn call(cluster: &Cluster, node: NodeId, command: Command) -> Option<Command> {
+/// The response of a broker, if one comes.
+pub(crate) async fn call(cluster: &Cluster, node: NodeId, command: Command) -> Option<Command> {
     let address = format!("{}:{BROKER_PORT}", cluster.world.ip(node));
     Remote::new(cluster.world.env(cluster.admin), address).call(command, LIMIT).await.ok()
 }
@@ -300,7 +358,7 @@ pub(crate) async fn watch_offsets(cluster: Cluster, node: NodeId) {
     let world = cluster.world.clone();
     let (mut life, mut state_version, mut seen) = (0, 0, SlaveOffsets::default());
     loop {
-        world.sleep(Duration::from_millis(500)).await;
+        world.sleep(Duration::from_secs(1)).await;
         let before = world.incarnation(node);
         let Some(now) = offsets(&cluster, node).await else { continue };
         let standing = ask(&cluster, node, Command::request(own_request::GET_STANDING)).await;

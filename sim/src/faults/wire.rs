@@ -6,6 +6,7 @@ use metaq::proto::remoting::request;
 use serde::{Deserialize, Serialize};
 
 use super::{Draw, Fault, Harm, Kind};
+use crate::cluster::HA_PORT;
 use crate::net::{Barred, FrameFault, FrameRule, Frames, LinkSettings, LinkState, Shape, Spread};
 use crate::random::Stream;
 use crate::world::{NodeId, World};
@@ -60,6 +61,8 @@ pub enum WireFault {
     PortRefuses(Host),
     /// A server's port does not answer new connections.
     PortSilent(Host),
+    /// A master's HA port refuses connections, and those to its slaves are reset: they get its tables, but not its log.
+    HaPortRefuses(Host),
     /// A machine cannot resolve names.
     NamesFail(Host),
     /// A process has no sockets left but for a few.
@@ -195,6 +198,10 @@ pub(super) const KINDS: &[Kind] = &[
     }),
     kind("port_refuses", |d| Fault::Wire(WireFault::PortRefuses(host(d)))),
     kind("port_silent", |d| Fault::Wire(WireFault::PortSilent(host(d)))),
+    kind("ha_port_refuses", |d| {
+        let machine = d.random.pick(&d.roster.brokers).clone();
+        WireFault::ha_port_refuses(machine, d.us_up_to(30_000))
+    }),
     kind("names_fail", |d| {
         let machine = d.caller();
         Fault::Wire(WireFault::NamesFail(Host { machine, for_us: d.us_up_to(30_000) }))
@@ -244,6 +251,14 @@ fn frames(d: &mut Draw<'_>, codes: &[i32]) -> FramesOf {
 }
 
 impl WireFault {
+    pub(crate) fn reset_connections(a: String, b: String) -> Fault {
+        Fault::Wire(WireFault::ResetConnections(Pair { a, b }))
+    }
+
+    pub(crate) fn ha_port_refuses(machine: String, for_us: u64) -> Fault {
+        Fault::Wire(WireFault::HaPortRefuses(Host { machine, for_us }))
+    }
+
     pub(super) fn lasts_us(&self) -> u64 {
         match self {
             WireFault::SlowLink(way, _)
@@ -268,6 +283,7 @@ impl WireFault {
             WireFault::ForgetConnections(_) | WireFault::ResetConnections(_) => 0,
             WireFault::PortRefuses(host)
             | WireFault::PortSilent(host)
+            | WireFault::HaPortRefuses(host)
             | WireFault::NamesFail(host)
             | WireFault::FewSockets(host, _)
             | WireFault::ShortBacklog(host, _)
@@ -327,6 +343,9 @@ impl WireFault {
             }),
             WireFault::PortRefuses(host) => host.bar(world, Barred::Refused),
             WireFault::PortSilent(host) => host.bar(world, Barred::Silent),
+            WireFault::HaPortRefuses(host) => {
+                host.change(world, hold_log, |world, node| world.network().bar_port(node, HA_PORT, None))
+            }
             WireFault::NamesFail(host) => host.change(
                 world,
                 |world, node| world.network().fail_names(node, true),
@@ -356,6 +375,15 @@ impl WireFault {
                     |world, node| world.network().limit_window(node, None),
                 )
             }
+        }
+    }
+}
+
+fn hold_log(world: &World, master: NodeId) {
+    world.network().bar_port(master, HA_PORT, Some(Barred::Refused));
+    for (name, node) in world.nodes_by_name() {
+        if name.starts_with("broker") && node != master && world.network().reset_connections(master, node) > 0 {
+            crate::marks::mattered("ha_port_refuses");
         }
     }
 }

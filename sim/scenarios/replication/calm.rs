@@ -1,0 +1,91 @@
+//! What the stories share that check exact responses and tight deadlines.
+
+use std::fmt::Debug;
+use std::future::Future;
+use std::time::Duration;
+
+use metaq::proto::remoting::requests::GetMaxOffset;
+use metaq::proto::remoting::{request, response, Command};
+
+use super::slaves::{ask, begin_in_sync, replication_at, send_to};
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, TOPIC};
+use crate::plan::Plan;
+use crate::scenarios::Verdict;
+use crate::world::{NodeId, World};
+
+/// On a LAN with steady disks, whatever waits for no timer has happened after this long.
+pub(crate) const AT_ONCE: Duration = Duration::from_millis(200);
+/// A slave retries a connection after a second, and asks the NameServers for its master after another.
+pub(crate) const REJOINED: Duration = Duration::from_secs(4);
+
+/// A cluster whose disks are fast, and whose slaves follow their master.
+pub(crate) async fn begin(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
+    let cluster = begin_in_sync(world, plan).await?;
+    cluster.members().into_iter().for_each(|node| world.disk(node).make_steady());
+    // An fsync that began earlier may be slow, and a slave rests ten times as long as its last copy of the tables took.
+    world.sleep(Duration::from_secs(3)).await;
+    all_caught_up(&cluster, REJOINED).await?;
+    Ok(cluster)
+}
+
+/// Within `limit` every slave has reported the master's whole log.
+pub(crate) async fn all_caught_up(cluster: &Cluster, limit: Duration) -> Verdict {
+    let behind = || async {
+        let status = replication_at(cluster, cluster.brokers[0]).await.unwrap_or_default();
+        status.ha_connection_info.iter().map(|slave| slave.diff).collect::<Vec<_>>()
+    };
+    let what = "the number of bytes that each connected slave lacks";
+    becomes(cluster, ("slaves catch up within seconds", what), limit, vec![0; cluster.slaves.len()], behind).await
+}
+
+/// Asks again and again until `look` gives `expected`. After `limit` that is a violation of `checker`, about `what`.
+pub(crate) async fn becomes<T: PartialEq + Debug, F: Future<Output = T>>(
+    cluster: &Cluster,
+    (checker, what): (&'static str, &str),
+    limit: Duration,
+    expected: T,
+    look: impl Fn() -> F,
+) -> Verdict {
+    let deadline = cluster.world.now() + limit;
+    loop {
+        let seen = look().await;
+        if seen == expected {
+            return Ok(());
+        }
+        if cluster.world.now() > deadline {
+            return Err(Violation::new(checker, format!("after {limit:?} {what} is {seen:?}, not {expected:?}")));
+        }
+        cluster.world.sleep(limit / 8).await;
+    }
+}
+
+/// Sends so many messages to the first queue, each of which the master has to acknowledge.
+pub(crate) async fn send_some(cluster: &Cluster, count: u64) -> Verdict {
+    let master = cluster.brokers[0];
+    for _ in 0..count {
+        let code = send_to(cluster, master, TOPIC).await;
+        if code != Some(response::SUCCESS) {
+            let finding = format!("{} responds to a send with {code:?}", cluster.world.name(master));
+            return Err(Violation::new("a calm run has no failures", finding));
+        }
+    }
+    Ok(())
+}
+
+/// How many messages of the first queue a broker shows to consumers.
+pub(crate) async fn visible(cluster: &Cluster, node: NodeId) -> Option<u64> {
+    let header = GetMaxOffset { topic: TOPIC.into(), queue_id: 0, committed: true };
+    ask(cluster, node, Command::request(request::GET_MAX_OFFSET).with_ext(&header)).await?.ext("offset")?.parse().ok()
+}
+
+/// Changes settings of a running broker.
+pub(crate) async fn configure(cluster: &Cluster, node: NodeId, text: String) -> Verdict {
+    match ask(cluster, node, Command::request(request::UPDATE_BROKER_CONFIG).with_body(text.clone())).await {
+        Some(_) => Ok(()),
+        None => {
+            let finding = format!("{} does not take {text:?}", cluster.world.name(node));
+            Err(Violation::new("an administrator's request is carried out", finding))
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! How stories of masters and slaves end: groups have consumed everything, and every slave is its master's copy.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use metaq::proto::ha::switch::Epoch;
+use metaq::proto::PhysicalOffset;
+use metaq::store::epoch::Epochs;
+
+use super::slaves::replication_at;
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, Slave};
+use crate::history::{Event, Message, Timed};
+use crate::plan::{Client, Plan};
+use crate::replicas::log_index::{segments, LogIndex};
+use crate::replicas::logs_become_equal;
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::stage::{Bounds, GIVING_UP};
+
+/// Between two looks at the history or at a slave.
+const LOOK: Duration = Duration::from_millis(500);
+/// A slave that has the log has saved its epochs. This allows for a request that is lost.
+const EPOCHS_WITHIN: Duration = Duration::from_secs(30);
+
+/// Waits until every group has every message, for [`Bounds::delivered`] at most. Checkers report what is missing then.
+pub(crate) async fn deliveries(cluster: &Cluster, plan: &Plan) {
+    let world = &cluster.world;
+    let deadline = world.now() + Bounds::of(plan).delivered;
+    let is_delayed = plan.clients.iter().flat_map(Client::sends).any(|send| send.delay_level > 0 || send.timer_ms > 0);
+    let hands_back = plan.clients.iter().any(|it| matches!(it, Client::Consumer { hands_back_per_mille: 1.., .. }));
+    // The log does not tell when these are due, nor what the clients of a story's own still do.
+    if is_delayed || hands_back || plan.operations() == 0 {
+        return world.sleep(deadline - world.now()).await;
+    }
+    while world.now() < deadline {
+        world.sleep(LOOK).await;
+        if world.history().shown_to(|history| is_all_consumed(cluster, plan, history)) {
+            return;
+        }
+    }
+}
+
+fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
+    let world = &cluster.world;
+    let (mut sent, mut consumed) = (BTreeSet::new(), BTreeSet::new());
+    for (at, event) in history {
+        match event {
+            // TCP may still deliver a send that got no response.
+            Event::Unknown(_) if *at + GIVING_UP > world.now() => return false,
+            Event::Sending(message) => drop(sent.insert(*message)),
+            Event::Consumed(group, message, _) => drop(consumed.insert((&**group, *message))),
+            _ => {}
+        }
+    }
+    let groups = plan.groups();
+    cluster.brokers.iter().all(|master| {
+        let (mut log, disk) = (LogIndex::default(), world.disk(*master));
+        let log = log.update(&disk);
+        let is_done = |message: &Message| groups.iter().all(|group| consumed.contains(&(*group, *message)));
+        // The index stops at a corrupt record, so it does not know what lies behind one.
+        sent.iter().all(|message| is_done(message) || log.of(*message).is_empty() && !disk.is_spoiled())
+    })
+}
+
+/// Within `limit` every slave has its master's log, byte for byte, and the epochs of that log.
+pub(crate) async fn slaves_are_copies(cluster: &Cluster, limit: Duration) -> Verdict {
+    let world = &cluster.world;
+    logs_become_equal(cluster, limit).await?;
+    let deadline = world.now() + EPOCHS_WITHIN;
+    // A disk that lied about fsync may have lost any version of the epoch file.
+    for slave in cluster.slaves.iter().filter(|slave| !world.disk(slave.node).has_lied()) {
+        while let Err(finding) = compare_epochs(cluster, slave).await {
+            if world.now() > deadline {
+                let finding = format!("{} {finding}", world.name(slave.node));
+                return Err(Violation::new("slaves have their master's epochs", finding));
+            }
+            world.sleep(LOOK).await;
+        }
+    }
+    Ok(())
+}
+
+async fn compare_epochs(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
+    let (mut lists, nodes) = (Vec::new(), [slave.node, cluster.brokers[slave.broker]]);
+    for node in nodes {
+        let status = replication_at(cluster, node).await.ok_or("or its master does not respond")?;
+        let epochs = Epochs::decode(status.epochs.unwrap_or_default().as_bytes()).map_err(|error| error.to_string())?;
+        lists.push((epochs, status.master_commit_log_max_offset as u64));
+    }
+    let oldest = nodes.iter().filter_map(|node| segments(&cluster.world.disk(*node)).first().copied()).max();
+    let (min, end) = (oldest.unwrap_or(0), lists[0].1);
+    let [own, masters] = [&lists[0].0, &lists[1].0].map(|epochs| covering(epochs, min, end));
+    sometimes!(own.len() > 1, "a slave has copied a log of several epochs");
+    match own == masters {
+        true => Ok(()),
+        false => Err(format!("has the epochs {own:?} for the log from {min} to {end}, and its master {masters:?}")),
+    }
+}
+
+/// The epochs that have bytes between these physical offsets.
+fn covering(epochs: &Epochs, min: u64, end: u64) -> Vec<Epoch> {
+    let mut epochs = epochs.clone();
+    epochs.cut(PhysicalOffset(if min < end { end } else { 0 }));
+    epochs.trim(PhysicalOffset(min));
+    epochs.list().to_vec()
+}

@@ -1,0 +1,39 @@
+//! Marks that tell how far slaves were behind their masters.
+
+use std::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::history::Event;
+use crate::replicas::log_index::LogIndex;
+use crate::sometimes;
+
+/// A slave lags if it lacks what its master had this long ago.
+const LAG: Duration = Duration::from_millis(500);
+
+/// Looks at the disks until a slave has lagged.
+pub(super) async fn mark_lag(cluster: Cluster) {
+    let world = &cluster.world;
+    let mut logs: Vec<[LogIndex; 2]> = cluster.slaves.iter().map(|_| Default::default()).collect();
+    loop {
+        world.sleep(LAG).await;
+        for (slave, [own, masters]) in cluster.slaves.iter().zip(&mut logs) {
+            if own.update(&world.disk(slave.node)).end() < masters.end() {
+                return sometimes!("a slave lagged half a second behind its master");
+            }
+            masters.update(&world.disk(cluster.brokers[slave.broker]));
+        }
+    }
+}
+
+/// Looks at the disk of each slave that goes down.
+pub(super) fn mark_unsynced(cluster: &Cluster) {
+    let (world, slaves) = (cluster.world.clone(), cluster.slaves.clone());
+    cluster.world.history().watch(move |event| {
+        let Event::Down(name) = event else { return };
+        for slave in slaves.iter().filter(|slave| world.name(slave.node) == **name) {
+            let (disk, mut log) = (world.disk(slave.node), LogIndex::default());
+            let is_unsynced = log.update(&disk).last().is_some_and(|record| !record.is_durable_on(&disk));
+            sometimes!(is_unsynced, "a slave went down with records that it had not synced");
+        }
+    });
+}

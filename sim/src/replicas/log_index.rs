@@ -1,0 +1,93 @@
+//! Where messages lie in the commit log on one machine's disk.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use metaq::proto::message::parse;
+use metaq::proto::message::record::{BodyCrc, Parsed};
+
+use super::LOG;
+use crate::disk::Drive;
+use crate::history::Message;
+
+/// One record of a log.
+#[derive(Clone, Debug)]
+pub(crate) struct Stored {
+    /// Its physical offset.
+    pub at: u64,
+    /// Its queue id and queue offset.
+    pub place: (u32, u64),
+    segment: PathBuf,
+    in_segment: u64,
+    bytes: Vec<u8>,
+}
+
+impl Stored {
+    /// Whether this disk's page cache has the same bytes at the same offset.
+    pub(crate) fn is_cached_on(&self, disk: &Drive) -> bool {
+        disk.peek_cached(&self.segment, self.in_segment, self.bytes.len()).as_ref() == Some(&self.bytes)
+    }
+
+    /// Whether they would survive a power cut there.
+    pub(crate) fn is_durable_on(&self, disk: &Drive) -> bool {
+        disk.peek_durable(&self.segment, self.in_segment, self.bytes.len()).as_ref() == Some(&self.bytes)
+    }
+}
+
+/// Each record is read once, so the index misses a truncation: begin a new one after that.
+#[derive(Default)]
+pub(crate) struct LogIndex {
+    end: u64,
+    records: BTreeMap<Message, Vec<Stored>>,
+}
+
+impl LogIndex {
+    /// Reads the records that were appended since the last call.
+    pub(crate) fn update(&mut self, disk: &Drive) -> &LogIndex {
+        let segments = segments(disk);
+        let current = segments.partition_point(|base| *base <= self.end).saturating_sub(1);
+        for (index, base) in segments.iter().enumerate().skip(current) {
+            if index > current && self.end != *base {
+                break;
+            }
+            self.end = self.end.max(*base);
+            let segment = Path::new(LOG).join(format!("{base:020}"));
+            while self.read_record(disk, &segment, self.end - base).is_some() {}
+        }
+        self
+    }
+
+    /// The physical offset behind the last whole record.
+    pub(crate) fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// The records whose body begins with this message's number.
+    pub(crate) fn of(&self, message: Message) -> &[Stored] {
+        self.records.get(&message).map_or(&[], Vec::as_slice)
+    }
+
+    /// The newest record of a message.
+    pub(crate) fn last(&self) -> Option<&Stored> {
+        self.records.values().flatten().max_by_key(|stored| stored.at)
+    }
+
+    fn read_record(&mut self, disk: &Drive, segment: &Path, in_segment: u64) -> Option<()> {
+        let size = u32::from_be_bytes(*disk.peek_cached(segment, in_segment, 4)?.first_chunk()?);
+        let bytes = disk.peek_cached(segment, in_segment, size as usize)?;
+        if let Parsed::Record(record) = parse(&bytes, BodyCrc::Trust).ok()? {
+            let place = (record.queue_id() as u32, record.queue_offset().0);
+            if let Some(message) = record.body().first_chunk().map(|number| u64::from_be_bytes(*number)) {
+                let stored = Stored { at: self.end, place, segment: segment.to_owned(), in_segment, bytes };
+                self.records.entry(message).or_default().push(stored);
+            }
+        }
+        self.end += u64::from(size);
+        Some(())
+    }
+}
+
+/// The physical offsets at which a disk's segments begin, in order.
+pub(crate) fn segments(disk: &Drive) -> Vec<u64> {
+    disk.peek_names(Path::new(LOG)).iter().filter_map(|name| name.parse().ok()).collect()
+}
