@@ -104,6 +104,7 @@ impl<'a> MasterLink<'a> {
 
     /// Follows until something ends it. A plain master may send nothing for long only if it `may_be_silent`.
     pub(super) async fn follow(&mut self, may_be_silent: bool) -> Result<(), End> {
+        self.wait_for_sync().await?;
         let (task, now) = (self.task, self.task.now());
         let store = task.ha.store();
         let mut end = store.end().0;
@@ -136,6 +137,20 @@ impl<'a> MasterLink<'a> {
             if !catches_up || held.0 >= reported + CATCH_UP_REPORT_BYTES {
                 self.follower.on_held(held.0, task.now(), &mut self.out);
                 reported = held.0;
+            }
+            self.turn().await?;
+        }
+        Ok(())
+    }
+
+    /// The first report says where the log ends, and the master acknowledges sends by it. Under SYNC_FLUSH it therefore waits
+    /// for the fsync of what an earlier connection has appended.
+    async fn wait_for_sync(&mut self) -> Result<(), End> {
+        let (task, store) = (self.task, self.task.ha.store());
+        let waits = store.flush_mode() == FlushMode::Sync;
+        while waits && store.flushed() < store.end() {
+            if task.is_stopped() {
+                return Err(End::Stopped);
             }
             self.turn().await?;
         }
