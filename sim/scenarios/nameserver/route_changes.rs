@@ -15,7 +15,7 @@ use metaq::proto::remoting::{request, Command};
 use super::whole_routes::{routes_match, Told};
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
-use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT};
+use crate::cluster::{Cluster, BROKER_PORT, QUEUES, START_LIMIT, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -83,7 +83,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     cluster.members().iter().chain(&cluster.nameservers).for_each(|node| world.disk(*node).make_steady());
     world.sleep(REGISTERED).await;
-    let told = Told { topics: Default::default(), config: cluster.config.clone(), nameservers: plan.nameservers };
+    // The cluster's own topic never changes. Its route shows that a broker is registered.
+    let topics = [(TOPIC.to_owned(), TopicConfig::new(TOPIC, QUEUES as i32, 6))].into();
+    let told = Told { topics, config: cluster.config.clone(), nameservers: plan.nameservers };
     let (told, tables) = (vec![told; plan.brokers], vec![Default::default(); plan.brokers]);
     let mut operator = Operator { cluster, random: world.random("operator"), told, tables, faults_seen: 0 };
     begin_faults(&world, &plan);
@@ -257,7 +259,8 @@ impl Operator {
         let world = self.cluster.world.clone();
         let mut deadline = world.now();
         loop {
-            let verdict = routes_match(&self.cluster, &self.told, &[&TOPICS[..], &[AUTO_CREATE_TOPIC]].concat()).await;
+            let verdict =
+                routes_match(&self.cluster, &self.told, &[&TOPICS[..], &[TOPIC, AUTO_CREATE_TOPIC]].concat()).await;
             match self.outlast_faults().await {
                 Some(patience) => deadline = deadline.max(world.now() + patience),
                 None if verdict.is_ok() => return self.compare_table(broker).await,
@@ -279,9 +282,9 @@ impl Operator {
             let is_cut = matches!(fault, Fault::Net(_));
             let over_at = *at + fault.lasts() + if is_cut { GIVING_UP + RETRY } else { REGISTERED };
             world.sleep(over_at.saturating_sub(world.now())).await;
-            // A broker notices a NameServer's restart only when it registers next.
+            // A broker notices that a NameServer has restarted, or has given its connection up, only when it registers next.
             let period = Duration::from_millis(self.cluster.config.register_name_server_period);
-            let at_nameserver = fault.machine().is_some_and(|machine| machine.starts_with("ns-"));
+            let at_nameserver = is_cut || fault.machine().is_some_and(|machine| machine.starts_with("ns-"));
             patience = patience.max(Some(if at_nameserver { period + GIVING_UP + RETRY } else { Duration::ZERO }));
         }
         patience

@@ -39,6 +39,8 @@ pub(super) struct Transaction {
     pub ended_at: Option<i64>,
     pub queue: i32,
     pub newest_half: u64,
+    /// A start may read from the retried half message on, and then counts from 1 again.
+    pub was_resent: bool,
 }
 
 impl Transaction {
@@ -70,7 +72,9 @@ impl Account {
         match record {
             Record::Half { message, offset, queue, immunity_ms } => {
                 // A retried send belongs to the open transaction.
-                if self.undecided(message, "").is_err() {
+                if let Ok(open) = self.undecided(message, "") {
+                    open.was_resent = true;
+                } else {
                     self.by_message.insert(message, self.transactions.len());
                     let new = Transaction { message, prepared_at: at, immunity_ms, queue, ..Transaction::default() };
                     self.transactions.push(new);
@@ -81,7 +85,8 @@ impl Account {
                 let transaction = self.undecided(message, "a back-check")?;
                 let before = transaction.count();
                 // A back-check that could not be sent is repeated under its number.
-                if count > checks_max || !(before.max(1)..=before + 1).contains(&count) {
+                let least = if transaction.was_resent { 1 } else { before.max(1) };
+                if count > checks_max || !(least..=before + 1).contains(&count) {
                     let finding = format!("{message} has back-check {count} after {before}, at most {checks_max}");
                     return Err(Violation::new(COUNTED, finding));
                 }
@@ -182,10 +187,10 @@ mod tests {
 
     #[test]
     fn a_transaction_ends_once_and_after_the_right_number_of_checks() {
-        for bad in ["c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h123", "h1g", "hq", "h12gog"] {
+        for bad in ["c", "hcc", "hoc", "ho1", "hc1", "h2", "h0", "h123", "h121", "h1g", "hq", "h12gog"] {
             assert!(account(bad).is_err(), "{bad}");
         }
-        for good in ["hco", "ho", "hh1co", "h112go", "h12ggo", "h12gco", "h12gohco"] {
+        for good in ["hco", "ho", "hh1co", "h12h1o", "h112go", "h12ggo", "h12gco", "h12gohco"] {
             assert_eq!(account(good).unwrap().open().count(), 0, "{good}");
         }
     }

@@ -87,7 +87,9 @@ fn record_of(view: &RecordView<'_>) -> Option<Record> {
 }
 
 fn offsets_file(disk: &Drive) -> Vec<u8> {
-    disk.peek_cached(&Path::new(STORE).join("config/consumerOffset.json"), 0, usize::MAX).unwrap_or_default()
+    let read =
+        |suffix| disk.peek_cached(Path::new(&format!("{STORE}/config/consumerOffset.json{suffix}")), 0, usize::MAX);
+    read("").or_else(|| read(".bak")).unwrap_or_default()
 }
 
 fn progress_in(file: &[u8]) -> (u64, u64) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::config::broker::FlushDiskType;
+use metaq::proto::remoting::{request, Command};
 
 use super::account::Account;
 use super::back_checks::Schedule;
@@ -76,8 +77,8 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;
 
     let mut stored = BTreeSet::new();
-    for broker in &cluster.brokers {
-        let account = settled(&cluster, *broker).await?;
+    for (index, broker) in cluster.brokers.iter().enumerate() {
+        let account = settled(&cluster, index).await?;
         stored.extend(account.transactions.iter().map(|transaction| transaction.message));
         reach_marks(&world, *broker, &account);
         if !plan.moves_clocks() {
@@ -97,18 +98,20 @@ pub(crate) async fn play(world: World, plan: Arc<Plan>, habits: Habits, strictne
 }
 
 /// Waits until the log has an op for every half message, and the saved progress has passed them all.
-async fn settled(cluster: &Cluster, broker: NodeId) -> Result<Account, Violation> {
-    let (world, config) = (&cluster.world, &cluster.config);
+async fn settled(cluster: &Cluster, index: usize) -> Result<Account, Violation> {
+    let (world, config, broker) = (&cluster.world, &cluster.config, cluster.brokers[index]);
     let (disk, name, mut log) = (world.disk(broker), world.name(broker), LogReader::cached(config));
     let rounds = config.transaction_check_interval * (u64::from(config.transaction_check_max) + 2);
     let limit = RECONNECTED + Duration::from_millis(config.transaction_time_out + rounds);
     // Progress waits for a round, for the log's fsync, and then for the next save of the offsets.
     let saves = 4 * config.flush_consumer_offset_interval + config.flush_interval_commit_log;
     let save_limit = Duration::from_millis(2 * config.transaction_check_interval + saves) + 4 * FLUSH_LIMIT;
-    let (began, mut open_at, mut life) = (world.now(), world.now(), world.incarnation(broker));
+    let (began, mut open_at, mut life) = (world.now(), world.now(), 0);
     loop {
         world.sleep(LOOK_EVERY).await;
         if std::mem::replace(&mut life, world.incarnation(broker)) != life {
+            // Recovery may still truncate the log until the broker responds.
+            cluster.ask(index, Command::request(request::GET_BROKER_RUNTIME_INFO)).await?;
             (log, open_at) = (LogReader::cached(config), world.now());
         }
         log.read_on(&disk).map_err(|broken| Violation::new(broken.checker, format!("{name}: {}", broken.finding)))?;
