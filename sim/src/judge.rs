@@ -63,8 +63,17 @@ pub(crate) fn promised(plan: &Plan, world: &World) -> Vec<Timed> {
         return history;
     }
     for node in plan.roster().brokers.iter().filter_map(|name| world.find(name)) {
-        let takes_unsynced = ["power cut", "os crash", "disk sync failed", "disk write-back failed"];
-        let crashes = world.noted(node, |noted| takes_unsynced.contains(&noted.what).then_some(noted.at));
+        // What is written behind a failed fsync is at risk until its process has ended.
+        let mut has_failed = false;
+        let crashes = world.noted(node, |noted| match noted.what {
+            "power cut" | "os crash" => Some(noted.at),
+            "disk sync failed" | "disk write-back failed" => {
+                has_failed = true;
+                Some(noted.at)
+            }
+            "killed" => std::mem::take(&mut has_failed).then_some(noted.at),
+            _ => None,
+        });
         let drive = world.disk(node);
         let ledger = drive.ledger();
         let lost: Vec<_> = at_risk(&ledger.records, &crashes).collect();

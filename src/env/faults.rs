@@ -235,6 +235,12 @@ pub enum Canary {
     RetentionTakesDelayed,
     /// A message that waited is stored in the queue it was sent to, although that queue is no longer read.
     DueIntoRemovedQueue,
+    /// Delay progress is saved before the deliveries that it counts are synced.
+    DelayProgressUnsynced,
+    /// The timer log says that a message is delivered before its copy is synced.
+    TimerDoneUnsynced,
+    /// The queue table is saved without an fsync of the queue files.
+    QueuesNotSynced,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

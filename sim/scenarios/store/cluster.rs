@@ -87,8 +87,11 @@ pub const ASYNC_POWER_CUT: Scenario = Scenario::new(
 /// A clean stop keeps everything, whatever comes behind it.
 pub const CLEAN_STOP: Scenario = Scenario::new(
     "clean_stop",
-    "ASYNC_FLUSH: a broker is stopped cleanly under load, then the power goes; nothing acknowledged is lost",
-    |d| async_flush(d, &["clean_stop"]),
+    "ASYNC_FLUSH: a broker is stopped cleanly under load, then the power goes; nothing is lost or delivered twice",
+    |d| {
+        async_flush(d, &["clean_stop"]);
+        d.delayed(300).aimed(1..=1, &["clean_stop"], &[Moment::Delivery]);
+    },
 )
 .reaches("a store was opened after a clean stop");
 

@@ -24,10 +24,11 @@ pub const SLOW: Scenario = Scenario::new(
 /// A failed sync proves nothing about what it covered, and neither does the next one that succeeds.
 pub const FAILED_SYNC: Scenario = Scenario::new(
     "failed_sync",
-    "SYNC_FLUSH: a sync fails; nothing is acknowledged until the broker is restarted, nothing acknowledged is lost",
+    "an fsync, write or rename fails, also at a segment roll or in recovery; nothing that the flush mode promises is lost",
     |d| {
         d.consumer(GROUP, 0).producers(1..=2, 200..=200, &[100]);
-        d.faults(1..=2, &["fail_syncs"]).faults(0..=2, &["power_cut", "kill"]);
+        d.flush(&[SyncFlush, SyncFlush, AsyncFlush]).before_sync(2..=2, &["fail_syncs", "fail_syncs_reverting"]);
+        d.faults(0..=1, &["fail_syncs"]).faults(0..=2, &["power_cut", "kill"]);
         let failures = ["fail_syncs", "fail_syncs_reverting", "write_errors", "dir_sync_errors", "rename_errors"];
         d.aimed(2..=4, &failures, &[Moment::SegmentRoll, Moment::FileRoll, Moment::OtherSync, Moment::Restart]);
     },

@@ -15,6 +15,7 @@ use crate::disk::DriveSettings;
 use crate::faults::{self, Harm};
 use crate::history::Event;
 use crate::inspect::only_oldest_expire;
+use crate::judge::promised;
 use crate::plan::{Plan, Send};
 use crate::replicas::{disk_of, log_length, logs_become_equal};
 use crate::routes::routes_are_true;
@@ -120,10 +121,9 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         return Err(Violation::new(GOES_ON, "a delay level that has lost messages delivers no more"));
     }
     messages_intact(&events)?;
-    if !plan.may_lose() {
-        offsets_dense(&events)?;
-        only_oldest_expire(&events)?;
-    }
+    let promised: Vec<Event> = promised(&plan, &world).into_iter().map(|(_, event)| event).collect();
+    offsets_dense(&promised)?;
+    only_oldest_expire(&promised)?;
     all_delivered(&events, &[GROUP])
 }
 

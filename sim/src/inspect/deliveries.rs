@@ -22,15 +22,19 @@ pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
 const LATE_MAX: Duration = Duration::from_millis(200);
 /// The scheduler tries again this often to save progress that waits for the log's fsync.
 const SAVE_RETRY_MS: u64 = 500;
+/// A stop waits for that fsync for two seconds, by a clock that may drift.
+const STOP_WAITS: Duration = Duration::from_millis(1_900);
 
 /// A master without slaves, and what happened to its machine.
 #[derive(Debug, Default)]
 pub(crate) struct Machine<'a> {
     records: &'a [Record],
     processes: &'a [Process],
-    /// When processes began to serve, and when they ended.
+    /// When processes began to serve, and when they died or were asked to stop.
     starts: Vec<Duration>,
     ends: Vec<Duration>,
+    /// When clean stops were complete.
+    stops: Vec<Duration>,
     /// The periods in which the clock was set or wrong.
     clock_faults: Vec<(Duration, Duration)>,
     /// From when on deliveries may have been refused for lack of space.
@@ -51,7 +55,8 @@ pub(super) fn check(world: &World, node: NodeId) -> Verdict {
     world.noted(node, |noted| {
         match noted.what {
             "broker serves" => machine.starts.push(noted.at),
-            "killed" | "power cut" | "os crash" => machine.ends.push(noted.at),
+            "killed" | "power cut" | "os crash" | "asked to stop" => machine.ends.push(noted.at),
+            "stopped" => machine.stops.push(noted.at),
             "clock shifted" => machine.clock_faults.push((noted.at, noted.at)),
             "clock disturbed" => {
                 machine.clock_faults.push((noted.at, noted.at + Duration::from_micros(noted.numbers[0])))
@@ -103,8 +108,11 @@ impl Machine<'_> {
         excused: &dyn Fn(Duration) -> bool,
     ) -> Verdict {
         let level_ms = || config.delay_levels().delay_ms(origin.queue_id as i32 + 1);
-        // A store time that is ahead of the clock stems from before the clock was set back.
-        let due = timer_second(origin).or_else(|| Some(origin.store_time.min(origin.wall).0 + level_ms()?));
+        // A store time that is ahead of the clock stems from before the clock was set back. Then the monotonic clock
+        // counts, whose milliseconds begin at other moments.
+        let due = timer_second(origin).or_else(|| {
+            Some(origin.store_time.0.min(origin.wall.0 - i64::from(origin.store_time > origin.wall)) + level_ms()?)
+        });
         let Some(due) = due else { return Ok(()) };
         let clock_moved = |from| self.clock_faults.iter().any(|(begin, end)| *begin <= copy.written_at && *end >= from);
         if copy.wall.0 < due && !clock_moved(origin.written_at) {
@@ -124,6 +132,15 @@ impl Machine<'_> {
         Err(Violation::new(PUNCTUAL, format!("{copy} was due at {due_at:.3?} and written at {:.3?}", copy.written_at)))
     }
 
+    /// When a process stopped cleanly, if its deliveries became durable while the stop waited for them.
+    fn stopped_in_order(&self, process: usize) -> Option<Duration> {
+        let life = self.processes[process].started_at..self.processes.get(process + 1)?.started_at;
+        let stopped_at = self.stops.iter().find(|at| life.contains(*at))?;
+        let asked_at = self.ends.iter().find(|at| **at > life.start)?;
+        let mut copies = self.records.iter().filter(|record| record.process == process && record.origin.is_some());
+        copies.all(|copy| copy.durable_at.is_some_and(|at| at <= *asked_at + STOP_WAITS)).then_some(*stopped_at)
+    }
+
     /// A second copy is needless if the process that wrote the first one had the time to save its progress.
     fn may_repeat(&self, first: &Record, second: &Record, hindered: Hindered<'_>) -> Verdict {
         let process = &self.processes[first.process];
@@ -138,7 +155,8 @@ impl Machine<'_> {
         let saved_within = config.flush_delay_offset_interval.max(100) + 2 * (sync_ms + SAVE_RETRY_MS);
         let limit = Duration::from_millis(saved_within + saved_within / 50);
         let had_time = first.process == second.process || process.activity.idle(first.written_at, until) > limit;
-        if !had_time || hindered(process, first.written_at, until) {
+        let stopped_at = self.stopped_in_order(first.process);
+        if !(had_time || stopped_at.is_some()) || hindered(process, first.written_at, stopped_at.unwrap_or(until)) {
             return Ok(());
         }
         let (first_at, second_at) = (first.written_at, second.written_at);

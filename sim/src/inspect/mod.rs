@@ -46,7 +46,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
     let spoiled = world.has_spoiled_data();
     follow(&as_promised(world, plan, &brokers, spoiled))?;
     world.lesser_violation().map_or(Ok(()), Err)?;
-    if !spoiled {
+    if !spoiled && !brokers.iter().any(|node| world.disk(*node).ledger().is_doubted) {
         ledgers_agree(world, plan, &brokers)?;
     }
     for server in brokers.iter().chain(&nameservers) {

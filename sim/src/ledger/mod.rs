@@ -117,6 +117,8 @@ pub(crate) struct Ledger {
     /// All that were ever written, in that order.
     pub records: Vec<Record>,
     pub processes: Vec<Process>,
+    /// The disk has lied or spoiled data at some time. It may have been replaced since.
+    pub is_doubted: bool,
     /// The records that the files hold now: position and index.
     present: BTreeMap<u64, usize>,
     /// Positions of those that are not durable.

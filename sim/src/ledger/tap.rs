@@ -89,7 +89,14 @@ impl Tap {
             Role::Segment(base) => {
                 let (written_at, wall, segment) = (self.world.now(), self.clock.now(), Some((path.clone(), base)));
                 let template = Record { process: self.process, written_at, wall, segment, ..Record::default() };
-                self.ledger().written(&self.drive, base + at, bytes, &template);
+                self.check(|ledger| {
+                    let before = ledger.records.len();
+                    ledger.written(&self.drive, base + at, bytes, &template);
+                    if ledger.records.len() == before {
+                        return Ok(());
+                    }
+                    ledger.on_append(self)
+                });
             }
             Role::TimerLog(base) => self.check(|ledger| ledger.on_timer_units(base + at, bytes)),
             Role::Checkpoint => self.check(|ledger| ledger.on_checkpoint(self, bytes)),
@@ -105,6 +112,8 @@ impl Tap {
         Box::pin(async move {
             let result = call.await;
             let tap = &waiting.0;
+            let is_spoiled = tap.drive.is_spoiled();
+            tap.ledger().is_doubted |= is_spoiled;
             if result.is_ok() {
                 tap.ledger().synced(&tap.drive, tap.world.now());
             }
@@ -154,7 +163,7 @@ impl Disk for TappedDisk {
         tap.disk.remove_file(path)?;
         match (tap.role(path), before) {
             (Role::Segment(base), Ok(segment)) => {
-                tap.check(|ledger| ledger.on_segment_removed(tap, base, segment));
+                tap.check(|ledger| ledger.on_segment_removed(tap, path, base, segment));
                 tap.ledger().forget(base..base + tap.config.mapped_file_size_commit_log);
             }
             _ if path.ends_with("abort") => tap.check(|ledger| ledger.on_closed(tap)),

@@ -44,6 +44,9 @@ pub(super) struct Claims {
     /// The bytes that forced cleaning may still delete, and the clock, as of the broker's last look at its disk.
     excess: u64,
     looked_at: Millis,
+    /// The process that last wrote to the log, and the last segment that retention deleted, with its process.
+    writer: Option<usize>,
+    deleted: Option<(usize, PathBuf)>,
     pub has_removed_queues: bool,
 }
 
@@ -168,6 +171,18 @@ impl Ledger {
         }
     }
 
+    /// A process has added records. Without `abort` on the device, the next start would trust a torn log.
+    pub(super) fn on_append(&mut self, tap: &Tap) -> Verdict {
+        let is_first = self.claims.writer.replace(tap.process) != Some(tap.process);
+        match is_first && !tap.drive.holds(&tap.root.join("abort"), 0, &[]) {
+            true => Err(Violation::new(
+                VOUCHED,
+                "the log is written, but a power cut would leave the store marked as closed",
+            )),
+            false => Ok(()),
+        }
+    }
+
     /// The file `abort` was removed: the next start reads nothing.
     pub(super) fn on_closed(&self, tap: &Tap) -> Verdict {
         let claim = "the store is marked as closed";
@@ -196,7 +211,7 @@ impl Ledger {
     }
 
     /// Slaves also remove segments when they truncate their log or start over, so only masters are judged.
-    pub(super) fn on_segment_removed(&mut self, tap: &Tap, base: u64, segment: Metadata) -> Verdict {
+    pub(super) fn on_segment_removed(&mut self, tap: &Tap, path: &Path, base: u64, segment: Metadata) -> Verdict {
         let (positions, excess) = (base..base + segment.len, self.claims.excess);
         self.claims.excess = excess.saturating_sub(segment.len);
         let oldest = self.present.values().next().map(|index| &self.records[*index]);
@@ -207,6 +222,16 @@ impl Ledger {
         }
         sometimes!("a master deleted its oldest segment");
         let claim = format!("segment {base} is deleted");
+        let before = self.claims.deleted.replace((tap.process, path.to_owned()));
+        let (process, now) = (&self.processes[tap.process], tap.world.now());
+        if before.is_some_and(|(by, path)| by == tap.process && tap.drive.holds(&path, 0, &[]))
+            && !process.was_hindered(&tap.world, tap.node, now..=now)
+        {
+            return Err(Violation::new(
+                VOUCHED,
+                format!("{claim}, but a power cut could bring back the one before it"),
+            ));
+        }
         for record in self.present.range(positions.clone()).map(|(_, index)| &self.records[*index]) {
             entry_is_durable(tap, record, false, &claim)?;
         }

@@ -10,7 +10,7 @@ use futures::future::{FutureExt, Shared};
 
 use super::append::KEPT_ENTRIES;
 use super::LogWriter;
-use crate::env::{BoxFuture, Env, Millis};
+use crate::env::{BoxFuture, Canary, Env, Millis};
 use crate::proto::PhysicalOffset;
 use crate::store::checkpoint::{Checkpoint, CheckpointFile};
 use crate::store::config_file::ConfigFile;
@@ -393,7 +393,9 @@ impl LogWriter {
         Some(Box::pin(async move {
             let result = async {
                 if let Some((unsynced, log_end, table)) = table {
-                    store.files.sync(unsynced).await?;
+                    if !store.env.canary(Canary::QueuesNotSynced) {
+                        store.files.sync(unsynced).await?;
+                    }
                     store.queues_synced.fetch_max(log_end, Ordering::AcqRel);
                     let table = table.map_err(io::Error::other)?;
                     files.queue_table.save(&table).await?;

@@ -369,7 +369,9 @@ impl State {
                 self.unsaved = Some((delays.snapshot(self.shared.wall()), self.delivered_to));
             }
         }
-        if let Some((progress, _)) = self.unsaved.as_ref().filter(|(_, end)| *end <= self.shared.store.flushed()) {
+        let is_hasty = self.shared.env.canary(Canary::DelayProgressUnsynced);
+        let is_synced = |end: PhysicalOffset| end <= self.shared.store.flushed() || is_hasty;
+        if let Some((progress, _)) = self.unsaved.as_ref().filter(|(_, end)| is_synced(*end)) {
             self.file.save(progress).await?;
             self.unsaved = None;
         }

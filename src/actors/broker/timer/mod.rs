@@ -220,6 +220,7 @@ impl State {
 
     async fn try_settle(&mut self) -> std::io::Result<Settled> {
         let (flushed, end) = (self.shared.store.flushed(), self.shared.store.confirmed());
+        let flushed = if self.shared.env.canary(Canary::TimerDoneUnsynced) { end } else { flushed };
         let sync_is_due = self.shared.now() >= self.synced.plus(self.sync_every_ms());
         let in_question = self.is_pin_in_question();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::Unused) };
