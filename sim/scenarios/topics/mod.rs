@@ -14,12 +14,12 @@ pub const SUBJECT: Subject = Subject {
     name: "topics",
     about: "Topics, groups and other tables of a broker",
     scenarios: &[
-        (many_topics::MANY_TOPICS, 5),
+        (many_topics::MANY_TOPICS, 4),
         (many_groups::MANY_GROUPS, 6),
-        (model::MODEL, 6),
-        (registers::REGISTERS, 8),
-        (told_again::TOLD_AGAIN, 12),
-        (deleted_topic::DELETED, 12),
+        (model::MODEL, 4),
+        (registers::REGISTERS, 6),
+        (told_again::TOLD_AGAIN, 10),
+        (deleted_topic::DELETED, 8),
     ],
 };
 

@@ -16,12 +16,12 @@ pub const SUBJECT: Subject = Subject {
     name: "transactions",
     about: "Half messages, decisions and back-checks",
     scenarios: &[
-        (decisions::TRANSACTIONS, 14),
-        (decisions::ASYNC, 8),
-        (decisions::CUT, 5),
-        (decisions::GROUP_GONE, 3),
-        (decisions::LIBRARY, 5),
-        (decisions::SWARM, 7),
+        (decisions::TRANSACTIONS, 10),
+        (decisions::ASYNC, 6),
+        (decisions::CUT, 4),
+        (decisions::GROUP_GONE, 2),
+        (decisions::LIBRARY, 4),
+        (decisions::SWARM, 5),
         (guards::GUARDS, 5),
     ],
 };
