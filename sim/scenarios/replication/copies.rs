@@ -27,7 +27,7 @@ use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds, GIVING_UP};
-use crate::triggers::{self, Moment};
+use crate::triggers::{self, Moment, Trigger};
 use crate::workload::{all_take_messages, Workload};
 use crate::world::{NodeId, World};
 
@@ -174,7 +174,17 @@ pub const EXPIRED: Scenario = Scenario {
         });
         d.faults(0..=2, &["cut", "kill"]);
         let (at_us, machine) = (d.plan().workload_us() / 4, d.plan().roster().slaves.remove(0));
+        // The first slave has a part of the log when it goes, and the other faults come later.
+        d.each_fault(|timed| timed.at_us += 3 * at_us);
         d.push(at_us, None, Fault::Process(ProcessFault::Kill { machine, down_us: 3 * at_us + 12_000_000 }));
+        if d.random("anew").chance(500) {
+            let (event, slave) =
+                (Moment::Mark("a slave's log began anew".to_owned()), d.plan().roster().slaves.remove(0));
+            let delay_us = d.random("delay").below(10_000);
+            let trigger = Trigger { event, on: Some(slave.clone()), nth: 1, delay_us, within_us: 0 };
+            // The rest keeps the trigger armed until the slave is back.
+            d.rest(4 * at_us / 1_000 + 14_000).push(0, Some(trigger), power_cut(&slave, 1_000));
+        }
     },
     play: |world, plan| expired(world, plan).boxed_local(),
 };
@@ -245,7 +255,8 @@ async fn heal_after(world: &World, plan: &Plan, workload: &Workload) {
         Some(_) => Duration::ZERO,
         None => Duration::from_micros(timed.at_us) + timed.fault.lasts(),
     };
-    let faults_end = world.began() + plan.faults.iter().map(end).max().unwrap_or_default();
+    let faults_end =
+        world.began() + plan.faults.iter().map(end).fold(Duration::from_millis(plan.rest_ms), Duration::max);
     workload.finished().await;
     world.sleep(faults_end.saturating_sub(world.now())).await;
     triggers::end(world).await;

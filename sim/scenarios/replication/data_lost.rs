@@ -16,6 +16,9 @@ pub const DERIVED: Scenario = Scenario::new(
         d.brokers(1..=2).flush(&[SyncFlush, AsyncFlush]);
         d.consumer(GROUP, 0).producers(1..=2, 80..=160, &[20, 100]);
         d.faults(1..=3, &["derived_lost", "derived_cut"]).faults(0..=2, &["kill", "clean_stop"]);
+        // There are files to lose by then.
+        let third_us = d.plan().workload_us() / 3;
+        d.each_fault(|timed| timed.at_us += third_us);
     },
 )
 .reaches("a message outlived its broker's process");

@@ -228,6 +228,12 @@ pub(crate) async fn promote_newest(cluster: &mut Cluster) -> Verdict {
             }
             logs.push((slave, state.is_some(), Lineage::of(&state.unwrap_or_default())));
         }
+        // Nobody knows yet what such a slave starts as, so no other one is asked meanwhile.
+        let is_silent = |(slave, responds, _): &(Slave, bool, Lineage)| !responds && asked.contains(&slave.node);
+        if logs.iter().any(is_silent) && world.now() + COPIED / 2 < deadline {
+            world.sleep(Duration::from_millis(500)).await;
+            continue;
+        }
         let newest = logs.into_iter().max_by(|one, other| one.1.cmp(&other.1).then(one.2.compare(&other.2)));
         let Some((slave, ..)) = newest else { return Err(Violation::new("a slave can be promoted", "there is none")) };
         asked.push(slave.node);
