@@ -157,6 +157,12 @@ pub enum Canary {
     ShowUnreplicated,
     /// A slave with SYNC_FLUSH says that it has what is not synced there.
     SlaveReportsUnsynced,
+    /// Under SYNC_FLUSH the first report on a slave's new connection includes what it has not synced.
+    SlaveBeginsUnsynced,
+    /// A slave that lacks exactly `haMaxGapNotInSync` bytes is not in sync.
+    InSyncGapOffByOne,
+    /// An ASYNC_MASTER tells its slaves that records are confirmed which it has not synced.
+    SlaveShowsUnsynced,
     /// A master begins no epoch when it starts.
     NoNewEpoch,
     /// A transaction that was rolled back can still be committed (#8158).

@@ -158,7 +158,8 @@ impl Replicas {
     }
 
     fn is_in_sync(&self, slave: &Slave, end: u64) -> bool {
-        slave.counts && slave.acked.is_some_and(|acked| end.saturating_sub(acked) <= self.gap_max)
+        let gap_max = self.gap_max.saturating_sub(u64::from(self.canaries.has(Canary::InSyncGapOffByOne)));
+        slave.counts && slave.acked.is_some_and(|acked| end.saturating_sub(acked) <= gap_max)
     }
 }
 

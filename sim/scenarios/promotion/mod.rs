@@ -1,6 +1,7 @@
 //! A slave takes its master's place.
 
 mod client_promotion;
+mod late_tables;
 pub(crate) mod one_master;
 pub(crate) mod promoted;
 mod promotion_fails;
@@ -17,6 +18,7 @@ pub const SUBJECT: Subject = Subject {
     about: "A slave takes its master's place",
     scenarios: &[
         (rules::RULES, 6),
+        (late_tables::LATE_TABLES, 2),
         (client_promotion::CLIENTS, 2),
         (promoted::WAITING, 4),
         (promoted::RETENTION, 1),
@@ -40,6 +42,7 @@ pub const SUBJECT: Subject = Subject {
 
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
+    "the old master's tables were on their way during a promotion",
     "a promotion was refused for a slave that is away, and for one that has more",
     "producers of the library sent across a promotion",
     "a promoted broker started with the settings of a slave",

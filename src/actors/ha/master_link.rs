@@ -147,7 +147,7 @@ impl<'a> MasterLink<'a> {
     /// for the fsync of what an earlier connection has appended.
     async fn wait_for_sync(&mut self) -> Result<(), End> {
         let (task, store) = (self.task, self.task.ha.store());
-        let waits = store.flush_mode() == FlushMode::Sync;
+        let waits = store.flush_mode() == FlushMode::Sync && !task.ha.env().canary(Canary::SlaveBeginsUnsynced);
         while waits && store.flushed() < store.end() {
             if task.is_stopped() {
                 return Err(End::Stopped);

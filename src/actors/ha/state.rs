@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::{HaOptions, LogSignal, Quorum};
-use crate::env::Env;
+use crate::env::{Canary, Env};
 use crate::ha::replicas::SlaveView;
 use crate::ha::LogView;
 use crate::proto::ha::switch::Epoch;
@@ -231,7 +231,7 @@ impl LogView for HaState {
 
     fn confirmed(&self) -> u64 {
         let confirmed = self.0.store.confirmed().0;
-        if self.0.quorum.waits() {
+        if self.0.quorum.waits() || self.0.env.canary(Canary::SlaveShowsUnsynced) {
             return confirmed;
         }
         // Consumers of this broker may see what its next power cut takes. Those of a slave may not: it could not take
