@@ -74,7 +74,10 @@ pub const ASYNC_POWER_CUT: Scenario = Scenario::new(
     "ASYNC_FLUSH: the power goes at any moment; the broker comes back with dense queues, and groups get what is there",
     |d| {
         async_flush(d, &["power_cut"]);
-        d.before_sync(2..=3, &["power_cut"]);
+        // Saved offsets get ahead of the synced log, and a restart has to lower them.
+        d.set("flushConsumerOffsetInterval", 100).draw("flushIntervalCommitLog", &[500, 2_000, 2_000]);
+        d.producers(1..=1, 100..=100, &[400]).before_sync(1..=2, &["power_cut"]);
+        d.aimed(2..=3, &["power_cut"], &[Moment::Save("consumerOffset.json".into())]);
         d.aimed(
             1..=2,
             &["power_cut", "os_crash"],

@@ -62,6 +62,7 @@ pub const SUBJECT: Subject = Subject {
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
     "a crash took records that were not synced",
+    "a process died with records that were not synced",
     "a process inherited records that were not synced",
     "a master deleted its oldest segment",
     "a recovery began from the queue table",

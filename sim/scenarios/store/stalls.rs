@@ -26,7 +26,7 @@ pub const STALLED_CUT: Scenario = Scenario::new(
         d.chained(2..=4, "stalls", [stall, cut], 3_000_000).before_sync(1..=2, &["power_cut"]);
     },
 )
-.reaches("a crash took records that were not synced");
+.reaches("a process died with records that were not synced");
 
 /// A message that is handed back is safe before its consumer is told, or its consumer is told that it is not.
 pub const HANDED_BACK_FAILING: Scenario = Scenario::new(

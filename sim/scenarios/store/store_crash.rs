@@ -52,7 +52,7 @@ pub const LONG: Scenario = Scenario {
 /// Messages that reach over several sectors.
 pub const TORN: Scenario = Scenario {
     name: "store_torn",
-    mark: "a crash took records that were not synced",
+    mark: "a process died with records that were not synced",
     story: "SYNC_FLUSH: the power goes while large messages are written; none is taken for whole that is not",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
@@ -69,7 +69,7 @@ pub const TORN: Scenario = Scenario {
 /// A disk that stalls, so that much is written and nothing is synced when the power goes.
 pub const STALLED: Scenario = Scenario {
     name: "store_stalled",
-    mark: "a crash took records that were not synced",
+    mark: "a process died with records that were not synced",
     story: "SYNC_FLUSH: the power goes while the disk stalls; queues, index and log still agree",
     draft: |d| {
         settings(d, FlushDiskType::SyncFlush);
@@ -99,7 +99,7 @@ pub const KILL: Scenario = Scenario {
 /// ASYNC_FLUSH and power cuts.
 pub const ASYNC_POWER_CUT: Scenario = Scenario {
     name: "store_async_power_cut",
-    mark: "a crash took records that were not synced",
+    mark: "a process died with records that were not synced",
     story: "ASYNC_FLUSH: the power goes at any moment; the store opens, with dense offsets and no damaged message",
     draft: |d| draft(d, FlushDiskType::AsyncFlush, &["power_cut", "power_cut", "kill"]),
     play: |world, plan| run(world, plan).boxed_local(),

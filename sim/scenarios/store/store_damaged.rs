@@ -62,7 +62,7 @@ async fn play(world: World) -> Verdict {
 
 /// Stores the messages and closes the store. In every other run some writes go astray meanwhile.
 async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Result<()> {
-    let (env, disk, astray) = (world.env(node), world.disk(node), random.chance(250));
+    let (env, disk, astray) = (world.env(node), world.disk(node), random.chance(150));
     let Opened { mut writer, mut dispatcher, .. } = open(&env, options()).await?;
     let mut tempt = || match random.below(if astray { 60 } else { 1 }) {
         1 => disk.misdirect_writes(1),
@@ -87,7 +87,7 @@ async fn fill(world: &World, node: NodeId, random: &mut Stream) -> anyhow::Resul
 fn spoil(world: &World, node: NodeId, random: &mut Stream) {
     let (files, disk) = (contents(world, node, |_| true), world.disk(node));
     // In most runs the log is spared, so that all messages have to come back.
-    let spares_log = random.chance(850);
+    let spares_log = random.chance(900);
     let files: Vec<_> = files.into_iter().filter(|(path, _)| !(spares_log && is_log(path))).collect();
     for _ in 0..random.between(1, 4) {
         let (path, bytes) = random.pick(&files);

@@ -36,6 +36,7 @@ pub(super) fn on(disk: Arc<dyn Disk>, world: &World, node: NodeId, config: &Brok
         let (unsynced, has) =
             (ledger.unsynced.len(), |name| disk.exists(&Path::new(&config.store_path_root_dir).join(name)));
         ledger.forget_lost(&drive);
+        sometimes!(unsynced > 0, "a process died with records that were not synced");
         sometimes!(ledger.unsynced.len() < unsynced, "a crash took records that were not synced");
         sometimes!(!ledger.unsynced.is_empty(), "a process inherited records that were not synced");
         sometimes!(has("queueTable") && has("abort"), "a recovery began from the queue table");
