@@ -204,7 +204,11 @@ pub const ALL: &[Planted] = &[
     row(Canary::ClientCallsOneByOne, "client_waiting", &["who waits is told"]),
     row(Canary::ClientPartsWithoutCommit, "client_handover", &["only what was not committed comes again"]),
     row(Canary::ClientIgnoresNotices, "client_handover", &["queues are shared evenly, with one owner each"]),
-    row(Canary::MemberHeartbeatIgnored, "member_heartbeats", &["exactly the living members are listed"]),
+    row(
+        Canary::MemberHeartbeatIgnored,
+        "member_heartbeats",
+        &["exactly the living members are listed", "members are notified of each change and of nothing else"],
+    ),
     row(Canary::ClientSeeksAlone, "client_seek", &["a group is where it was told to be"]),
     row(Canary::StaleRouteKept, "promotion_clients", &["a healed cluster works"]),
 ];

@@ -74,7 +74,7 @@ pub const DEAD_LETTERS: Scenario = Scenario {
     mark: "a message was handed back for the last time",
     story: "SYNC_FLUSH: some messages fail each time, through crashes; they come twice more, then lie among the dead letters",
     draft: |d| {
-        d.producers(1..=2, 20..=50, &[100]).faults(0..=2, &["kill", "power_cut"]);
+        d.producers(1..=2, 35..=50, &[100]).faults(0..=2, &["kill", "power_cut"]);
  d.aimed(1..=2, &["kill", "power_cut"], &[Moment::Delivery, Moment::Consumed]);
     },
     play: |world, plan| dead(world, plan).boxed_local(),

@@ -120,7 +120,8 @@ impl Locks {
         let random = &mut self.bench.random;
         let (client, group) = (random.below(3) as usize, *random.pick(&GROUPS));
         let queues = *random.pick(&[&QUEUES[..], &QUEUES[..1], &QUEUES[1..]]);
-        match random.below(10) {
+        let (kind, rival) = (random.below(10), (client + 1) % CLIENTS.len());
+        match kind {
             0 => {
                 self.clients[client].unlock(group, queues).await?;
                 self.release(client, group, queues);
@@ -133,13 +134,19 @@ impl Locks {
             2 => {
                 self.clients[client].remote.disconnect();
                 let held = self.leases.values_mut().filter(|lease| lease.client == Some(client));
-                held.for_each(|lease| lease.lasts = SHORT_LEASE);
+                // An older lease ends now, and is in the file until the next scan and save.
+                let oldest = self.bench.world.now().saturating_sub(SHORT_LEASE);
+                held.for_each(|lease| (lease.lasts, lease.to) = (SHORT_LEASE, lease.to.max(oldest)));
                 self.bench.world.sleep(Duration::from_millis(500)).await;
                 self.clients[client].join(&GROUPS).await?;
             }
             3 => self.bench.world.sleep(Duration::from_millis(random.below(5_000))).await,
             4 | 5 => self.commit(client, group, queues[0]).await?,
             _ => self.lock(client, group, queues).await?,
+        }
+        // What the client gave up is free at once, and nothing else is.
+        if kind < 3 && self.bench.random.chance(600) {
+            self.lock(rival, group, &QUEUES).await?;
         }
         Ok(())
     }

@@ -26,8 +26,8 @@ pub const COMMITS: Scenario = Scenario {
         "members and a tool commit, also with pulls, while the broker restarts; only the last save interval may be lost",
     draft: |d| {
         d.lan().draw("flushConsumerOffsetInterval", &[100, 1_000, 5_000]);
-        // As many as are used: a leaked entry fills the table.
-        d.draw("offsetsMax", &[GROUPS.len() * QUEUES.len(), 2_000_000]);
+        // As many as are used, with two of the broker's own for transactions: a leaked entry fills the table.
+        d.draw("offsetsMax", &[GROUPS.len() * QUEUES.len() + 2, 2_000_000]);
         crashes(d, ROUNDS, 800);
     },
     play: |world, plan| commits(world, plan).boxed_local(),
@@ -271,17 +271,22 @@ impl Offsets {
         }
         sometimes!(self.crash_point().await?, "a restart came right after a tool changed offsets");
         let targets: Vec<_> = targets.into_iter().filter_map(|(queue, target)| Some((queue, target?))).collect();
+        // Without a further commit, taking the reset up has to get saved by itself.
+        let goes_on = self.bench.random.chance(500);
         for (queue, target) in &targets {
             self.take_up(*queue, *target).await?;
+            if goes_on {
+                self.commit(1, group, *queue, END.min(target + 1)).await?;
+            }
         }
         self.bench.world.sleep(self.bench.saved_within()).await;
         // A restart ends the guard too.
         if !self.crash_point().await? && !targets.is_empty() {
             self.bench.world.sleep(GUARD * 3 / 4).await;
-            self.commit_late(0, 0, "shortly before the reset's guard ends").await?;
+            self.commit_late(0, END - 1, "shortly before the reset's guard ends").await?;
             self.bench.world.sleep(GUARD / 4).await;
-            self.commit(TOOL, group, 0, 0).await?;
         }
+        self.commit(TOOL, group, 0, END - 1).await?;
         self.join().await
     }
 
@@ -324,8 +329,7 @@ impl Offsets {
         self.commit_late(queue, old, "after it was told of the reset").await?;
         self.pull(1, group, queue, None).await?;
         self.is_moved(queue, old, target).await?;
-        self.commit_late(queue, old, "after member-1 took the reset up").await?;
-        self.commit(1, group, queue, END.min(target + 1)).await
+        self.commit_late(queue, old, "after member-1 took the reset up").await
     }
 
     /// Neither the former owner's commit counts, nor one over a connection that names no member.

@@ -11,7 +11,7 @@ use super::bench::{crashes, CRASH_POINT};
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES};
-use crate::history::Queue;
+use crate::history::{Event, Queue};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::library::client_producers::{key_of, produce_in_order};
@@ -41,7 +41,7 @@ pub const FENCED: Scenario = Scenario {
 /// Orderly consumers of a broker whose slave takes its place.
 pub const PROMOTED: Scenario = Scenario {
     name: "ordered_promotion",
-    mark: "a broker took another one's place",
+    mark: "a promoted slave granted a lock",
     story:
         "SYNC_MASTER: members consume in order while the master dies, hangs or is cut off from all but its clients, a slave is \
             promoted and dies in its turn; no queue has two owners, no message is skipped, messages of one key keep their order",
@@ -206,6 +206,8 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     for member in &mut members {
         member.stop(&world).await;
     }
+    let is_new = |event: &Event| matches!(event, Event::Locked(_, client, ..) if &**client == "goes-to-the-new");
+    sometimes!(world.history().events().iter().any(is_new), "a promoted slave granted a lock");
     keys_in_order(&world.history().events(), |message| (message < keyless).then(|| key_of(message)))?;
     one_lock_holder(&world.history().timed())
 }

@@ -60,7 +60,7 @@ const LOWERED: &str = "an offset above its queue's end falls to that end for goo
 const SAVES_FAIL: &str = "saves may fail";
 /// Two attempts that fail, and one that does not.
 const FAILING_FOR: Duration = Duration::from_secs(4);
-const ROUNDS: u32 = 3;
+const ROUNDS: u32 = 6;
 
 /// A bench whose saves take less than a millisecond.
 async fn steady(world: &World, plan: &Arc<Plan>) -> Bench {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join;
 use futures::FutureExt;
 use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
 
@@ -34,11 +35,14 @@ pub const FAILOVER: Scenario = Scenario {
             _ => Fault::Net(NetFault::Cut { a: machine, b: "admin".to_owned(), for_us: us }),
         };
         d.lan().nameservers(1..=2).brokers(2..=2).push(0, at_step(STEP, 1), fault);
+        let kill = ProcessFault::Kill { machine: "broker-1".to_owned(), down_us: 20_000 };
+        d.push(0, at_step(IN_FLIGHT, 1), Fault::Process(kill));
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
 const STEP: &str = "the producer has used all queues";
+const IN_FLIGHT: &str = "a send to a given queue is in flight";
 const SPREAD: &str = "sends are spread evenly over the queues";
 const FAILS_OVER: &str = "a send goes to another broker when one fails";
 const FIXED: &str = "a send to a given queue goes nowhere else and is not repeated in doubt";
@@ -80,20 +84,29 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if failed.len() > 1 {
         return Err(Violation::new(FAILS_OVER, format!("a broker that had just failed was tried again: {failed:?}")));
     }
-    let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: cluster.broker_name(0), queue_id: 0 };
-    let fixed = producer.send_to(Message::new(TOPIC, "b"), &queue).await;
-    let is_right = match &fixed {
-        Ok(sent) => sent.queue == queue && sent.failed_attempts.is_empty(),
-        Err(error) => error.attempts.iter().rev().skip(1).all(|attempt| !attempt.error.outcome_unknown()),
-    };
-    if !is_right {
-        return Err(Violation::new(FIXED, format!("a send to {queue:?} ended with {fixed:?}")));
-    }
+    send_to(&producer, "broker-0").await?;
 
     world.sleep(AWAY).await;
-    until(&world, bounds.registered + UPKEEP, async || match send(&producer).await?.queue.broker_name {
-        name if name == queue.broker_name => Ok(()),
+    until(&world, bounds.registered + UPKEEP, async || match &*send(&producer).await?.queue.broker_name {
+        "broker-0" => Ok(()),
         _ => Err(Violation::new(SPREAD, "broker-0 is back and gets no message")),
     })
-    .await
+    .await?;
+    let step = world.sleep(Duration::from_micros(20)).map(|()| world.step(IN_FLIGHT));
+    join(send_to(&producer, "broker-1"), step).await.0
+}
+
+/// Sends to the first queue of a broker that may fail.
+async fn send_to(producer: &Producer, broker: &str) -> Verdict {
+    let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: broker.to_owned(), queue_id: 0 };
+    let result = producer.send_to(Message::new(TOPIC, "b"), &queue).await;
+    let repeated = match &result {
+        Ok(sent) => &sent.failed_attempts[..],
+        Err(error) => error.attempts.split_last().map_or(&[][..], |(_, before)| before),
+    };
+    let is_elsewhere = result.as_ref().is_ok_and(|sent| sent.queue != queue);
+    if is_elsewhere || repeated.iter().any(|attempt| attempt.error.outcome_unknown()) {
+        return Err(Violation::new(FIXED, format!("a send to {queue:?} ended with {result:?}")));
+    }
+    Ok(())
 }

@@ -54,7 +54,7 @@ pub const ORDERED: Scenario = Scenario {
 /// Messages that fail.
 pub const RETRIES: Scenario = Scenario {
     name: "client_retries",
-    mark: "a message could not be handed back",
+    mark: "a member consumed a message from the retry topic",
     story: "half of all messages fail once or more while members and the broker come and go; all are consumed at last",
     draft: |d| {
         troubles(d);
@@ -206,8 +206,12 @@ async fn storm(world: World, plan: Arc<Plan>, listening: Listening) -> Verdict {
         return Err(Violation::new("producers go on", format!("only {stored} of {COUNT} were stored")));
     }
     let queues_of = |member: &Member| world.noted(member.node, |it| (it.what == "consumed").then(|| it.words.clone()));
-    let first = queues_of(&members[0]);
-    let is_shared = members[1..].iter().flat_map(queues_of).any(|queue| first.contains(&queue));
+    let (first, others) = (queues_of(&members[0]), members[1..].iter().flat_map(queues_of).collect::<Vec<_>>());
+    sometimes!(
+        first.iter().chain(&others).any(|queue| queue.contains("%RETRY%")),
+        "a member consumed a message from the retry topic"
+    );
+    let is_shared = others.iter().any(|queue| first.contains(queue));
     sometimes!(is_shared, "a queue was consumed by several members in turn");
     finish(&cluster, &listening, members).await
 }

@@ -100,12 +100,12 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     use Change::{BrokerCrashes, Join, Leave, MemberDies};
     let cluster = Cluster::start(&world, &plan).await;
     begin_faults(&world, &plan);
-    // Consecutive seeds cover all modes.
+    // Consecutive seeds cover all modes and allocations.
     let mode = [Mode::Concurrent, Mode::Orderly, Mode::Polling, Mode::Scheduled][(plan.seed % 4) as usize];
-    let mut random = world.random("handover");
+    let random = world.random("handover");
     let allocations =
-        [Allocation::Average, Allocation::Average, Allocation::AverageByCircle, Allocation::ConsistentHash];
-    let allocation = random.pick(&allocations).clone();
+        [Allocation::Average, Allocation::AverageByCircle, Allocation::Average, Allocation::ConsistentHash];
+    let allocation = allocations[((plan.seed + plan.seed / 4) % 4) as usize].clone();
     let mut group = Group { cluster, random, mode, allocation, members: Vec::new() };
     for change in [Join, Join, Join, Leave, Join, MemberDies, Join, Leave, BrokerCrashes] {
         group.under_load(change).await?;
@@ -179,13 +179,14 @@ impl Group {
     /// Makes the change, and waits until the queues are shared again.
     async fn carry_out(&mut self, change: Change) -> Result<Repeats, Violation> {
         let world = self.cluster.world.clone();
-        world.sleep(Duration::from_millis(self.random.between(1_200, 2_000))).await;
+        world.sleep(Duration::from_millis(self.random.between(700, 1_400))).await;
         let is_batched = !self.cluster.config.real_time_notify_consumer_change;
         let (mut limit, mut repeats) = (if is_batched { BATCHED + PROMPTLY } else { PROMPTLY }, Repeats::Any);
         match change {
             Change::Join => self.join(),
             Change::Leave => {
                 let leaver = *self.random.pick(&self.running()[1..]);
+                self.next_call_of(leaver).await;
                 world.ask_to_stop(leaver);
                 repeats = Repeats::ExceptOf(leaver);
             }
@@ -204,6 +205,17 @@ impl Group {
         let (members, evenly) = (self.running().len(), !matches!(self.allocation, Allocation::ConsistentHash));
         until(&world, limit, async || are_shared(&self.cluster, members, evenly).await).await?;
         Ok(repeats)
+    }
+
+    /// Waits until a member is in a call, for as long as the load takes to reach each queue.
+    async fn next_call_of(&self, member: NodeId) {
+        let since = self.calls().len();
+        for _ in 0..12 {
+            self.cluster.world.sleep(Duration::from_millis(100)).await;
+            if self.calls()[since..].iter().any(|(by, _)| *by == member) {
+                return;
+            }
+        }
     }
 
     fn join(&mut self) {

@@ -12,14 +12,14 @@ use metaq::proto::remoting::{request, Command};
 use super::client_support::{Listening, Member};
 use super::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT, GROUP, TOPIC};
+use crate::cluster::{Cluster, BROKER_PORT, GROUP, QUEUES, TOPIC};
 use crate::faults::{Fault, NetFault, ProcessFault};
 use crate::plan::Plan;
 use crate::scenarios::groups::bench::{at_step, DISK_SLACK};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
-use crate::world::World;
+use crate::world::{NodeId, World};
 
 /// A lease that is renewed, and one that runs out.
 pub const LEASE: Scenario = Scenario {
@@ -70,16 +70,11 @@ impl Drop for Running {
     }
 }
 
-async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
-    let cluster = Cluster::start(&world, &plan).await;
-    // The client waits a second for a lock, which a slow fsync may take.
-    world.disk(cluster.brokers[0]).make_steady();
-    begin_faults(&world, &plan);
-    send(&cluster, 0, 0).await?;
-    let (node, calls, nameservers) =
-        (world.add_node("member"), Calls::default(), cluster.nameserver_addresses().join(";"));
-    let (listener, seen) = (world.clone(), Arc::clone(&calls));
-    world.spawn(node, async move {
+/// Runs an orderly member whose calls never end.
+fn hang(cluster: &Cluster, node: NodeId, calls: &Calls) {
+    let (listener, seen) = (cluster.world.clone(), Arc::clone(calls));
+    let nameservers = cluster.nameserver_addresses().join(";");
+    cluster.world.spawn(node, async move {
         let client = Client::new(&listener.env(node), &nameservers).expect("the addresses are fine");
         let builder = client.push_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First);
         let hang = move |_| {
@@ -94,9 +89,24 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
         let _consumer = builder.orderly(hang).await.expect("the options are valid");
         pending::<()>().await;
     });
+}
+
+async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
+    let cluster = Cluster::start(&world, &plan).await;
+    // The client waits a second for a lock, which a slow fsync may take.
+    world.disk(cluster.brokers[0]).make_steady();
+    begin_faults(&world, &plan);
+    send(&cluster, 0, QUEUES - 1).await?;
+    let (node, calls) = (world.add_node("member"), Calls::default());
+    hang(&cluster, node, &calls);
+    world.sleep(QUIET / 2).await;
+    if plan.seed % 2 == 0 {
+        // The last queue becomes the newcomer's, who has to wait for the call all the same.
+        hang(&cluster, world.add_node("newcomer"), &calls);
+    }
     let seen = || calls.lock().expect("no holder panics").clone();
 
-    world.sleep(QUIET + Duration::from_millis(world.random("lease").below(10_000))).await;
+    world.sleep(QUIET / 2 + Duration::from_millis(world.random("lease").below(10_000))).await;
     let to_broker = |port: Option<&u64>| port == Some(&u64::from(BROKER_PORT));
     let connects = world.noted(node, |it| (it.what == "net connect" && to_broker(it.numbers.last())).then_some(it.at));
     if connects.len() != 1 || !matches!(seen()[..], [(_, None)]) {
@@ -112,13 +122,14 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
     }
     let margin = Duration::from_millis(500);
     let in_time = cut_at + TRUST - RENEWAL - margin..cut_at + TRUST + margin;
-    if !matches!(seen()[..], [(_, Some(dropped))] if in_time.contains(&dropped)) {
+    if !matches!(seen()[..], [(_, Some(dropped)), ref next @ ..] if next.iter().all(|(began, _)| *began > dropped) && in_time.contains(&dropped))
+    {
         let finding = format!("member was cut off at {cut_at:.1?}; its calls began and ended at {:.1?}", seen());
         return Err(Violation::new(ENDS, finding));
     }
     sometimes!("a call was dropped when its lease ran out");
     let again = || Violation::new("a dropped call comes again, and not as a failure", format!("{:.1?}", seen()));
-    until(&world, UPKEEP, async || matches!(seen()[..], [_, (_, None)]).then_some(()).ok_or_else(again)).await
+    until(&world, UPKEEP * 3, async || matches!(seen()[..], [_, (_, None)]).then_some(()).ok_or_else(again)).await
 }
 
 async fn untold(world: World, plan: Arc<Plan>) -> Verdict {

@@ -9,6 +9,7 @@ pub(crate) mod client_producers;
 mod client_redelivery;
 mod client_routes;
 mod client_seek;
+mod client_stuck;
 pub(crate) mod client_support;
 mod client_upkeep;
 mod client_waiting;
@@ -24,21 +25,23 @@ pub const SUBJECT: Subject = Subject {
         (client_redelivery::REDELIVERY, 3),
         (client_options::OPTIONS, 2),
         (client_failover::FAILOVER, 4),
-        (client_upkeep::LEASE, 1),
+        (client_upkeep::LEASE, 2),
         (client_upkeep::UNTOLD, 1),
-        (client_groups::STORM, 2),
-        (client_groups::ORDERED, 2),
+        (client_stuck::HAND_BACK, 2),
+        (client_stuck::EXPIRED, 1),
+        (client_groups::STORM, 4),
+        (client_groups::ORDERED, 4),
         (client_groups::RETRIES, 2),
         (client_groups::SCHEDULED, 2),
-        (client_groups::POLLING, 2),
-        (client_edges::LOCK_LOST, 2),
+        (client_groups::POLLING, 3),
+        (client_edges::LOCK_LOST, 1),
         (client_edges::STALE_ROUTES, 2),
-        (client_groups::LATE_ANSWERS, 2),
-        (client_routes::GROWS, 2),
-        (client_routes::SILENT, 2),
-        (client_seek::SEEK, 2),
-        (client_waiting::WAITING, 2),
-        (client_groups::SWARM, 2),
+        (client_groups::LATE_ANSWERS, 1),
+        (client_routes::GROWS, 1),
+        (client_routes::SILENT, 1),
+        (client_seek::SEEK, 4),
+        (client_waiting::WAITING, 3),
+        (client_groups::SWARM, 3),
     ],
 };
 
@@ -52,6 +55,8 @@ pub const MARKS: &[&str] = &[
     "a message came back on schedule until it was a dead letter",
     "a new group was killed before its first periodic commit",
     "a send was retried at the other broker",
+    "a member consumed a message from the retry topic",
+    "a group began below the first message of its queue",
     "a call was dropped when its lease ran out",
     "a broker died with commits that it had not saved",
 ];
