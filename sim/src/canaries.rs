@@ -73,7 +73,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::TrustFileLength, "broker_power_cut", &[KEPT, DENSE, SOUND, "consumers get whole messages"]),
     row(Canary::IgnoreSyncError, "failed_sync_power_cut", &[KEPT, EARLY, DENSE, DURABLE_FIRST, VOUCHED]),
     row(Canary::NeverSynced, "broker_async_power_cut", &[SYNCED_IN_TIME]),
-    row(Canary::DeleteYoungFiles, "retention_rules", &[NEEDLESS]),
+    row(Canary::DeleteYoungFiles, "retention_rules", &[NEEDLESS, "retention deletes in time"]),
+    row(Canary::DelayProgressUnsynced, "delayed_messages", &[VOUCHED, ON_TIME]),
+    row(Canary::TimerDoneUnsynced, "timers_async_power_cut", &[VOUCHED]),
+    row(Canary::QueuesNotSynced, "store_long", &[VOUCHED]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
     // The last look that every run gets.
     row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),
