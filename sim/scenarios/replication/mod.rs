@@ -5,6 +5,7 @@ pub(crate) mod copies;
 pub(crate) mod calm;
 mod data_lost;
 pub(crate) mod ending;
+mod fenced_master;
 mod flow_control;
 mod lag;
 mod quorum_rules;
@@ -27,13 +28,14 @@ pub const SUBJECT: Subject = Subject {
     scenarios: &[
         (quorum_rules::RULES, 5),
         (flow_control::FLOW_CONTROL, 2),
+        (fenced_master::FENCED, 3),
         (slave_pulls::PULLS, 4),
         (slave_tables::TABLES, 4),
         (slave_metadata::METADATA, 4),
         (slaves::PROMOTION, 5),
         (bit_rot::ROT, 3),
         (bit_rot::LAST, 1),
-        (lost_masters::SWAPPED, 3),
+        (lost_masters::SWAPPED, 2),
         (slave_reads::READS, 3),
         (slave_topics::AGAIN, 4),
         (slave_topics::PROMOTED, 3),
