@@ -80,11 +80,11 @@ impl StoreProcess {
 
     /// Keeps a [ledger](crate::ledger) of a store whose files have the sizes of `config`.
     pub(crate) fn watched(self, config: BrokerConfig) -> StoreProcess {
-        // It starts an fsync only between batches, not as soon as the last one ends.
+        // This process starts its fsyncs itself, with the plan's next batch. The broker's deadline does not apply to it.
         let config = BrokerConfig {
             store_path_root_dir: self.options.root.display().to_string(),
             flush_disk_type: FlushDiskType::AsyncFlush,
-            flush_interval_commit_log: 2 * UPKEEP.as_millis() as u64,
+            flush_interval_commit_log: u64::MAX,
             ..config
         };
         StoreProcess { env: crate::ledger::watch(&self.world, self.node, &config), ..self }

@@ -1,6 +1,7 @@
 //! Consumer groups at the broker: members, offsets, locks, retries.
 
 pub(crate) mod bench;
+mod bystanders;
 mod clients;
 mod filters;
 mod heartbeats;
@@ -22,6 +23,7 @@ pub const SUBJECT: Subject = Subject {
         (heartbeats::HEARTBEATS, 6),
         (offsets::COMMITS, 6),
         (offsets::TOOLS, 4),
+        (bystanders::SCENARIO, 4),
         (saves::FAILING, 1),
         (saves::AHEAD, 2),
         (leases::LEASES, 6),
@@ -43,6 +45,7 @@ pub const MARKS: &[&str] = &[
     "a member without heartbeats expired while the others stayed",
     "a restart had to keep exactly the last commit",
     "a restart came right after a tool changed offsets",
+    "a group kept its other offsets when a topic was deleted",
     "a lock was refused just before its lease ended",
     "a held pull stayed held behind a message of another tag",
     "a message was handed back for the last time",

@@ -11,13 +11,15 @@ use super::bench::{crashes, CRASH_POINT};
 use crate::checkers::{keys_in_order, offsets_committed, one_lock_holder, Violation};
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES};
+use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Queue};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::library::client_producers::{key_of, produce_in_order};
 use crate::scenarios::library::client_support::{Listening, Member as Participant, Owners};
 use crate::scenarios::library::converge::converge;
-use crate::scenarios::replication::slaves::{bring_back, lose_master, promote_newest};
+use crate::scenarios::replication::script::{at_step, master_is_lost, Script, MASTER};
+use crate::scenarios::replication::slaves::{bring_back, promote_newest, Lost, WORKING};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
@@ -48,10 +50,17 @@ pub const PROMOTED: Scenario = Scenario {
     draft: |d| {
         d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]);
         d.set("brokerRole", "SYNC_MASTER").set("inSyncReplicas", 2);
+        master_is_lost(d, WORKING, 40_000_000);
+        let mut random = d.random("promoted");
+        if random.chance(500) {
+            let kill = ProcessFault::Kill { machine: MASTER.to_owned(), down_us: random.below(2_000_000) };
+            at_step(d, OLD_MASTER_BACK, 1, 0, Fault::Process(kill));
+        }
     },
     play: |world, plan| promoted(world, plan).boxed_local(),
 };
 
+const OLD_MASTER_BACK: &str = "the old master is back";
 /// How long after its last renewal somebody else may have a lock.
 const LEASE: Duration = Duration::from_secs(61);
 /// Longer than a lock can keep others away.
@@ -176,11 +185,12 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     let pace = Duration::from_millis(*random.pick(&[400, 1_600]));
     let sending: Vec<_> =
         (0..2).map(|index| produce_in_order(&world, &cluster, &format!("producer-{index}"), COUNT, pace)).collect();
-    world.sleep(Duration::from_millis(random.between(20_000, 60_000))).await;
-    let master = cluster.brokers[0];
+    world.sleep(Duration::from_secs(20)).await;
+    let (mut script, master) = (Script::begin(&world, &plan), cluster.brokers[0]);
     lock_for_ever(&cluster, "keeps-to-the-old", master);
     // Clients still reach one that its group and the NameServers do not.
-    let trouble = lose_master(&cluster, &mut random);
+    script.step(WORKING, &[(MASTER, master)]).await;
+    let trouble = Lost::of(&world, master);
     world.sleep(Duration::from_millis(random.below(3_000))).await;
     promote_newest(&mut cluster).await?;
     lock_for_ever(&cluster, "goes-to-the-new", cluster.brokers[0]);
@@ -189,12 +199,8 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
     }
     world.sleep(Duration::from_millis(random.between(45_000, 60_000))).await;
     bring_back(&cluster, master, trouble, &mut random).await;
-    if random.chance(500) {
-        sometimes!("a promoted broker dies soon");
-        world.kill(cluster.brokers[0]);
-        world.sleep(Duration::from_millis(random.below(2_000))).await;
-        world.boot(cluster.brokers[0]);
-    }
+    sometimes!(script.step(OLD_MASTER_BACK, &[(MASTER, cluster.brokers[0])]).await, "a promoted broker dies soon");
+    script.over().await;
     for producer in sending {
         producer.await.map_err(|_| Violation::new("clients live", "a producer was killed"))?;
     }

@@ -100,7 +100,7 @@ async fn lease(world: World, plan: Arc<Plan>) -> Verdict {
     let (node, calls) = (world.add_node("member"), Calls::default());
     hang(&cluster, node, &calls);
     world.sleep(QUIET / 2).await;
-    if plan.seed % 2 == 0 {
+    if plan.seed.is_multiple_of(2) {
         // The last queue becomes the newcomer's, who has to wait for the call all the same.
         hang(&cluster, world.add_node("newcomer"), &calls);
     }

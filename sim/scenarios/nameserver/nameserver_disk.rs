@@ -1,5 +1,6 @@
 //! The one thing that a NameServer keeps on its disk, the kv config, and what a bad disk may not cost: routes.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +41,7 @@ const CLIENTS: u64 = 3;
 const OPERATIONS: u64 = 30;
 const PAUSE_US_MAX: u64 = 200_000;
 const KEYS: [&str; 3] = ["a", "b", "c"];
+const KV_FILES: [&str; 2] = ["/data/nameserver/namesrv/kvConfig.json", "/data/nameserver/namesrv/kvConfig.json.bak"];
 /// How long a request may take.
 const LIMIT: Duration = Duration::from_secs(1);
 
@@ -101,6 +103,7 @@ async fn watch_routes(cluster: &Cluster) {
 struct Client {
     world: World,
     node: NodeId,
+    nameserver: NodeId,
     remote: Remote,
     /// The number of its last operation; each client has its own.
     number: u64,
@@ -109,7 +112,7 @@ struct Client {
 impl Client {
     fn new(cluster: &Cluster, node: NodeId, number: u64) -> Client {
         let remote = Remote::new(cluster.world.env(node), &cluster.nameserver_addresses()[0]);
-        Client { world: cluster.world.clone(), node, remote, number }
+        Client { world: cluster.world.clone(), node, nameserver: cluster.nameservers[0], remote, number }
     }
 
     async fn run(mut self) {
@@ -139,7 +142,19 @@ impl Client {
         if is_done {
             self.world.history().add(self.node, Event::Wrote(self.number, true));
         }
+        if is_done && value.is_some() {
+            self.check_durable(key);
+        }
         is_done
+    }
+
+    /// A power cut at this moment would leave the file, or its backup if the next save is under way.
+    fn check_durable(&self, key: &str) {
+        let drive = self.world.disk(self.nameserver);
+        if KV_FILES.iter().all(|path| drive.peek_durable(Path::new(path), 0, 1).is_none()) {
+            let finding = format!("the put of {key} was acknowledged, but a power cut would take {}", KV_FILES[0]);
+            self.world.violated(Violation::new("an acknowledged key is durable", finding));
+        }
     }
 
     /// False if no answer came.

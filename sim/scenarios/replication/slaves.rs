@@ -27,7 +27,6 @@ use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};
-use crate::net::LinkState;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
@@ -187,28 +186,6 @@ impl Lost {
 pub(crate) fn a_while(random: &mut Stream, most_ms: u64) -> Duration {
     let most_ms = *random.pick(&[most_ms, most_ms / 5, most_ms / 10, most_ms / 20]);
     Duration::from_millis(random.between(100, most_ms))
-}
-
-pub(crate) fn lose_master(cluster: &Cluster, random: &mut Stream) -> Lost {
-    let (world, master) = (&cluster.world, cluster.brokers[0]);
-    match random.below(5) {
-        0 => world.kill(master),
-        1 => world.power_cut(master),
-        2 | 3 => {
-            world.pause(master);
-            return Lost::Hangs;
-        }
-        _ => {
-            for node in cluster.members().into_iter().chain(cluster.nameservers.iter().copied()) {
-                if node != master {
-                    world.shut_link(master, node, LinkState::Cut, "master cut off");
-                    world.shut_link(node, master, LinkState::Cut, "master cut off");
-                }
-            }
-            return Lost::CutOff;
-        }
-    }
-    Lost::Dead
 }
 
 /// Promotes the slave whose log is newest, as `metaq broker promote` does.

@@ -45,7 +45,7 @@ pub const SUBJECT: Subject = Subject {
         (disks::SLOW, 1),
         (disks::FAILED_SYNC, 4),
         (disks::FULL, 1),
-        (retention::RULES, 3),
+        (retention::RULES, 4),
         (small_disk::TOO_SMALL, 2),
         (small_disk::LONG_LEVEL, 1),
         (deduplication::WINDOW, 3),

@@ -125,8 +125,11 @@ impl Story {
         self.is_refusing = Some(false);
         // Some queues get nothing for long, and lose all their messages.
         let queues = random.between(1, u64::from(QUEUES));
+        // In some rounds reserved messages lie in several segments and queues.
+        let reserved = *random.pick(&[0, 30, 300]);
         for _ in 0..random.between(12, 20) {
-            let (topic, queue) = (if random.chance(30) { RESERVED } else { TOPIC }, random.below(queues) as i32);
+            let (topic, queues) = if random.chance(reserved) { (RESERVED, QUEUES.into()) } else { (TOPIC, queues) };
+            let queue = random.below(queues) as i32;
             self.send(Request { topic, queue, bytes: 3_500, ..Request::new(&self.world) }).await?;
             if random.chance(150) {
                 self.set_clock(random, 0, false);

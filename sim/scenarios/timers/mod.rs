@@ -1,6 +1,7 @@
 //! Delayed and timed messages.
 
 mod clock_jumps;
+mod partly_moved;
 mod rules;
 mod timed;
 
@@ -20,6 +21,7 @@ pub const SUBJECT: Subject = Subject {
         (timed::UNREADABLE, 1),
         (timed::RETENTION, 2),
         (timed::LEVELS_RETENTION, 2),
+        (partly_moved::SCENARIO, 2),
         (timed::QUEUES_REMOVED, 1),
     ],
 };
@@ -30,4 +32,5 @@ pub const MARKS: &[&str] = &[
     "a crash took a delivery that was not synced",
     "a send at a limit was accepted and one beyond it was refused",
     "a message came after it was rolled",
+    "a delay level was split between the timer and itself",
 ];
