@@ -26,7 +26,7 @@ pub const REQUESTS: Scenario = Scenario {
         "clients ask and a group replies while brokers and repliers die; each gets its own reply or an error in time",
     draft: |d| {
         d.nameservers(1..=1).brokers(1..=2).flush(&[SyncFlush, AsyncFlush]);
-        d.faults(0..=3, &["kill", "kill", "crash_loop"]);
+        d.draw("storeReplyMessageEnable", &[true, false]).faults(0..=3, &["kill", "kill", "crash_loop"]);
         d.fault(1..=2, "replier", |d| {
             Fault::Process(ProcessFault::Kill { machine: "replier".to_owned(), down_us: d.random.below(3_000_000) })
         });

@@ -13,6 +13,10 @@ pub const CALM: Scenario =
     Scenario::new("calm", "no fault: every send is acknowledged, every message is delivered once", |d| {
         d.nameservers(1..=2).brokers(1..=3).flush(&[SyncFlush, AsyncFlush]);
         d.consumer(GROUP, 0).producers(1..=2, 50..=150, &[20]);
+        // Limits that a healthy cluster stays within.
+        d.draw("serverChannelMaxIdleTimeSeconds", &[120, 45, 0]).draw("sessionsMax", &[50_000, 200]);
+        d.draw("subscriptionExpiredTimeout", &[600_000, 1_000]);
+        d.draw("inFlightRequestBytesPerBroker", &[128 << 20, 1 << 20]);
         d.expect(Expect::NoFailures).expect(Expect::NoDuplicates);
     })
     .reaches("a waiting pull was woken");

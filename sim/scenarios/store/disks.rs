@@ -16,6 +16,9 @@ pub const SLOW: Scenario = Scenario::new(
         d.fault(1..=3, "stalls", |d| {
             Fault::Disk(DiskFault::Stall { machine: d.broker(), for_us: d.random.between(100_000, 12_000_000) })
         });
+        d.aimed_fault(1..=1, "long stall", &[Moment::Acknowledged], |d| {
+            Fault::Disk(DiskFault::Stall { machine: d.broker(), for_us: d.random.between(3_000_000, 6_000_000) })
+        });
         d.faults(0..=3, &["power_cut", "kill"]);
     },
 )

@@ -56,10 +56,11 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let broker = cluster.brokers[0];
     let mut clock = Jumps::default();
     let end = world.now() + Duration::from_micros(plan.workload_us());
-    while world.now() < end {
+    // The second round is always a restart, between two jumps.
+    for round in (0..).take_while(|round| *round < 3 || world.now() < end) {
         world.sleep(Duration::from_millis(random.between(200, 6_000))).await;
-        match random.below(4) {
-            0 => {
+        match (round, random.below(4)) {
+            (1, _) | (3.., 0) => {
                 world.kill(broker);
                 world.sleep(Duration::from_millis(random.below(2_000))).await;
                 world.boot(broker);

@@ -12,7 +12,7 @@ use metaq::proto::remoting::{request, Command};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults::{self, DiskFault, Fault};
+use crate::faults::{self, Calls, DiskFault, Fault};
 use crate::inspect::only_in_read_queues;
 use crate::judge::judge;
 use crate::plan::{Expect, Plan};
@@ -82,7 +82,12 @@ pub const UNREADABLE: Scenario = Scenario::new(
     |d| {
         d.set("accessMessageInMemoryMaxRatio", 0).set("recallMessageEnable", true);
         d.consumer(GROUP, 0).producers(1..=2, 80..=120, &[200]).delayed(300).timed(600, 500..=5_000).recalled(300);
-        d.faults(8..=14, &["read_errors"]);
+        d.fault(4..=8, "unreadable", |d| {
+            let count = d.random.between(2, 30) as u32;
+            Fault::Disk(DiskFault::ReadErrors(Calls { machine: d.broker(), count, for_us: 1_500_000 }))
+        });
+        let (mut random, sending_us) = (d.random("while messages are due"), d.plan().workload_us());
+        d.each_fault(|fault| fault.at_us = random.between(1_000_000, sending_us + 5_000_000));
     },
 )
 .reaches("a due message could not be delivered at once");

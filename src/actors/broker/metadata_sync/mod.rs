@@ -21,6 +21,7 @@ use crate::actors::net::OwnedConnection;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
 use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
 use crate::broker::offsets::Teller;
+use crate::broker::Effect;
 use crate::env::Canary;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
@@ -288,6 +289,8 @@ impl State {
             for group in deleted.iter().filter(|_| offsets.is_some()) {
                 shared.offsets().remove_group(group);
             }
+            // At once: after a crash the saved groups would not show that these offsets are a deleted group's.
+            effects.extend((!deleted.is_empty()).then_some(Effect::PersistOffsets));
         }
         if let Some(offsets) = offsets {
             shared.offsets().follow(offsets, teller, shared.now(), &mut effects);
