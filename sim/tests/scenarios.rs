@@ -1,19 +1,20 @@
-//! Each scenario as a test of its own name.
+//! Each scenario, and each plan that is kept in `plans/`, as a test of its own name.
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{ensure, Context};
 use libtest_mimic::{Arguments, Failed, Trial};
 use metaq::env::Canary;
+use sim::files;
 use sim::report::failure;
 use sim::scenarios::{self, Scenario, SUBJECTS};
-use sim::sweep::child;
+use sim::sweep::{child, child_of_plan};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: u64 = 40;
@@ -55,7 +56,34 @@ fn trials() -> anyhow::Result<Vec<Trial>> {
         };
         Trial::test(scenario.name, test).with_kind(label)
     };
-    Ok(SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect())
+    let mut trials: Vec<Trial> = SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect();
+    // A plan has its own seed and planted bugs.
+    if chosen.is_none() && canary.is_none() {
+        let plans = files::kept_plans()?;
+        ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
+        trials.extend(plans.into_iter().map(kept_plan));
+    }
+    Ok(trials)
+}
+
+/// A plan that once failed. With a planted bug it must go on failing by the checker that it names; otherwise it must pass.
+fn kept_plan(path: PathBuf) -> Trial {
+    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let which = format!("sim/plans/{name}.json");
+    let test = move || {
+        let plan = files::read_plan(&path).map_err(|error| format!("{error:#}"))?;
+        let run = child_of_plan(binary(), &plan, None);
+        match (run.checker(), plan.violates.as_deref()) {
+            (found, expected) if found == expected => Ok(()),
+            (None, Some(expected)) => Err(format!("{which} passes, but must fail by \"{expected}\"").into()),
+            _ => Err(failure(&plan, &run.report, &which).into()),
+        }
+    };
+    Trial::test(name, test).with_kind("kept plan")
+}
+
+fn binary() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_sim"))
 }
 
 fn variable<T>(name: &str, parse: impl Fn(&str) -> anyhow::Result<T>) -> anyhow::Result<Option<T>> {
@@ -77,7 +105,7 @@ fn seeds(text: &str) -> anyhow::Result<Range<u64>> {
 fn run(scenario: &Scenario, seeds: Range<u64>, canaries: &BTreeSet<Canary>) -> Result<u64, Failed> {
     let mut reached = 0;
     for seed in seeds {
-        let run = child(Path::new(env!("CARGO_BIN_EXE_sim")), scenario.name, seed, canaries);
+        let run = child(binary(), scenario.name, seed, canaries);
         if !run.passed {
             let mut plan = scenario.plan(seed);
             plan.canaries.clone_from(canaries);

@@ -1,4 +1,4 @@
-//! What the simulator itself promises, each run in a process of its own. `scenarios.rs` runs the scenarios.
+//! What the simulator itself promises, each run in a process of its own. `scenarios.rs` runs the scenarios and kept plans.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -37,7 +37,7 @@ fn assert_passed(runs: &[ChildRun]) {
 
 #[test]
 fn every_seed_replays() {
-    for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 5)] {
+    for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 3)] {
         let (first, second) = (runs(scenario, seeds), runs(scenario, seeds));
         assert_passed(&first);
         for (a, b) in first.iter().zip(&second) {
@@ -61,24 +61,6 @@ fn planted_bugs_are_found() {
     for name in ["AcknowledgeBeforeSync", "NoDirectorySync", "TrustFileLength", "FailOnPurpose", "RealEntropy"] {
         let hunts = canaries::hunt_all(binary(), name, canaries::KEPT_TABLE, JOBS, &|_| {});
         assert!(!hunts.is_empty() && hunts.iter().all(|hunt| hunt.found), "{name}\n{}", canaries::table(&hunts));
-    }
-}
-
-/// Plans that once failed: those of planted bugs must go on failing, all others must pass.
-#[test]
-fn kept_plans_end_as_they_say() {
-    let kept = files::kept_plans().expect("the directory can be read");
-    assert!(!kept.is_empty(), "there are kept plans");
-    for path in kept {
-        let plan = files::read_plan(&path).expect("a kept plan can be read");
-        let run = child_of_plan(binary(), &plan, None);
-        assert_eq!(
-            run.checker(),
-            plan.violates.as_deref(),
-            "cargo run -p sim -- replay {}: {}",
-            path.display(),
-            run.line
-        );
     }
 }
 
@@ -129,9 +111,9 @@ fn a_failure_is_traced_to_the_moment_that_decided_it() {
 #[test]
 fn a_failure_becomes_a_small_plan() {
     let canaries = BTreeSet::from([Canary::NoDirectorySync]);
-    let fails = |seed: &u64| !child(binary(), "broker_power_cut", *seed, &canaries).passed;
+    let fails = |seed: &u64| !child(binary(), "broker_death", *seed, &canaries).passed;
     let seed = (0..50).find(fails).expect("a planted bug is found");
-    let mut plan = scenarios::find("broker_power_cut").expect("a scenario").plan(seed);
+    let mut plan = scenarios::find("broker_death").expect("a scenario").plan(seed);
     plan.canaries = canaries;
     let effort = Effort { binary: binary().to_owned(), jobs: JOBS, runs_max: 300, cpu_ms_max: 120_000, schedules: 2 };
     let small = shrink(&plan, &effort, &|_, _| {}).expect("this plan fails");

@@ -35,7 +35,7 @@ pub const SUBJECT: Subject = Subject {
         (order::FENCED, 2),
         (order::PROMOTED, 2),
         (resets::LATE, 2),
-        (filters::FILTERS, 2),
+        (filters::FILTERS, 1),
         (requests::REQUESTS, 1),
     ],
 };

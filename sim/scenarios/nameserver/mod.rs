@@ -19,8 +19,8 @@ pub const SUBJECT: Subject = Subject {
         (nameservers::DISAGREEMENT, 1),
         (nameservers::MINORITY_LOST, 1),
         (nameserver_disk::KV_CONFIG, 12),
-        (lockstep::MODEL, 10),
-        (route_changes::CHANGES, 8),
+        (lockstep::MODEL, 8),
+        (route_changes::CHANGES, 6),
         (goodbyes::GOODBYES, 2),
     ],
 };

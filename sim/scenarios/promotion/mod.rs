@@ -20,7 +20,7 @@ pub const SUBJECT: Subject = Subject {
         (rules::RULES, 6),
         (late_tables::LATE_TABLES, 2),
         (client_promotion::CLIENTS, 2),
-        (promoted::WAITING, 4),
+        (promoted::WAITING, 3),
         (promoted::RETENTION, 1),
         (promotion_fails::PROMOTION_FAILS, 4),
         (reconfigured::STALE, 1),

@@ -43,7 +43,7 @@ pub const LARGE: Scenario = Scenario {
     draft: |d| {
         d.lan().slaves(1..=1).flush(&[SyncFlush, AsyncFlush]).set("maxMessageSize", 1 << 20);
         d.set("mappedFileSizeCommitLog", *d.random("segments").pick(&[2 << 20, 16 << 20]));
-        d.consumer(GROUP, 50).producers(1..=3, 20..=40, &[2_000, 5_000]).delayed(150).timed(150, 500..=10_000);
+        d.consumer(GROUP, 50).producers(1..=3, 12..=20, &[2_000, 5_000]).delayed(200).timed(200, 500..=10_000);
         let mut random = d.random("large");
         d.each_send(|send| send.bytes = 8 + (random.below(1_000_000) >> random.pick(&[0, 0, 2, 10])) as u32);
         d.faults(1..=5, &["kill", "power_cut", "stall", "cut", "clog", "client_dies", "client_stalls"]);

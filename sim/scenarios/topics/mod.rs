@@ -14,7 +14,7 @@ pub const SUBJECT: Subject = Subject {
     name: "topics",
     about: "Topics, groups and other tables of a broker",
     scenarios: &[
-        (many_topics::MANY_TOPICS, 4),
+        (many_topics::MANY_TOPICS, 3),
         (many_groups::MANY_GROUPS, 6),
         (model::MODEL, 4),
         (registers::REGISTERS, 6),

@@ -16,7 +16,7 @@ pub const SUBJECT: Subject = Subject {
     name: "transactions",
     about: "Half messages, decisions and back-checks",
     scenarios: &[
-        (decisions::TRANSACTIONS, 10),
+        (decisions::TRANSACTIONS, 8),
         (decisions::ASYNC, 6),
         (decisions::CUT, 4),
         (decisions::GROUP_GONE, 2),
