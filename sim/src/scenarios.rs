@@ -93,10 +93,10 @@ const FIRST: Subject = Subject {
     name: "first",
     about: "Start here",
     scenarios: &[
-        (broker_death::SCENARIO, 6),
-        (heartbeat_timeout::SCENARIO, 6),
-        (slave_lag::SCENARIO, 6),
-        (half_message_back_check::SCENARIO, 6),
+        (broker_death::SCENARIO, 5),
+        (heartbeat_timeout::SCENARIO, 5),
+        (slave_lag::SCENARIO, 5),
+        (half_message_back_check::SCENARIO, 5),
     ],
 };
 

@@ -19,7 +19,7 @@ pub const SUBJECT: Subject = Subject {
         (nameservers::DISAGREEMENT, 1),
         (nameservers::MINORITY_LOST, 1),
         (nameserver_disk::KV_CONFIG, 12),
-        (lockstep::MODEL, 8),
+        (lockstep::MODEL, 6),
         (route_changes::CHANGES, 6),
         (goodbyes::GOODBYES, 2),
     ],

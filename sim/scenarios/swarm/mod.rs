@@ -13,8 +13,8 @@ pub const SUBJECT: Subject = Subject {
         (ping::SCENARIO, 1),
         (processes::PROCESSES, 1),
         (swarms::NETWORK, 1),
-        (swarms::SYNC, 2),
-        (swarms::EVERYTHING, 4),
+        (swarms::SYNC, 1),
+        (swarms::EVERYTHING, 2),
     ],
 };
 

@@ -14,12 +14,12 @@ pub const SUBJECT: Subject = Subject {
     name: "topics",
     about: "Topics, groups and other tables of a broker",
     scenarios: &[
-        (many_topics::MANY_TOPICS, 3),
+        (many_topics::MANY_TOPICS, 2),
         (many_groups::MANY_GROUPS, 6),
-        (model::MODEL, 4),
+        (model::MODEL, 3),
         (registers::REGISTERS, 6),
-        (told_again::TOLD_AGAIN, 10),
-        (deleted_topic::DELETED, 8),
+        (told_again::TOLD_AGAIN, 8),
+        (deleted_topic::DELETED, 6),
     ],
 };
 

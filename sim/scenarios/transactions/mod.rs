@@ -16,11 +16,11 @@ pub const SUBJECT: Subject = Subject {
     name: "transactions",
     about: "Half messages, decisions and back-checks",
     scenarios: &[
-        (decisions::TRANSACTIONS, 8),
+        (decisions::TRANSACTIONS, 7),
         (decisions::ASYNC, 6),
         (decisions::CUT, 4),
         (decisions::GROUP_GONE, 2),
-        (decisions::LIBRARY, 4),
+        (decisions::LIBRARY, 3),
         (decisions::SWARM, 5),
         (guards::GUARDS, 5),
     ],

@@ -288,6 +288,10 @@ impl Drive {
         let mine = std::mem::replace(&mut self.lock().tree, Tree::new());
         let theirs = std::mem::replace(&mut other.lock().tree, mine);
         self.lock().tree = theirs;
+        for drive in [self, other] {
+            let mut state = drive.lock();
+            state.tree.has_lied |= state.faults.lies;
+        }
     }
 
     /// Ends every fault of this disk. What it destroyed stays destroyed.

@@ -238,7 +238,9 @@ impl Actor for Registrar {
                     state.registered(&myself, index, change, accepted);
                 }
                 // It left the list while this registration was under way.
-                None => state.leave(outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection))),
+                None => {
+                    state.leave(&myself, outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection)))
+                }
             },
             RegistrarMessage::Unregister { reply } => {
                 state.unregister().await;
@@ -251,7 +253,7 @@ impl Actor for Registrar {
 
 impl State {
     fn register_all(&mut self, myself: &ActorRef<RegistrarMessage>) {
-        self.update_list();
+        self.update_list(myself);
         for index in self.nameservers.keys().copied().collect::<Vec<_>>() {
             self.register(myself, index);
         }
@@ -259,7 +261,7 @@ impl State {
     }
 
     /// Makes the list that of the settings. As in RocketMQ, an empty `namesrvAddr` takes the broker out of no routes.
-    fn update_list(&mut self) {
+    fn update_list(&mut self, myself: &ActorRef<RegistrarMessage>) {
         let settings = self.shared.settings();
         if settings.config.name_servers().next().is_none() {
             return;
@@ -269,7 +271,7 @@ impl State {
         for index in gone {
             let Some(nameserver) = self.nameservers.remove(&index) else { continue };
             tracing::info!(nameserver = nameserver.address, "unregistering: namesrvAddr no longer lists it");
-            self.leave(nameserver.accepted.map(|accepted| accepted.connection));
+            self.leave(myself, nameserver.accepted.map(|accepted| accepted.connection));
         }
         for address in settings.config.name_servers() {
             if self.nameservers.values().all(|nameserver| nameserver.address != address) {
@@ -281,11 +283,14 @@ impl State {
     }
 
     /// Unregisters over a connection and closes it. Nobody waits for that.
-    fn leave(&self, connection: Option<ConnectionHandle>) {
+    fn leave(&self, myself: &ActorRef<RegistrarMessage>, connection: Option<ConnectionHandle>) {
         let Some(connection) = connection.map(OwnedConnection) else { return };
         let (clock, goodbye) = (Arc::clone(&self.shared.env.clock), self.goodbye());
+        let myself = myself.clone();
         ractor::concurrency::spawn(async move {
             let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
+            // The NameServer may be on the list again, and this may have removed its new registration.
+            let _ = myself.cast(RegistrarMessage::Tick);
         });
     }
 

@@ -41,6 +41,9 @@ pub const HEARD_WITHIN_MS: u64 = 10_000;
 /// How long somebody may trust a lock that was granted elsewhere, by a master that is cut off.
 const UNKNOWN_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + HEARD_WITHIN_MS as i64;
 
+/// No connection is newer: their ids grow.
+const NEWEST: ConnectionId = ConnectionId(u64::MAX);
+
 /// The locks of all groups. `now` is monotonic time.
 #[derive(Debug)]
 pub struct QueueLocks {
@@ -61,6 +64,8 @@ struct Lock {
     client: Arc<str>,
     /// Over which it was granted last; none in this life of the broker.
     connection: Option<ConnectionId>,
+    /// The newest connection over which this client was granted it.
+    newest: Option<ConnectionId>,
     /// Last granted at.
     granted: Millis,
     lease_ms: i64,
@@ -71,6 +76,13 @@ struct Lock {
 impl Lock {
     fn is_live(&self, now: Millis) -> bool {
         now.since(self.granted) <= self.lease_ms as u64
+    }
+
+    /// Its client gives it back over `connection`; true if that ends it. A request can be stuck in an old connection until
+    /// the client has locked again over a new one and trusts that lock. Then the lock lasts as long as that trust.
+    fn give_back(&mut self, connection: ConnectionId) -> bool {
+        self.lease_ms = self.lease_ms.min(LEASE_WITHOUT_CONNECTION_MS);
+        self.newest <= Some(connection)
     }
 }
 
@@ -133,7 +145,14 @@ impl QueueLocks {
         let next = self.changes + 1;
         for queue in queues {
             let connection = Some(connection);
-            let mut lock = Lock { client: client.clone(), connection, granted: now, lease_ms: LEASE_MS, change: next };
+            let mut lock = Lock {
+                client: client.clone(),
+                connection,
+                newest: connection,
+                granted: now,
+                lease_ms: LEASE_MS,
+                change: next,
+            };
             match locks.get_mut(&queue) {
                 Some(other) if other.client != client && self.canaries.has(Canary::LockForEver) => continue,
                 Some(other)
@@ -149,6 +168,7 @@ impl QueueLocks {
                     // One that ran out may have left the file already.
                     if other.client == client && other.is_live(now) {
                         lock.change = other.change;
+                        lock.newest = lock.newest.max(other.newest);
                     }
                     held.change = held.change.max(lock.change);
                     *other = lock;
@@ -173,10 +193,18 @@ impl QueueLocks {
 
     /// Gives back those of `queues` that `client` holds.
     pub fn unlock_batch(&mut self, group: &str, client: &str, queues: &[QueueKey]) {
+        self.unlock_over(NEWEST, group, client, queues);
+    }
+
+    /// The same for a request that came over `connection`.
+    pub(crate) fn unlock_over(&mut self, connection: ConnectionId, group: &str, client: &str, queues: &[QueueKey]) {
         let Some(locks) = self.groups.get_mut(group) else { return };
         for queue in queues {
             let anybody = self.canaries.has(Canary::AnybodyUnlocks);
-            if locks.get(queue).is_some_and(|lock| &*lock.client == client || anybody) {
+            if locks
+                .get_mut(queue)
+                .is_some_and(|lock| (&*lock.client == client || anybody) && lock.give_back(connection))
+            {
                 locks.remove(queue);
                 self.count -= 1;
                 self.changes += 1;
@@ -189,7 +217,12 @@ impl QueueLocks {
 
     /// A client left the group in an orderly way: it has stopped working, its locks are free.
     pub fn on_unregistered(&mut self, group: &str, client: &str) {
-        self.retain(Some(group), |lock| &*lock.client != client);
+        self.on_unregistered_over(NEWEST, group, client);
+    }
+
+    /// The same for a request that came over `connection`.
+    pub(crate) fn on_unregistered_over(&mut self, connection: ConnectionId, group: &str, client: &str) {
+        self.retain(Some(group), |lock| &*lock.client != client || !lock.give_back(connection));
     }
 
     /// A connection ended without a word: the locks granted over it end as soon as the client itself distrusts them.
@@ -251,7 +284,7 @@ impl QueueLocks {
         self.unknown_until.is_some_and(|until| now <= until)
     }
 
-    fn retain(&mut self, only: Option<&str>, keep: impl Fn(&Lock) -> bool) {
+    fn retain(&mut self, only: Option<&str>, keep: impl Fn(&mut Lock) -> bool) {
         let before = self.count;
         self.groups.retain(|group, locks| {
             if only.is_none_or(|only| only == &**group) {

@@ -47,6 +47,7 @@ impl QueueLocks {
                 let lock = || Lock {
                     client: Arc::clone(&client),
                     connection: None,
+                    newest: None,
                     granted: now,
                     lease_ms: LEASE_WITHOUT_CONNECTION_MS,
                     change: 0,

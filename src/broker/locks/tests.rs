@@ -40,6 +40,25 @@ fn a_queue_has_one_holder() {
 }
 
 #[test]
+fn a_late_request_over_an_older_connection_does_not_end_a_lock_that_is_trusted() {
+    let give_back: [fn(&mut QueueLocks, ConnectionId); 2] = [
+        |locks, connection| locks.unlock_over(connection, "g", "a", &[queue(0)]),
+        |locks, connection| locks.on_unregistered_over(connection, "g", "a"),
+    ];
+    for give_back in give_back {
+        let mut locks = QueueLocks::new(100);
+        let is_held = |locks: &QueueLocks, at| locks.holder("g", &queue(0), Millis(at)).is_some();
+        lock(&mut locks, "g", "a", B, &[queue(0)], 0);
+        // A renewal was stuck in the older connection too.
+        lock(&mut locks, "g", "a", A, &[queue(0)], 0);
+        give_back(&mut locks, A);
+        assert!(is_held(&locks, LEASE_WITHOUT_CONNECTION_MS) && !is_held(&locks, LEASE_WITHOUT_CONNECTION_MS + 1));
+        give_back(&mut locks, B);
+        assert!(!is_held(&locks, 1));
+    }
+}
+
+#[test]
 fn an_unrenewed_lock_is_free_after_60_seconds() {
     let mut locks = QueueLocks::new(100);
     lock(&mut locks, "g", "a", A, &[queue(0)], 0);

@@ -62,7 +62,7 @@ pub async fn unregister(call: &Call) -> Result<Response, Refused> {
     let mut effects = Vec::new();
     let left = call.shared.clients().unregister(call.connection.id(), &producer, &consumer, &mut effects);
     if let Some(client) = left {
-        call.shared.locks().on_unregistered(&consumer, &client);
+        call.shared.locks().on_unregistered_over(call.connection.id(), &consumer, &client);
     }
     call.shared.carry_out_now(effects).await?;
     Ok(Response::success())
@@ -120,7 +120,7 @@ pub async fn lock_batch(call: &Call) -> Result<Response, Refused> {
 /// 42
 pub fn unlock_batch(call: &Call) -> Result<Response, Refused> {
     let body: LockBatchRequestBody = from_slice(&call.command.body)?;
-    call.shared.locks().unlock_batch(&body.consumer_group, &body.client_id, &queue_keys(&body));
+    call.shared.locks().unlock_over(call.connection.id(), &body.consumer_group, &body.client_id, &queue_keys(&body));
     Ok(Response::success())
 }
 
