@@ -102,10 +102,10 @@ pub fn encode(block: &Block) -> Result<Vec<u8>, SnapshotError> {
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file does not begin with a block.
-    #[error("it is no history: {0}")]
+    #[error("not a history file: {0}")]
     First(#[from] SnapshotError),
     /// A later block is another recorder's.
-    #[error("it holds histories of two recorders")]
+    #[error("the file mixes the histories of two recorders")]
     Mixed,
 }
 

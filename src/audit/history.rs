@@ -192,17 +192,17 @@ impl fmt::Display for Event {
             Event::Consumed(group, message, (queue, at)) => {
                 write!(f, "consumed       {message} at {at} of {queue} by {group}")
             }
-            Event::HandingBack(group, message) => write!(f, "handing back   {message} by {group}"),
-            Event::HandedBack(group, message) => write!(f, "handed back    {message} by {group}"),
+            Event::HandingBack(group, message) => write!(f, "sending back   {message} by {group}"),
+            Event::HandedBack(group, message) => write!(f, "sent back      {message} by {group}"),
             Event::Found(message, (queue, at)) => write!(f, "found          {message} at {at} of {queue}"),
-            Event::Tried(group, message, times) => write!(f, "tried          {message} {times} times by {group}"),
+            Event::Tried(group, message, times) => write!(f, "retried        {message} {times} times by {group}"),
             Event::GivenUp(group, message) => write!(f, "given up       {message} by {group}"),
             Event::DeadLetter(group, message) => write!(f, "dead letter    {message} of {group}"),
-            Event::Began(group, (queue, at)) => write!(f, "begins         {group} at {at} of {queue}"),
+            Event::Began(group, (queue, at)) => write!(f, "starts         {group} at {at} of {queue}"),
             Event::Committing(group, (queue, at)) => write!(f, "committing     {group} at {at} of {queue}"),
             Event::Committed(group, (queue, at)) => write!(f, "committed      {group} at {at} of {queue}"),
-            Event::Offset(group, queue, at) => write!(f, "told           {group} is at {at:?} of {queue}"),
-            Event::Damaged(group, queue, what) => write!(f, "damaged        {what}, in {queue}, to {group}"),
+            Event::Offset(group, queue, at) => write!(f, "offset read    {group} is at {at:?} of {queue}"),
+            Event::Damaged(group, queue, what) => write!(f, "corrupt        {what}, in {queue}, to {group}"),
             Event::Up(broker) => write!(f, "up             {broker}"),
             Event::Down(broker) => write!(f, "down           {broker}"),
             Event::Healed => write!(f, "healed"),

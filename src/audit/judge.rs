@@ -50,7 +50,7 @@ pub struct Judged {
 
 const NOT_READ: &str = "no topic was read to its end";
 const LOSSES: &str = "acknowledged messages may be lost";
-const COPIES: &str = "a message that comes again lies in two places";
+const COPIES: &str = "a delayed or retried message is stored twice by design";
 
 /// Asks every checker whose promise holds.
 pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
@@ -67,13 +67,13 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     let unread = merged.read.is_empty().then_some(NOT_READ);
     let loses = terms.may_lose.then_some(LOSSES);
     let again = case.comes_again.then_some(COPIES);
-    let tries = case.tries_again.then_some("producers try again, so a message may be stored twice");
-    let early = terms.unfinished.then_some("groups may not have come to the end");
+    let tries = case.tries_again.then_some("producers retry, so a message may be stored twice");
+    let early = terms.unfinished.then_some("groups may not have caught up");
     let has = |is: fn(&Event) -> bool| events.iter().any(is);
-    let kept = (!has(|event| matches!(event, Event::HandedBack(..)))).then_some("nothing was handed back");
-    let prompt = (!has(|event| matches!(event, Event::Scheduled(..)))).then_some("nothing was delayed");
+    let kept = (!has(|event| matches!(event, Event::HandedBack(..)))).then_some("no message was sent back");
+    let prompt = (!has(|event| matches!(event, Event::Scheduled(..)))).then_some("no message was delayed");
     let watched = case.is_watched();
-    let moved = merged.consumers.iter().any(|one| one.moved).then_some("a group was told to go on elsewhere");
+    let moved = merged.consumers.iter().any(|one| one.moved).then_some("a group's offset was moved");
 
     ask("consumers get whole messages that somebody sent", &[], &|| messages_intact(events));
     ask("acknowledged messages are kept, refused ones are not stored", &[unread, loses], &|| acknowledged_kept(read));
@@ -88,7 +88,7 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
         merged.of_each().iter().try_for_each(|events| stored_in_order(&untimed(events)))
     });
     let groups = case.groups();
-    let whole = groups.is_empty().then_some("no group wants all messages");
+    let whole = groups.is_empty().then_some("every group has a filter, or there is no group");
     ask("consumers get everything", &[unread, whole, early], &|| {
         groups.iter().try_for_each(|group| all_delivered(&case.due_to(group), &[group]))
     });
@@ -97,7 +97,7 @@ pub fn judge(merged: &Merged, terms: Terms) -> Vec<Judged> {
     ask("consumers skip nothing", &[none, loses], &|| nothing_skipped(&case.reading(&in_order)));
     ask("what was handed back comes again", &[unread, early, kept], &|| handed_back_again(&case.not_given_up()));
     ask("delayed messages are kept and not early", &[unread, loses, prompt], &|| delayed_on_time(&case.timed));
-    let shared = case.shares_queues().then_some("members may take a queue over at an older offset");
+    let shared = case.shares_queues().then_some("a rebalance may resume a queue at an older offset");
     ask("offsets are what was committed", &[watched, moved, shared], &|| {
         offsets_committed(&case.commits(), SAVED_WITHIN)
     });
@@ -273,7 +273,7 @@ impl<'a> Case<'a> {
     /// Whether somebody told when brokers came and went: what they may forget depends on it.
     fn is_watched(&self) -> Option<&'static str> {
         let watched = self.events.iter().any(|event| matches!(event, Event::Up(_)));
-        (!watched).then_some("nobody watched the brokers come and go")
+        (!watched).then_some("broker starts and stops were not recorded")
     }
 }
 

@@ -178,7 +178,7 @@ impl fmt::Display for Report {
         match self {
             Report::LateCommit { group, queue, client, wanted, kept } => write!(
                 out,
-                "ignored a late commit of {wanted} by {client} in group {group}: {} queue {} stays at {kept}",
+                "ignored a stale commit of offset {wanted} by {client} in group {group}: {} queue {} stays at {kept}",
                 queue.topic, queue.queue_id
             ),
             Report::SubscriptionConflict(conflict) => write!(out, "{conflict}"),
@@ -186,37 +186,41 @@ impl fmt::Display for Report {
                 write!(out, "no heartbeat from {client} for {idle_ms} ms, closed its connection")
             }
             Report::DelayProgressCorrected { level, saved, corrected } => {
-                write!(out, "progress of delay level {level} was {}, its queue says {}", saved.0, corrected.0)
+                write!(
+                    out,
+                    "saved offset {} of delay level {level} is outside its queue, corrected to {}",
+                    saved.0, corrected.0
+                )
             }
             Report::DelayedLost { level, from, to, why } => {
-                write!(out, "delay level {level}: entries {} to {} are gone: {why}", from.0, to.0.saturating_sub(1))
+                write!(out, "delay level {level}: messages {} to {} are lost: {why}", from.0, to.0.saturating_sub(1))
             }
             Report::TimedLost { number, why } => write!(out, "timer: message {} is lost: {why}", number.0),
             Report::OffsetMoved { group, queue, from, to } => write!(
                 out,
-                "group {group} asked for offset {from} of {} queue {}: moved to {to}",
+                "group {group} pulled offset {from} of {} queue {}, which is out of range: moved to {to}",
                 queue.topic, queue.queue_id
             ),
             Report::LateEnd { id, wanted, stands } => {
-                write!(out, "transaction {} of group {} shall be {wanted}, but it ", id.key, id.group)?;
+                write!(out, "transaction {} of group {} cannot be {wanted}: it ", id.key, id.group)?;
                 match stands {
-                    Some(stands) => write!(out, "has been {stands}: the first decision stands"),
-                    None => out.write_str("has ended before: the first decision stands"),
+                    Some(stands) => write!(out, "was already {stands}; the first decision stands"),
+                    None => out.write_str("has already ended; the first decision stands"),
                 }
             }
             Report::TransactionGivenUp { id, checks } => write!(
                 out,
-                "transaction {} of group {} was given up after {checks} questions: its message lies in \
+                "transaction {} of group {} was given up after {checks} back-checks: its message is in \
                  TRANS_CHECK_MAX_TIME_TOPIC",
                 id.key, id.group
             ),
             Report::NobodyToAsk { group } => {
-                write!(out, "no producer of group {group} is there to be asked about its transactions: they wait")
+                write!(out, "no producer of group {group} is connected for a back-check: its transactions stay open")
             }
             Report::HalfMessagesLost { from, to, why } => {
-                write!(out, "half messages {} to {} are gone: {why}", from.0, to.0.saturating_sub(1))
+                write!(out, "half messages {} to {} are lost: {why}", from.0, to.0.saturating_sub(1))
             }
-            Report::TableFull { setting, limit } => write!(out, "refused: {setting} is {limit}"),
+            Report::TableFull { setting, limit } => write!(out, "request refused: limit reached, {setting} is {limit}"),
         }
     }
 }

@@ -49,7 +49,7 @@ pub enum BrokerError {
          msg, the delay time should be bigger than the current time"
     )]
     TimerIllegal { delay_ms_max: i64 },
-    #[error("too many messages are taken back in this second, at most {limit}")]
+    #[error("too many recalls of messages due in the same second, the limit is {limit}")]
     TimerRecallsFull { limit: u32 },
     #[error("recall failed, operation is forbidden")]
     RecallDisabled,
@@ -83,19 +83,19 @@ pub enum BrokerError {
     HalfOfOtherGroup,
     #[error("The transaction state table offset wrong")]
     HalfOffset,
-    #[error("the transaction is not {asked}: its id is another one")]
+    #[error("the half message does not belong to transaction {asked}")]
     HalfOfOtherTransaction { asked: String },
-    #[error("the transaction {id} has been {decision}: the first decision stands")]
+    #[error("the transaction {id} was already {decision}: the first decision stands")]
     TransactionEnded { id: String, decision: Decision },
-    #[error("the transaction {id} has ended before: the first decision stands")]
+    #[error("the transaction {id} has already ended: the first decision stands")]
     TransactionEndedBefore { id: String },
-    #[error("the immunity time of transaction {id} is over: its producer decides when it is asked")]
+    #[error("the immunity time of transaction {id} is over: only a back-check can end it now")]
     TransactionImmune { id: String },
-    #[error("the half message names no topic and queue")]
+    #[error("the half message has no destination topic and queue")]
     HalfWithoutDestination,
-    #[error("the transaction of the half message is open, or it has none")]
+    #[error("cannot resume: the half message's transaction is still open, or it has none")]
     NothingToResume,
-    #[error("the broker is a slave: its master decides about transactions")]
+    #[error("the broker is a slave: only its master commits or rolls back transactions")]
     TransactionOnSlave,
 
     // Pulling.
@@ -129,15 +129,15 @@ pub enum BrokerError {
     SubscriptionNotLatest,
     #[error("The broker does not support consumer to filter message by SQL92")]
     Sql92Disabled,
-    #[error("offset[{offset}] is before the first one of this slave, {min}, and the master is away")]
+    #[error("offset[{offset}] is below this slave's minimum offset {min}, and the master is unavailable")]
     NotOnThisSlave { offset: i64, min: i64 },
 
     // On a slave.
-    #[error("this broker is a slave: {what} its master's, change them there")]
+    #[error("this broker is a slave: {what} managed by its master, change them there")]
     ChangeOnSlave { what: &'static str },
     #[error("this broker is not the master")]
     NotAMaster,
-    #[error("this slave has not heard from its master yet, ask again later")]
+    #[error("this slave has not synchronized with its master yet, retry later")]
     NotSyncedYet,
 
     // Handing back.
@@ -159,7 +159,10 @@ pub enum BrokerError {
     CommitOffsetMissing { topic: String },
     #[error("offset[{offset}] of topic[{topic}] queueId[{queue_id}] is illegal, it can be -1 to {max}")]
     CommitOffset { topic: String, queue_id: i32, offset: i64, max: i64 },
-    #[error("queueId[{queue_id}] of topic[{topic}] is locked by {holder}: only its commits count, use a reset")]
+    #[error(
+        "queueId[{queue_id}] of topic[{topic}] is locked by {holder}: only the lock holder can commit, reset the \
+         offset instead"
+    )]
     CommitLocked { topic: String, queue_id: i32, holder: String },
     #[error("queueId[{queue_id}] is illegal, topic[{topic}] has {queues} queues")]
     QueueId { topic: String, queue_id: i32, queues: i32 },

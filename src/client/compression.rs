@@ -54,17 +54,17 @@ impl CompressionType {
 #[non_exhaustive]
 pub enum UnpackError {
     /// The bytes are not what their sender says.
-    #[error("the compressed body is damaged: {0}")]
+    #[error("the compressed body is corrupt: {0}")]
     Damaged(String),
     /// It would become longer than 64 MiB.
-    #[error("the compressed body becomes longer than {UNPACKED_MAX} bytes")]
+    #[error("the body decompresses to more than {UNPACKED_MAX} bytes")]
     TooLong,
     /// A type that nobody sends.
-    #[error("the body is compressed in an unknown way, type {0}")]
+    #[error("the body has the unknown compression type {0}")]
     UnknownType(u8),
     /// The other results of the same query have used up its 256 MiB of unpacked bodies.
     /// [`Received::unpacked`](super::Received::unpacked) unpacks this one. Consumers never get it.
-    #[error("the body is still compressed, because the other results have used up the memory for unpacked bodies")]
+    #[error("the body is still compressed, because other results used up the memory limit for decompression")]
     Deferred,
 }
 
@@ -121,7 +121,7 @@ struct CutShort;
 
 impl Read for CutShort {
     fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
-        Err(io::Error::other("it ends before its last block"))
+        Err(io::Error::other("it is truncated before its last block"))
     }
 }
 

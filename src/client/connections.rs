@@ -154,11 +154,11 @@ impl Connections {
             return Ok(handle);
         }
         if backoff.failed_since(asked_at) {
-            return Err(unreachable("another attempt has just failed"));
+            return Err(unreachable("a concurrent connection attempt has just failed"));
         }
         let pause = backoff.pause(clock.monotonic());
         if pause >= deadline.left(clock) {
-            return Err(unreachable("earlier attempts have failed, the next comes later"));
+            return Err(unreachable("backing off after failed connection attempts"));
         }
         if !pause.is_zero() {
             clock.sleep(pause).await;

@@ -24,7 +24,7 @@ pub enum Error {
         topic: String,
     },
     /// No NameServer gave an answer.
-    #[error("no NameServer answered: {reason}")]
+    #[error("no NameServer responded: {reason}")]
     NoNameServer {
         /// What the last one tried said.
         reason: String,
@@ -44,7 +44,7 @@ pub enum Error {
         reason: String,
     },
     /// No answer came in time. Whether the server has carried the request out is unknown.
-    #[error("{address} did not answer within {limit_ms} ms")]
+    #[error("{address} did not respond within {limit_ms} ms")]
     TimedOut {
         /// The server.
         address: String,
@@ -52,13 +52,13 @@ pub enum Error {
         limit_ms: u64,
     },
     /// The connection ended before the answer. Whether the server has carried the request out is unknown.
-    #[error("the connection to {address} was lost before the answer")]
+    #[error("the connection to {address} was lost before the response")]
     Disconnected {
         /// The server.
         address: String,
     },
     /// Too many requests wait already; this one was not sent.
-    #[error("too many requests to {address} wait already")]
+    #[error("too many pending requests to {address}")]
     Busy {
         /// The server.
         address: String,
@@ -74,7 +74,7 @@ pub enum Error {
         remark: String,
     },
     /// An answer that cannot be read.
-    #[error("the answer of {address} cannot be read: {what}")]
+    #[error("malformed response from {address}: {what}")]
     Malformed {
         /// The server.
         address: String,

@@ -51,7 +51,7 @@ impl Shared {
     /// Adds a producer group, with who answers questions about its transactions.
     pub fn join_producers(&self, group: &str, checker: Option<Checker>) -> Result<Seat, Error> {
         let seat = self.members().producers.take(group, checker);
-        seat.ok_or_else(|| Error::Invalid(format!("this client has a producer of the group `{group}` already")))
+        seat.ok_or_else(|| Error::Invalid(format!("this client already has a producer of the group `{group}`")))
     }
 
     /// Who answers questions about transactions of a producer group.
@@ -71,7 +71,7 @@ impl Shared {
                     return Ok(seat);
                 }
                 if members.consumers.get(group).is_some_and(|other| !other.is_ending()) {
-                    let what = format!("this client has a consumer of the group `{group}` already");
+                    let what = format!("this client already has a consumer of the group `{group}`");
                     return Err(Error::Invalid(what));
                 }
             }
@@ -164,7 +164,7 @@ impl Shared {
             answer => answer,
         };
         if let Err(error) = answer {
-            tracing::debug!(address, %error, "a broker took no heartbeat");
+            tracing::debug!(address, %error, "a heartbeat to a broker failed");
         }
     }
 
@@ -202,7 +202,7 @@ impl Shared {
         let brokers = self.member_brokers();
         let goodbyes = brokers.iter().map(|address| self.ask(address, command.clone(), ANSWER_LIMIT));
         for error in join_all(goodbyes).await.into_iter().filter_map(Result::err) {
-            tracing::debug!(%error, "a broker took no goodbye");
+            tracing::debug!(%error, "cannot unregister from a broker");
         }
     }
 

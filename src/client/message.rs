@@ -123,10 +123,10 @@ impl Message {
         let mut len = properties::UNIQ_KEY.len() + 64;
         for (name, value) in &self.properties {
             if name == properties::UNIQ_KEY {
-                return invalid("the unique key of a message is made by its producer".into());
+                return invalid("the producer sets a message's unique key, the application must not".into());
             }
             if !properties::is_writable(name) || !properties::is_writable(value) {
-                return invalid(format!("the property `{name}` or its value is empty or has a U+0001 or U+0002 in it"));
+                return invalid(format!("the property `{name}` or its value is empty or contains U+0001 or U+0002"));
             }
             len += name.len() + value.len() + 2;
         }
@@ -239,7 +239,7 @@ impl Received {
                     found.push(origin.message(&record));
                     records = &records[record.total_size() as usize..];
                 }
-                Parsed::Blank { .. } => return Err(malformed("a filler among messages".into())),
+                Parsed::Blank { .. } => return Err(malformed("an end-of-segment marker among messages".into())),
             }
         }
         Ok(found)

@@ -34,7 +34,7 @@ impl NameServers {
         let addresses: Vec<String> =
             entries.map(|entry| if entry.contains(':') { entry.to_owned() } else { format!("{entry}:9876") }).collect();
         if addresses.is_empty() {
-            return Err(Error::Invalid("no NameServer is named: write HOST:PORT, several with `;` between".into()));
+            return Err(Error::Invalid("no NameServer address: give HOST:PORT, or several separated by `;`".into()));
         }
         Ok(NameServers { addresses, current: AtomicUsize::new(0) })
     }

@@ -83,7 +83,7 @@ impl Client {
     /// [`Error::Invalid`] if the client is recorded already.
     pub fn record(&self, recorder: &Recorder) -> Result<(), Error> {
         let set = self.shared.recorder.set(recorder.clone());
-        set.map_err(|_| Error::Invalid("the client is recorded already".into()))
+        set.map_err(|_| Error::Invalid("the client already has a recorder".into()))
     }
 }
 
@@ -95,7 +95,7 @@ impl Recorder {
     pub fn create(env: &Env, path: impl AsRef<Path>) -> Result<Recorder, Error> {
         let path = path.as_ref().to_owned();
         let made = env.disk.open(&path, OpenMode::CreateNew);
-        let file = made.map_err(|error| Error::File(format!("history {} cannot be made: {error}", path.display())))?;
+        let file = made.map_err(|error| Error::File(format!("cannot create history {}: {error}", path.display())))?;
         let id = env.rng.next_u64() as u32 | 1;
         let name = path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
         let mut output = Output { file, len: 0, failed: None };
@@ -199,7 +199,7 @@ impl Recorder {
         let events = messages.into_iter().flat_map(|message| {
             let got = Event::Consumed(group.clone(), number_of(message), place_of(message));
             std::iter::once(got).chain(damage(message).map(|what| {
-                tracing::error!(message = message.message_id(), what, "a message did not arrive whole");
+                tracing::error!(message = message.message_id(), what, "received a corrupt message");
                 Event::Damaged(group.clone(), queue_of(&message.queue), what)
             }))
         });
@@ -256,13 +256,13 @@ impl Inner {
         if output.failed.is_none() && !entries.is_empty() {
             let block = Block { recorder: self.id, name: self.name.clone(), zero_us: zero.at_us(), entries };
             if let Err(error) = output.write(&block) {
-                tracing::error!(path = %self.path.display(), error, "the history ends here");
+                tracing::error!(path = %self.path.display(), error, "cannot write the history; recording stops");
                 output.failed = Some(error);
             }
         }
         match &output.failed {
             None => Ok(()),
-            Some(error) => Err(Error::File(format!("history {} is not complete: {error}", self.path.display()))),
+            Some(error) => Err(Error::File(format!("history {} is incomplete: {error}", self.path.display()))),
         }
     }
 }
@@ -271,7 +271,7 @@ impl Output {
     fn write(&mut self, block: &Block) -> Result<(), String> {
         let bytes = encode(block).map_err(|error| error.to_string())?;
         if self.len + bytes.len() as u64 > FILE_LEN_MAX {
-            return Err(format!("it has {FILE_LEN_MAX} bytes, the most there may be"));
+            return Err(format!("it reached the limit of {FILE_LEN_MAX} bytes"));
         }
         self.file.write_at(self.len, &bytes).map_err(|error| error.to_string())?;
         self.len += bytes.len() as u64;
@@ -390,7 +390,7 @@ fn number_of(message: &Received) -> u64 {
 /// What is wrong with a message's body, if anything is and it can be told.
 fn damage(message: &Received) -> Option<String> {
     if let Some(error) = &message.body_error {
-        return Some(format!("the body at {} cannot be unpacked: {error}", message.offset));
+        return Some(format!("the body at {} cannot be decompressed: {error}", message.offset));
     }
     let whole = mark_of(message).is_none_or(|mark| mark.fits(&message.body));
     (!whole).then(|| format!("the body at {} is not the one that was sent", message.offset))

@@ -31,7 +31,7 @@ impl Requests {
         let waiting = reply.property(properties::CORRELATION_ID).and_then(|id| self.table().waiting.remove(id));
         match waiting {
             Some(waiting) => drop(waiting.send(reply)),
-            None => tracing::debug!(message = reply.message_id(), "a reply came that nobody waits for"),
+            None => tracing::debug!(message = reply.message_id(), "dropped a reply that matches no pending request"),
         }
     }
 

@@ -105,7 +105,7 @@ fn read<T: serde::de::DeserializeOwned>(body: &[u8]) -> Result<T, Response> {
 fn one_message(broker: &str, body: &[u8]) -> Result<Received, Response> {
     let illegal = |what: String| Response::error(response::SYSTEM_ERROR, what);
     let mut messages = Received::all_in(broker, body).map_err(|error| illegal(error.to_string()))?;
-    messages.pop().ok_or_else(|| illegal("the body is no message".into()))
+    messages.pop().ok_or_else(|| illegal("the body is not a message".into()))
 }
 
 impl Service for ServerRequests {
@@ -125,7 +125,7 @@ impl Service for ServerRequests {
         if head.code == request::CHECK_TRANSACTION_STATE {
             if let Err(error) = self.check(connection, head, frame.body) {
                 // TXN-8: an error, not silence.
-                tracing::warn!(%error, "a question about a transaction is not answered");
+                tracing::warn!(%error, "cannot handle a transaction back-check");
                 return self.write(head, frame, output, Reply::Now(Response::error(response::SYSTEM_ERROR, error)));
             }
             return self.write(head, frame, output, Reply::Now(Response::success()));
@@ -146,14 +146,12 @@ impl ServerRequests {
         let header = CheckTransactionState::decode(&head.ext).map_err(|error| error.to_string())?;
         let broker = header.broker_name.unwrap_or_default();
         let message = one_message(&broker, body).map_err(|error| error.remark.unwrap_or_default())?;
-        let group =
-            message.property(properties::PRODUCER_GROUP).ok_or("the message names no producer group")?.to_owned();
+        let group = message.property(properties::PRODUCER_GROUP).ok_or("the message has no producer group")?.to_owned();
         let client = self.client.upgrade().ok_or("the client is closed")?;
         let checker = client.checker(&group);
-        let checker =
-            checker.ok_or_else(|| format!("no producer of group `{group}` here decides about transactions"))?;
+        let checker = checker.ok_or_else(|| format!("this client has no transactional producer of group `{group}`"))?;
         let turn = Arc::clone(&self.checks).try_acquire_owned();
-        let turn = turn.map_err(|_| format!("{CHECKS_MAX} questions wait for their answers already"))?;
+        let turn = turn.map_err(|_| format!("{CHECKS_MAX} back-checks are already pending"))?;
         let (offset, position) = (header.tran_state_table_offset, header.commit_log_offset);
         let connection = connection.clone();
         ractor::concurrency::spawn(async move {

@@ -69,7 +69,7 @@ impl Client {
         let (notes, noted) = mpsc::channel(WAITING_MAX);
         let tracer = Tracer { topic: topic.to_owned(), notes, left_out: AtomicU64::new(0) };
         if self.shared.tracer.set(tracer).is_err() {
-            return Err(Error::Invalid("this client writes traces already".into()));
+            return Err(Error::Invalid("tracing is already enabled on this client".into()));
         }
         let (client, clock) = (Arc::downgrade(&self.shared), Arc::clone(&self.shared.env.clock));
         ractor::concurrency::spawn(write(client, clock, topic.to_owned(), noted));
@@ -82,7 +82,7 @@ impl Tracer {
         if self.notes.try_send(Note::Trace(Box::new(trace))).is_err() {
             let left_out = self.left_out.fetch_add(1, Ordering::Relaxed) + 1;
             if left_out.is_power_of_two() {
-                tracing::warn!(left_out, "traces come faster than they can be written");
+                tracing::warn!(left_out, "dropping message traces: they arrive faster than they can be sent");
             }
         }
     }
@@ -286,7 +286,7 @@ impl Batch {
         let message = self.keys.into_iter().fold(Message::new(topic, self.body), |message, key| message.key(key));
         let sent = client.producer(GROUP).send_unnoticed(message).await;
         if let Err(error) = sent {
-            tracing::debug!(topic, %error, "traces were not written");
+            tracing::debug!(topic, %error, "cannot send message traces");
         }
     }
 }

@@ -31,10 +31,10 @@ pub enum FollowError {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// It does not speak the protocol with epochs.
-    #[error("the master speaks the protocol without epochs")]
+    #[error("the master uses the replication protocol without epochs")]
     Plain,
     /// It sends another part of the log than the one that comes next.
-    #[error("the master sends the log from {found} on, what comes next here is {expected}")]
+    #[error("the master sent the log from offset {found}, but this slave expects {expected}")]
     Elsewhere {
         /// What it sends.
         found: u64,
@@ -42,16 +42,16 @@ pub enum FollowError {
         expected: u64,
     },
     /// A part that is too long.
-    #[error("the master sends {size} bytes in a frame")]
+    #[error("the master sent an oversized frame of {size} bytes")]
     TooLong {
         /// Its length.
         size: u32,
     },
     /// An epoch begins within a record.
-    #[error("an epoch of the master begins within a record")]
+    #[error("an epoch of the master starts inside a record")]
     TornRecord,
     /// Nothing came from it.
-    #[error("nothing came from the master for {} s", SILENCE_MS / 1000)]
+    #[error("received nothing from the master for {} s", SILENCE_MS / 1000)]
     Silent,
 }
 

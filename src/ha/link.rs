@@ -53,7 +53,9 @@ pub enum LinkError {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// It says that it has what it was never sent.
-    #[error("it reports {reported}, and it can have at most {most}: its log is not this one's, or it is no slave")]
+    #[error(
+        "the peer reports offset {reported}, but can have at most {most}: its log has diverged, or it is not a slave"
+    )]
     Ahead {
         /// What it says.
         reported: u64,
@@ -61,10 +63,10 @@ pub enum LinkError {
         most: u64,
     },
     /// It does not read what it sends itself.
-    #[error("it sends more than a slave does")]
+    #[error("the peer sent more data than a slave would")]
     Flood,
     /// Nothing came from it.
-    #[error("nothing came from it for {} s", SILENCE_MS / 1000)]
+    #[error("received nothing from the peer for {} s", SILENCE_MS / 1000)]
     Silent,
     /// No epoch says whose bytes these are.
     #[error("no epoch covers position {at}")]

@@ -17,10 +17,10 @@ pub const KV_TEXT_BYTES_MAX: usize = 64 * 1024;
 #[non_exhaustive]
 pub enum KvError {
     /// The setting `maxKvConfigEntries` is reached.
-    #[error("the kv config holds {0} entries, which is its limit")]
+    #[error("the kv config is at its limit of {0} entries")]
     Full(usize),
     /// A namespace, key or value is too long.
-    #[error("namespace, key and value may have {KV_TEXT_BYTES_MAX} bytes each")]
+    #[error("namespace, key and value may each have at most {KV_TEXT_BYTES_MAX} bytes")]
     TooLong,
 }
 

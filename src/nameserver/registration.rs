@@ -82,7 +82,7 @@ pub enum RegisterError {
     #[error("{0} must have 1 to {NAME_BYTES_MAX} bytes")]
     IllegalName(&'static str),
     /// Too many filter servers.
-    #[error("a broker may have {FILTER_SERVERS_MAX} filter servers")]
+    #[error("a broker may have at most {FILTER_SERVERS_MAX} filter servers")]
     FilterServers,
     /// The setting `maxBrokers` is reached.
     #[error("{0} brokers are registered, which is the limit")]
@@ -142,7 +142,8 @@ impl RouteTable {
                     was,
                     now = new.address,
                     held_back,
-                    "another address takes a broker's place; if both run, give each a brokerName of its own"
+                    "another address registered with this brokerName and id; if both brokers run, give each its own \
+                     brokerName"
                 );
             }
         }

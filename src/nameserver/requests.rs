@@ -118,7 +118,7 @@ impl NameServer {
         let version: DataVersion = match body::from_slice(body) {
             Ok(version) => version,
             Err(error) => {
-                let remark = format!("the data version is not readable: {error}");
+                let remark = format!("malformed data version: {error}");
                 return Ok(Response::error(response::SYSTEM_ERROR, remark));
             }
         };
@@ -133,7 +133,7 @@ impl NameServer {
         let route: TopicRouteData = match body::from_slice(body) {
             Ok(route) => route,
             Err(error) => {
-                let remark = format!("the topic's queues are not readable: {error}");
+                let remark = format!("malformed queue data of the topic: {error}");
                 return Ok(Response::error(response::SYSTEM_ERROR, remark));
             }
         };

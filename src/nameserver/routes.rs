@@ -62,7 +62,7 @@ impl RouteTable {
             }
             _ => {
                 crate::sometimes!(current.is_some(), "a late goodbye was left out");
-                tracing::info!(broker, id = broker_id, address, "ignored a late or unknown unregistration");
+                tracing::info!(broker, id = broker_id, address, "ignored a stale or unknown unregistration");
             }
         }
     }
@@ -77,14 +77,19 @@ impl RouteTable {
     /// Removes brokers that were silent for too long, and closes connections that no other broker uses.
     pub fn expire(&mut self, now: Millis, effects: &mut Vec<Effect>) {
         for ((broker, id), times) in self.said.on_tick(now) {
-            tracing::warn!(broker = &*broker, id, times, "addresses went on taking each other's place");
+            tracing::warn!(
+                broker = &*broker,
+                id,
+                times,
+                "addresses kept replacing each other under one brokerName and id"
+            );
         }
         self.unrouted.on_tick(now);
         let early = if self.canaries.has(Canary::LivingBrokerExpires) { 110_000 } else { 0 };
         for (name, id) in self.members_where(|member| member.expired(now.plus(early))) {
             crate::sometimes!("a silent broker expired");
             let connection = self.brokers[&name].members[&id].connection;
-            self.lose(&name, id, "it was silent for too long", effects);
+            self.lose(&name, id, "its heartbeat timed out", effects);
             if self.members_where(|member| member.connection == connection).is_empty() {
                 effects.push(Effect::Close(connection));
             }

@@ -148,7 +148,7 @@ enum Found<T> {
 impl<T> Found<T> {
     fn what(self) -> String {
         match self {
-            Found::Good(_) => "it is good".to_string(),
+            Found::Good(_) => "it is valid".to_string(),
             Found::Missing => "it is missing".to_string(),
             Found::Bad(what) => what,
         }
@@ -206,12 +206,14 @@ impl ConfigFile {
         }
         let directory = self.path.parent().unwrap_or(Path::new("")).to_path_buf();
         if !self.disk.exists(&directory) {
-            self.disk.create_dir_all(&directory).map_err(|error| self.failed("make the directory of", error))?;
-            sync_names(&*self.disk, &directory).await.map_err(|error| self.failed("sync the directories of", error))?;
+            self.disk.create_dir_all(&directory).map_err(|error| self.failed("create the directory of", error))?;
+            sync_names(&*self.disk, &directory)
+                .await
+                .map_err(|error| self.failed("fsync the directories of", error))?;
         }
         self.write_new(content).await?;
         self.put_in_place()?;
-        self.disk.sync_dir(&directory).await.map_err(|error| self.failed("sync the directory of", error))
+        self.disk.sync_dir(&directory).await.map_err(|error| self.failed("fsync the directory of", error))
     }
 
     /// Step 1. The file is made anew, never emptied: after an earlier failure its old name may share the bytes of a
@@ -220,12 +222,14 @@ impl ConfigFile {
         let new = with_suffix(&self.path, ".tmp");
         match self.disk.remove_file(&new) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(self.failed("remove the left-over new version of", error));
+                return Err(self.failed("remove the stale temporary file of", error));
             }
             _ => {}
         }
-        let file =
-            self.disk.open(&new, OpenMode::CreateNew).map_err(|error| self.failed("make the new version of", error))?;
+        let file = self
+            .disk
+            .open(&new, OpenMode::CreateNew)
+            .map_err(|error| self.failed("create the new version of", error))?;
         let written = match file.write_at(0, content) {
             Ok(()) => file.sync().await,
             refused => refused,
@@ -242,11 +246,11 @@ impl ConfigFile {
         if std::mem::replace(&mut self.main_is_good, false) {
             self.disk
                 .rename(&self.path, &with_suffix(&self.path, ".bak"))
-                .map_err(|error| self.failed("keep the old version of", error))?;
+                .map_err(|error| self.failed("back up", error))?;
         }
         self.disk
             .rename(&with_suffix(&self.path, ".tmp"), &self.path)
-            .map_err(|error| self.failed("put in place the new version of", error))?;
+            .map_err(|error| self.failed("rename into place the new version of", error))?;
         self.main_is_good = true;
         Ok(())
     }

@@ -75,7 +75,7 @@ impl Store {
     /// # Errors
     /// If the disk refuses.
     pub async fn mend(&self, at: PhysicalOffset, bytes: &[u8]) -> Result<bool, StoreError> {
-        let failed = StoreError::io("write a damaged record again");
+        let failed = StoreError::io("repair a corrupt record");
         let segments = self.log.segments();
         let Some(segment) = segments.find(at.0).cloned() else { return Ok(false) };
         let end = at.0 + bytes.len() as u64;
@@ -88,12 +88,12 @@ impl Store {
         if Scanner::new(&segments).next_record(at.0).map_err(failed)? < end {
             return Ok(false);
         }
-        let failed = StoreError::io("write a damaged record again");
-        let file = segment.file().map_err(StoreError::io("open the segment of a damaged record"))?;
+        let failed = StoreError::io("repair a corrupt record");
+        let file = segment.file().map_err(StoreError::io("open the segment of a corrupt record"))?;
         file.write_at(at.0 - segment.base(), bytes).map_err(failed)?;
-        file.sync().await.map_err(StoreError::io("sync a record that was written again"))?;
+        file.sync().await.map_err(StoreError::io("fsync a repaired record"))?;
         if at >= self.deleted_at(&record.topic()).await {
-            self.enter_again(&record).map_err(StoreError::io("put a record that was written again into its queue"))?;
+            self.enter_again(&record).map_err(StoreError::io("add a repaired record to its consume queue"))?;
         }
         self.damage.records().remove(&at.0);
         Ok(true)

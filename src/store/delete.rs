@@ -36,7 +36,7 @@ impl Store {
         let had_messages = removed.iter().any(|queue| queue.next() > 0) || self.has_waiting_messages();
         self.note_deleted(topic, had_messages.then_some(log_end)).await?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
-        self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("sync the queues' directory"))?;
+        self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
         Ok(removed)
     }
 
@@ -67,7 +67,7 @@ impl Store {
         self.note_deleted(topic, None).await?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
         if self.env.disk.exists(&directory) {
-            self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("sync the queues' directory"))?;
+            self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
         }
         Ok(removed)
     }
@@ -88,7 +88,7 @@ impl Store {
     pub async fn end_deletions_at(&self, end: PhysicalOffset) -> Result<(), StoreError> {
         let mut deleted = self.deleted_topics.lock().await;
         deleted.on_recovered(self.log.min(), end.0);
-        deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
+        deleted.save(0).await.map_err(StoreError::io("save the list of deleted topics"))
     }
 
     /// A slave hears that its master writes in `epoch`, by its log or by its tables, whichever comes first. What a master of
@@ -101,7 +101,7 @@ impl Store {
         {
             deleted.on_recovered(self.log.min(), self.log.end());
         }
-        deleted.save(0).await.map_err(StoreError::io("note which topics are deleted"))
+        deleted.save(0).await.map_err(StoreError::io("save the list of deleted topics"))
     }
 
     /// Writes down which topics are deleted, if that could not be done at once or has changed with the log.
@@ -128,6 +128,6 @@ impl Store {
         if let Some(deleted_at) = deleted_at {
             deleted_topics.add(topic, deleted_at);
         }
-        deleted_topics.save(self.log.min()).await.map_err(StoreError::io("note that the topic is deleted"))
+        deleted_topics.save(self.log.min()).await.map_err(StoreError::io("record the topic's deletion"))
     }
 }

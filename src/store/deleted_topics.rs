@@ -70,7 +70,7 @@ impl DeletedTopics {
         let path = paths::deleted_topics(root);
         let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), LEN_MAX, Ends::decode);
         let opened = open().or_else(|error| {
-            tracing::warn!(%error, "topics that were deleted may come back");
+            tracing::warn!(%error, "cannot read the list of deleted topics; deleted topics may reappear");
             // What is missing needs no removal; what cannot be removed fails again.
             let _ = env.disk.remove_file(&path);
             let _ = env.disk.remove_file(&path.with_extension("bak"));

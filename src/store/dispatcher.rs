@@ -132,7 +132,7 @@ impl Dispatcher {
             tracing::info!(
                 from = self.position,
                 to = min,
-                "dispatch goes on at the log's start: segments have expired"
+                "dispatch skips to the start of the log: segments have expired"
             );
             self.advance(min);
         }
@@ -188,7 +188,7 @@ impl Dispatcher {
         let next = Scanner::new(&self.store.log.segments()).next_record(self.position);
         let to = next.map_err(StoreError::io("read the commit log"))?.min(self.store.log.confirmed());
         crate::sometimes!("the dispatcher left out damaged records");
-        tracing::warn!(at = self.position, to, %error, "dispatch skips damaged log");
+        tracing::warn!(at = self.position, to, %error, "dispatch skips a corrupt part of the log");
         self.advance(to);
         Ok(())
     }

@@ -33,7 +33,7 @@ const EMPTY_STARTS_MAX: i32 = 100;
 
 /// Why bytes are no epoch file.
 #[derive(Debug, thiserror::Error)]
-#[error("line {line} of the epochs is not what it should be")]
+#[error("line {line} of the epoch file is malformed")]
 pub struct EpochError {
     line: usize,
 }

@@ -37,7 +37,7 @@ pub enum OpenError {
         directory: PathBuf,
     },
     /// The folder holds data of Apache RocketMQ that metaq cannot serve.
-    #[error("{} holds {what}, which metaq cannot serve", .path.display())]
+    #[error("{} holds {what}, which metaq does not support", .path.display())]
     Unserved {
         /// Where the data is.
         path: PathBuf,
@@ -69,7 +69,7 @@ pub enum OpenError {
         found: u64,
     },
     /// The store had a log, and has none. To begin a new one would set back the offsets of all groups, for good.
-    #[error("this store had messages, but {} holds no file of the commit log", .directory.display())]
+    #[error("this store had messages, but {} holds no commit log segment", .directory.display())]
     LogMissing {
         /// Where it was looked for.
         directory: PathBuf,
@@ -119,29 +119,29 @@ impl OpenError {
     pub fn hint(&self) -> Option<&'static str> {
         let queue = |path: &Path| path.components().any(|part| part.as_os_str() == "consumequeue");
         match self {
-            OpenError::Locked { .. } => Some("stop that broker, or choose another folder with --data DIR"),
+            OpenError::Locked { .. } => Some("stop that broker, or choose another directory with --data DIR"),
             OpenError::FolderLocked { .. } => {
                 Some("stop that broker, or give each broker its own storePathRootDir and storePathCommitLog")
             }
             OpenError::Unserved { way_out, .. } => Some(way_out),
             OpenError::LogMissing { .. } => Some(
-                "see whether storePathCommitLog is right and its disk is mounted; to go on without the messages, start \
-                 on a new folder with copies of only config/topics.json and config/subscriptionGroup.json",
+                "check that storePathCommitLog is right and its disk is mounted; to continue without the messages, \
+                 start on a new directory with copies of only config/topics.json and config/subscriptionGroup.json",
             ),
             OpenError::LogIncomplete { .. } => Some(
-                "put all files of the commit log into this folder; if they are lost, make an empty file `abort` in the \
-                 store's folder: the next start recovers what is left and lowers the offsets of groups",
+                "put all commit log segments into this directory; if they are lost, create an empty file `abort` in \
+                 the store's directory: the next start recovers what is left and lowers the consumer offsets",
             ),
             OpenError::Unreadable { path, .. } if queue(path) => {
-                Some("move the file's folder away and start again: the queue is built again from the log")
+                Some("move the file's directory away and restart: the queue is rebuilt from the log")
             }
             OpenError::Unreadable { .. } => Some(
-                "see the kernel's log for the device's fault; put a copy of what can be read in the file's place (`dd \
-                 conv=noerror,sync bs=4096` fills the rest with zeros) and start again: what was there is lost, the \
-                 messages around it stay",
+                "check the kernel log for a device error; replace the file with a copy of its readable parts (`dd \
+                 conv=noerror,sync bs=4096` fills the rest with zeros) and restart: only the messages in the \
+                 unreadable parts are lost",
             ),
             OpenError::Io { action: "open the index", .. } => {
-                Some("move the folder away and start again: the index is built again from the log")
+                Some("move the directory away and restart: the index is rebuilt from the log")
             }
             _ => None,
         }
@@ -177,7 +177,7 @@ pub enum StoreError {
         reason: Arc<str>,
     },
     /// The record, or the client batch it is part of, can never be stored here.
-    #[error("a message of {bytes} bytes cannot be stored, at most {limit} are possible")]
+    #[error("a message of {bytes} bytes cannot be stored, the limit is {limit}")]
     TooLarge {
         /// Bytes of the record or of the whole batch.
         bytes: u64,
@@ -185,7 +185,7 @@ pub enum StoreError {
         limit: u64,
     },
     /// A record is not as it was written, and is being looked for elsewhere.
-    #[error("the record at {} is damaged and is being looked for at other brokers", .at.0)]
+    #[error("the record at {} is corrupt; a repair from another replica is in progress", .at.0)]
     Damaged {
         /// Where it lies in the log.
         at: PhysicalOffset,
@@ -202,7 +202,7 @@ pub enum StoreError {
         queue_id: u32,
     },
     /// The topic cannot be a directory's name, or the queue's number is above 2³¹ − 1.
-    #[error("there can be no queue {queue_id} of topic `{topic}`")]
+    #[error("queue {queue_id} of topic `{topic}` is not a valid queue")]
     NoSuchQueue {
         /// The topic.
         topic: Arc<str>,
@@ -210,13 +210,13 @@ pub enum StoreError {
         queue_id: u32,
     },
     /// More queues than `queues_max`.
-    #[error("the store has {limit} queues and takes no more")]
+    #[error("the store is at its limit of {limit} queues")]
     TooManyQueues {
         /// The limit.
         limit: usize,
     },
     /// Consumers may have read what was to be taken back.
-    #[error("the log is confirmed up to {}, and nothing of that is taken back", .confirmed.0)]
+    #[error("the log is confirmed up to {} and cannot be truncated below that", .confirmed.0)]
     Confirmed {
         /// Up to where.
         confirmed: PhysicalOffset,

@@ -55,7 +55,7 @@ impl Store {
         }
         deleted?;
         let Some(space) = queues else { return Ok(()) };
-        self.keep_ballast(space).await.map_err(StoreError::io("make the ballast file"))
+        self.keep_ballast(space).await.map_err(StoreError::io("create the ballast file"))
     }
 
     /// The segments, oldest first, up to the one that is being written.
@@ -70,7 +70,7 @@ impl Store {
             let (base, len) = (PhysicalOffset(segment.base()), segment.end() - segment.base());
             Ok(Segment { base, len, modified })
         });
-        facts.collect::<io::Result<_>>().map_err(StoreError::io("look at the commit log's files"))
+        facts.collect::<io::Result<_>>().map_err(StoreError::io("inspect the commit log's files"))
     }
 
     /// Queues that had messages and have no record left: a copy of the log does not tell how their numbers go on.
@@ -141,7 +141,7 @@ impl Store {
         tracing::info!(segment = %oldest.path().display(), "deleted an expired segment");
         // One after the other: a power cut must not bring back an older one without its successor.
         let directory = &self.options.commit_log_dir;
-        self.env.disk.sync_dir(directory).await.map_err(StoreError::io("sync the commit log's directory"))
+        self.env.disk.sync_dir(directory).await.map_err(StoreError::io("fsync the commit log's directory"))
     }
 
     /// Brings every queue in line with the log's minimum.

@@ -111,7 +111,7 @@ impl Store {
         let waiting = match self.oldest_delayed() {
             Ok(waiting) => waiting,
             Err(error) => {
-                tracing::warn!(%error, "retention cannot tell which delayed messages wait");
+                tracing::warn!(%error, "retention cannot determine which delayed messages are pending");
                 return if is_forced { count } else { 0 };
             }
         };
@@ -148,7 +148,11 @@ impl Store {
                 let position = match first.and_then(|first| self.entry_from(&queue, first)) {
                     Ok(entry) => entry.map(|entry| entry.physical),
                     Err(error) => {
-                        tracing::warn!(topic = &*topic, %error, "retention cannot tell which messages are reserved");
+                        tracing::warn!(
+                            topic = &*topic,
+                            %error,
+                            "retention cannot determine which messages are within reserve.time"
+                        );
                         return Some(self.min());
                     }
                 };

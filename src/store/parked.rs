@@ -50,7 +50,10 @@ impl Store {
         let (disk, root) = (&*self.env.disk, &self.options.root);
         let directory = directory(root);
         if files(disk, root)?.len() >= FILES_MAX {
-            return Err(io::Error::other(format!("{} holds {FILES_MAX} files: remove some", directory.display())));
+            return Err(io::Error::other(format!(
+                "{} is at its limit of {FILES_MAX} files: remove some",
+                directory.display()
+            )));
         }
         disk.create_dir_all(&directory)?;
         disk.sync_dir(root).await?;

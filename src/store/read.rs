@@ -340,7 +340,7 @@ impl<'a> Scan<'a> {
     /// consumers wait for that.
     fn no_entry(&self, queue: &ConsumeQueue) -> Result<(), StoreError> {
         if self.store.files.has_failed_sync() {
-            let lost = io::Error::other("a failed sync has lost entries; restart the broker");
+            let lost = io::Error::other("a failed fsync has lost entries; restart the broker");
             return self.failed(StoreError::io("read the consume queue")(lost));
         }
         self.tell_damage(queue, None);
@@ -434,7 +434,7 @@ impl<'a> Scan<'a> {
                 offset = self.next,
                 position = at.map(|at| at.0),
                 left_out,
-                "a pull left out a damaged message; `metaq store check` tells of all"
+                "a pull skipped a corrupt message; `metaq store check` lists all corruption"
             );
         }
     }

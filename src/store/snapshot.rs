@@ -29,16 +29,16 @@ pub struct Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
     /// Bytes are missing or too many.
-    #[error("it has another length than it says")]
+    #[error("its length does not match its header")]
     Length,
     /// It holds something else, or another version of it.
-    #[error("it is of another kind or version")]
+    #[error("it has an unknown type or version")]
     Kind,
     /// A bit has changed.
     #[error("its checksum is wrong")]
     Checksum,
     /// The content cannot be read although it is what was written: a bug of the writer.
-    #[error("its content cannot be read")]
+    #[error("its content cannot be decoded")]
     Content,
 }
 

@@ -32,8 +32,8 @@ impl WriteState {
         let reason = reasons.entry(refusal).or_insert_with(|| {
             let reason = reason();
             match refusal {
-                Refusal::Closing => tracing::debug!(reason, "the store takes no writes"),
-                _ => tracing::error!(?refusal, reason, "the store takes no writes"),
+                Refusal::Closing => tracing::debug!(reason, "the store refuses writes"),
+                _ => tracing::error!(?refusal, reason, "the store refuses writes"),
             }
             reason.into()
         });
@@ -49,7 +49,7 @@ impl WriteState {
         }
         let mut reasons = self.reasons();
         if reasons.remove(&refusal).is_some() {
-            tracing::info!(?refusal, "this reason to take no writes is gone");
+            tracing::info!(?refusal, "a condition that blocked writes has cleared");
         }
         self.refusing.store(!reasons.is_empty(), Ordering::Release);
     }

@@ -39,9 +39,9 @@ impl Trouble {
         match self.change(result) {
             Some(Change::Fails) => {
                 let failure = self.listed.insert(self.list.add(format!("cannot {what}: {}", self.told)));
-                tracing::error!("{failure}; trying on, in silence");
+                tracing::error!("{failure}; retrying, repeats of this error are not logged");
             }
-            Some(Change::Works { failures }) => tracing::info!(failures, "it works again to {what}"),
+            Some(Change::Works { failures }) => tracing::info!(failures, "recovered: can {what} again"),
             None => {}
         }
     }

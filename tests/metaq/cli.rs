@@ -248,7 +248,7 @@ fn damage_is_told_with_what_to_do() {
     let check = run(&["store", "check", text(directory.path())]);
     assert_eq!(check.code, Some(1));
     assert!(check.says("DAMAGED   1 damage\n") && check.says("hint: copy the folder"), "{check:?}");
-    assert!(check.says("the next start ends the log here"), "{check:?}");
+    assert!(check.says("the next start truncates the log here"), "{check:?}");
 }
 
 #[test]

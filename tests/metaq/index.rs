@@ -221,7 +221,7 @@ fn unusable_files_go_with_all_behind_them() {
         let (index, report) = load(&disk, None);
         assert_eq!((report.kept, report.ignored), (1, vec!["readme".to_string()]));
         assert_eq!(report.deleted[1], (names[1].clone(), reason.to_string()));
-        assert_eq!(report.deleted[0], (names[2].clone(), format!("{} before it is lost", names[1])));
+        assert_eq!(report.deleted[0], (names[2].clone(), format!("the earlier file {} is lost", names[1])));
         assert_eq!(index.next(), PhysicalOffset(6200));
         assert_eq!(index_files(&disk), [names[0].as_str(), "readme"]);
     }

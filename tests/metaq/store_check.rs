@@ -72,10 +72,10 @@ fn the_mini_store_is_sound() {
     assert_eq!((report.index_files, report.index_entries), (1, 48));
     assert_eq!(
         report.to_string(),
-        "commit log: 2 segments from 0 to 4615 with 23 records and 1 fillers\n\
+        "commit log: 2 segments from 0 to 4615 with 23 records and 1 end-of-segment markers\n\
          consume queues: 6 with 21 entries\n\
          index: 1 files with 48 entries\n\
-         closed; 0 damaged, 0 repaired at start, 0 notes"
+         closed; 0 corrupt, 0 repaired at start, 0 notes"
     );
 }
 
@@ -183,18 +183,19 @@ fn every_damaged_byte_of_the_index_is_found() {
 fn findings_name_file_and_byte() {
     assert_eq!(
         findings(&damaged(&log_file(175), 175 + 88, 1))[0],
-        "damage: /store/commitlog/00000000000000000000 byte 175: the body's crc is 1504980853, the record says 354299883"
+        "corruption: /store/commitlog/00000000000000000000 byte 175: body crc mismatch: computed 1504980853, \
+         stored 354299883"
     );
     let queue = root().join("consumequeue/TopicTest/0/00000000000000000160");
     assert_eq!(
         findings(&damaged(&queue, 12 + 7, 1)),
-        ["damage: /store/consumequeue/TopicTest/0/00000000000000000160 byte 12: entry 8 has tags code 2598918, its \
+        ["corruption: /store/consumequeue/TopicTest/0/00000000000000000160 byte 12: entry 8 has tags code 2598918, its \
           record 2598919"]
     );
     let index = root().join("index/20231114221320000");
     assert_eq!(
         findings(&damaged(&index, 7, 1))[0],
-        "damage: /store/index/20231114221320000 byte 0: beginTimestamp is 1700000000001, its record has 1700000000000"
+        "corruption: /store/index/20231114221320000 byte 0: beginTimestamp is 1700000000001, its record has 1700000000000"
     );
 }
 

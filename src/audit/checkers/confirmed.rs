@@ -23,11 +23,13 @@ pub fn nothing_read_early(history: &[Event]) -> Result<(), Violation> {
         match found.get(place) {
             Some(there) if there == message => {}
             Some(there) => {
-                let finding = format!("{group} got {message} at {offset} of {queue}, where {there} lies now");
+                let finding =
+                    format!("{group} received {message} at offset {offset} of {queue}, which now holds {there}");
                 return Err(Violation::new(NAME, finding));
             }
             None => {
-                let finding = format!("{group} got {message} at {offset} of {queue}, and it is gone");
+                let finding =
+                    format!("{group} received {message} at offset {offset} of {queue}, but it is no longer stored");
                 return Err(Violation::new(NAME, finding));
             }
         }

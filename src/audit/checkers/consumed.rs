@@ -9,9 +9,10 @@ use crate::audit::history::{Event, Message, Place};
 pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let consumed: BTreeSet<Message> = consumed_by(history, group).map(|(message, _)| message).collect();
     match acknowledged(history).find(|(message, _)| !consumed.contains(message)) {
-        Some((message, (queue, offset))) => {
-            Err(Violation::new("a group consumes everything", format!("{message} at {offset} of {queue} never came")))
-        }
+        Some((message, (queue, offset))) => Err(Violation::new(
+            "a group consumes everything",
+            format!("{message} at offset {offset} of {queue} was never consumed"),
+        )),
         None => Ok(()),
     }
 }
@@ -27,7 +28,9 @@ pub fn commits_consumed(history: &[Event], group: &str) -> Result<(), Violation>
             Event::Consumed(by, message, place) if **by == *group => drop(open.remove(&(place, *message))),
             Event::Offset(of, queue, Some(offset)) if **of == *group => {
                 if let Some(((_, at), message)) = open.iter().find(|((its, at), _)| its == queue && at < offset) {
-                    let finding = format!("{message} at {at} of {queue} is committed and was not consumed");
+                    let finding = format!(
+                        "the committed offset passed {message} at offset {at} of {queue} before it was consumed"
+                    );
                     return Err(Violation::new("only what is consumed is committed", finding));
                 }
             }

@@ -34,13 +34,13 @@ pub fn dead_letters(history: &[Event], times: u32) -> Result<(), Violation> {
     }
     for ((group, message), Fate { given_up, attempts, dead, tried }) in fates {
         let wrong = if given_up && dead == 0 {
-            "was handed back for the last time and is lost".to_owned()
+            "was sent back after its last retry and is lost".to_owned()
         } else if dead > attempts {
-            format!("was handed back {attempts} times and lies {dead} times among the dead letters")
+            format!("was sent back {attempts} times and is in the dead-letter queue {dead} times")
         } else if dead > 0 && tried < times {
-            format!("is a dead letter after {tried} of {times} tries")
+            format!("is in the dead-letter queue after {tried} of {times} retries")
         } else if tried > times {
-            format!("came with {tried} tries, {times} are allowed")
+            format!("was retried {tried} times, the limit is {times}")
         } else {
             continue;
         };

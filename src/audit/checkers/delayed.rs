@@ -19,7 +19,7 @@ pub fn delayed_kept(history: &[Timed]) -> Result<(), Violation> {
         }
     }
     match missing.first() {
-        Some(message) => Err(Violation::new(NAME, format!("{message} was accepted for later and is lost"))),
+        Some(message) => Err(Violation::new(NAME, format!("delayed message {message} was acknowledged and is lost"))),
         None => Ok(()),
     }
 }
@@ -52,7 +52,7 @@ pub fn delayed_on_time(history: &[Timed]) -> Result<(), Violation> {
         let due = sent.get(message).copied().unwrap_or_default() + *delay;
         if let Some(at) = consumed.get(message).filter(|at| **at + PRECISION <= due) {
             let (at, due) = (at.as_secs_f64(), due.as_secs_f64());
-            return Err(Violation::new(NAME, format!("{message} came at {at:.3} s, due at {due:.3} s")));
+            return Err(Violation::new(NAME, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
     }
     Ok(())

@@ -21,7 +21,10 @@ pub fn all_delivered(history: &[Event], groups: &[&str]) -> Result<(), Violation
     for event in history {
         let Event::Found(message, (queue, offset)) = event else { continue };
         if let Some((group, _)) = got.iter().find(|(_, messages)| !messages.contains(message)) {
-            return Err(Violation::new(NAME, format!("{group} never got {message} at {offset} of {queue}")));
+            return Err(Violation::new(
+                NAME,
+                format!("{group} never received {message} at offset {offset} of {queue}"),
+            ));
         }
     }
     Ok(())

@@ -17,7 +17,10 @@ pub fn filtered(history: &[Event], groups: &[Wants<'_>]) -> Result<(), Violation
         let Event::Consumed(group, message, (queue, offset)) = event else { continue };
         let Some((group, wants)) = groups.iter().find(|(name, _)| **name == **group) else { continue };
         if !wants(*message) {
-            return Err(Violation::new(NAME, format!("{group} got {message} at {offset} of {queue} and wants it not")));
+            return Err(Violation::new(
+                NAME,
+                format!("{group} received {message} at offset {offset} of {queue}, which does not match its filter"),
+            ));
         }
         got.entry(group).or_default().insert(*message);
     }
@@ -25,7 +28,10 @@ pub fn filtered(history: &[Event], groups: &[Wants<'_>]) -> Result<(), Violation
         let Event::Found(message, (queue, offset)) = event else { continue };
         for (group, wants) in groups {
             if wants(*message) && !got.get(group).is_some_and(|messages| messages.contains(message)) {
-                return Err(Violation::new(NAME, format!("{group} never got {message} at {offset} of {queue}")));
+                return Err(Violation::new(
+                    NAME,
+                    format!("{group} never received {message} at offset {offset} of {queue}"),
+                ));
             }
         }
     }

@@ -118,15 +118,17 @@ impl Played {
         while let Some(next) = self.waiting.first_entry().filter(|next| *next.key() <= offset) {
             let (at, message) = next.remove_entry();
             if sends.refused.contains(&message) {
-                return Err(format!("{message} was refused and lies at {at}"));
+                return Err(format!("{message} was refused but is stored at offset {at}"));
             }
             if sends.began.get(&message).is_some_and(|began| *began > now) {
-                return Err(format!("{message} lies at {at}, and {offset} was known before it was sent"));
+                return Err(format!(
+                    "{message} is stored at offset {at}, but offset {offset} was seen before it was sent"
+                ));
             }
             self.model.others_sent(&self.queue, at);
             let answer = self.model.answer(&Request::Send(self.queue.clone(), message, None), Duration::ZERO);
             if answer != Answer::Stored(at) {
-                return Err(format!("{message} lies at {at}, the model says {answer:?}"));
+                return Err(format!("{message} is stored at offset {at}, the model expects {answer:?}"));
             }
         }
         Ok(())
@@ -149,10 +151,12 @@ impl Played {
         let Some((mut found, end)) = self.read else { return Ok(()) };
         found.sort_unstable();
         if let Some(gap) = found.windows(2).find(|pair| pair[1] > pair[0] + 1) {
-            return Err(format!("nothing is found between {} and {}", gap[0], gap[1]));
+            return Err(format!("no message was found between offsets {} and {}", gap[0], gap[1]));
         }
         match found.last().filter(|last| **last + 1 < end) {
-            Some(last) => Err(format!("the last message is found at {last}, and the model has one at {}", end - 1)),
+            Some(last) => {
+                Err(format!("the last message found is at offset {last}, but the model has one at {}", end - 1))
+            }
             None => Ok(()),
         }
     }

@@ -16,12 +16,15 @@ pub fn messages_intact(history: &[Event]) -> Result<(), Violation> {
                 sent.insert(*message);
             }
             Event::Damaged(group, queue, what) => {
-                return Err(Violation::new(NAME, format!("{group} got from {queue}: {what}")));
+                return Err(Violation::new(NAME, format!("{group} received a corrupt message from {queue}: {what}")));
             }
             Event::Consumed(_, message, (queue, offset)) | Event::Found(message, (queue, offset))
                 if !sent.contains(message) =>
             {
-                return Err(Violation::new(NAME, format!("nobody sent {message}, which lies at {offset} of {queue}")));
+                return Err(Violation::new(
+                    NAME,
+                    format!("no producer sent {message}, which is stored at offset {offset} of {queue}"),
+                ));
             }
             _ => {}
         }

@@ -32,7 +32,7 @@ pub fn acknowledged_kept(history: &[Event]) -> Result<(), Violation> {
                 }
             }
             Event::Refused(message) if stored.contains(message) => {
-                return Err(Violation::new(NAME, format!("{message} was refused and is stored")));
+                return Err(Violation::new(NAME, format!("{message} was refused but is stored")));
             }
             _ => {}
         }
@@ -58,7 +58,7 @@ pub fn synced_kept(history: &[Timed], unsynced_for: Duration) -> Result<(), Viol
         let taken = downs.get(&*place.0.broker).is_some_and(|downs| downs.iter().any(|at| (from..until).contains(at)));
         if !taken && found.get(place) != Some(message) {
             let (queue, offset) = place;
-            let finding = format!("{message}, acknowledged at {offset} of {queue}, is lost, and no crash was near");
+            let finding = format!("{message}, acknowledged at {offset} of {queue}, is lost, and no crash explains it");
             return Err(Violation::new(SYNCED, finding));
         }
     }

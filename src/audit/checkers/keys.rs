@@ -36,8 +36,10 @@ pub fn keys_in_order(history: &[Event], key_of: impl Fn(Message) -> Option<u64>)
                 };
                 let earlier = acknowledged.get(key).map_or(&[][..], |all| &all[..*count]);
                 if let Some(missing) = earlier.iter().find(|earlier| !consumed.contains(&(group, **earlier))) {
-                    let finding =
-                        format!("{group} got {message} at {offset} of {queue} before {missing}, of the same key");
+                    let finding = format!(
+                        "{group} received {message} at offset {offset} of {queue} before {missing}, which has the \
+                             same key"
+                    );
                     return Err(Violation::new(NAME, finding));
                 }
             }

@@ -30,7 +30,7 @@ enum Change {
 pub fn linearizable(events: &[Event]) -> Result<(), Violation> {
     for (register, operations) in collect(events) {
         if operations.len() > OPERATIONS_MAX {
-            let finding = format!("{} operations on {register} are too many to be judged", operations.len());
+            let finding = format!("{} operations on {register} are too many to check", operations.len());
             return Err(Violation::new(NAME, finding));
         }
         let mut search = Search { operations: &operations, seen: BTreeSet::new(), furthest: 0 };
@@ -41,7 +41,7 @@ pub fn linearizable(events: &[Event]) -> Result<(), Violation> {
                 Change::Write(_) => None,
             });
             let told = told.unwrap_or_else(|| "nothing".to_owned());
-            let finding = format!("no order of what clients did to {register} explains that a reader was told {told}");
+            let finding = format!("no ordering of the operations on {register} explains a read of {told}");
             return Err(Violation::new(NAME, finding));
         }
     }

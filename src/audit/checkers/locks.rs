@@ -19,7 +19,8 @@ pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
                 if let Some((other, trusts)) = holders.get(&(group, queue)) {
                     if *other != client && trusts > at {
                         let finding = format!(
-                            "{client} got {queue} of {group} at {:.3} s, {other} trusts in it until {:.3} s",
+                            "{client} locked {queue} of {group} at {:.3} s, but the lease of {other} lasts until \
+                             {:.3} s",
                             at.as_secs_f64(),
                             trusts.as_secs_f64()
                         );
@@ -59,7 +60,7 @@ pub fn locks_come_free(history: &[Timed], limit: Duration) -> Result<(), Violati
 }
 
 fn stuck(group: &str, queue: &Queue, limit: Duration) -> Violation {
-    let finding = format!("nobody of {group} could lock {queue} for {} s after the last fault", limit.as_secs());
+    let finding = format!("no member of {group} could lock {queue} for {} s after the last fault", limit.as_secs());
     Violation::new("locks come free", finding)
 }
 

@@ -16,7 +16,7 @@ pub fn topics_kept(history: &[Event]) -> Result<(), Violation> {
                 made.insert(topic);
             }
             Event::TopicSeen(topic, false) if made.contains(topic) => {
-                let finding = format!("{topic} was made and is not there");
+                let finding = format!("{topic} was created but does not exist");
                 return Err(Violation::new("topics are kept", finding));
             }
             _ => {}
@@ -58,7 +58,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
                 let members = groups.entry(group).or_default();
                 for client in told {
                     match members.get(client) {
-                        None => return wrong(format!("{client} is told to be in {group} and never joined")),
+                        None => return wrong(format!("{client} is listed as a member of {group} but never joined")),
                         Some((false, since)) if *since + limit < *at => {
                             return wrong(format!(
                                 "{client} left {group} and is still a member {} s later",
@@ -73,7 +73,7 @@ pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation>
                     settled && *there && *since + limit < *at && !told.contains(client)
                 });
                 if let Some((client, _)) = missing {
-                    return wrong(format!("{client} is in {group} and nobody is told"));
+                    return wrong(format!("{client} joined {group} but is not listed as a member"));
                 }
             }
             _ => {}
@@ -99,7 +99,7 @@ pub fn routes_sound(history: &[Timed], expiry: Duration) -> Result<(), Violation
                     Some((up, since)) => !up && *since + expiry < *at,
                 });
                 if let Some(broker) = stale {
-                    let finding = format!("{nameserver} names {broker}, which is not there");
+                    let finding = format!("{nameserver} routes to {broker}, which is down");
                     return Err(Violation::new("routes name brokers that are there", finding));
                 }
             }
@@ -126,7 +126,7 @@ pub fn routes_true(history: &[Timed], limit: Duration) -> Result<(), Violation> 
                 let since = |up: &Duration| healed.max(*up) + limit < *at;
                 if let Some((broker, _)) = brokers.iter().find(|(name, up)| since(up) && !told.contains(name)) {
                     let finding =
-                        format!("{nameserver} does not name {broker} {} s after the last fault", limit.as_secs());
+                        format!("{nameserver} has no route to {broker} {} s after the last fault", limit.as_secs());
                     return Err(Violation::new("routes become true", finding));
                 }
             }

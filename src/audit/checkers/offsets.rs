@@ -27,13 +27,13 @@ pub fn offsets_dense(history: &[Event]) -> Result<(), Violation> {
         let first = *names.entry(place).or_insert(message);
         if first != message {
             let (queue, offset) = place;
-            return Err(Violation::new(NAME, format!("{offset} of {queue} named {first} and then {message}")));
+            return Err(Violation::new(NAME, format!("offset {offset} of {queue} held {first} and later {message}")));
         }
     }
     for (queue, mut offsets) in queues {
         offsets.sort_unstable();
         if let Some(gap) = offsets.windows(2).find(|pair| pair[1] != pair[0] + 1) {
-            return Err(Violation::new(NAME, format!("{queue} goes from {} to {}", gap[0], gap[1])));
+            return Err(Violation::new(NAME, format!("offsets of {queue} jump from {} to {}", gap[0], gap[1])));
         }
     }
     Ok(())

@@ -15,7 +15,7 @@ pub fn stored_once(history: &[Event]) -> Result<(), Violation> {
     for event in history {
         let Event::Found(message, place) = event else { continue };
         if let Some((queue, offset)) = places.insert(*message, place) {
-            let finding = format!("{message} lies at {offset} of {queue} and at {} of {}", place.1, place.0);
+            let finding = format!("{message} is stored at {offset} of {queue} and again at {} of {}", place.1, place.0);
             return Err(Violation::new(NAME, finding));
         }
     }

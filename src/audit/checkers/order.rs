@@ -23,7 +23,7 @@ pub fn stored_in_order(history: &[Event]) -> Result<(), Violation> {
                 let (largest, began) = (largest.entry(queue).or_default(), began.remove(message).unwrap_or(0));
                 let before = &largest[..largest.partition_point(|(moment, ..)| *moment < began)];
                 if let Some((_, first, at)) = before.last().filter(|(.., at)| at >= offset) {
-                    let finding = format!("{message} got offset {offset} of {queue} after {first} had got {at}");
+                    let finding = format!("{message} got offset {offset} of {queue} after {first} got offset {at}");
                     return Err(Violation::new(NAME, finding));
                 }
                 if largest.last().is_none_or(|(.., at)| offset > at) {

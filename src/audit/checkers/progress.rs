@@ -51,12 +51,15 @@ pub fn offsets_committed(history: &[Timed], saved_within: Duration) -> Result<()
             Event::Offset(group, queue, told) => {
                 let Some(progress) = groups.get(&(group, queue)) else { continue };
                 if *told < progress.floor {
-                    let finding = format!("{group} committed {:?} of {queue} and has {told:?}", progress.floor);
+                    let finding =
+                        format!("{group} committed {:?} in {queue}, but the broker returned {told:?}", progress.floor);
                     return Err(Violation::new(NAME, finding));
                 }
                 if *told > progress.tried && told.is_some_and(|told| told > 0) {
-                    let finding =
-                        format!("{group} has {told:?} of {queue}, at most {:?} was committed", progress.tried);
+                    let finding = format!(
+                        "the broker returned {told:?} for {group} in {queue}, but at most {:?} was committed",
+                        progress.tried
+                    );
                     return Err(Violation::new(NAME, finding));
                 }
             }

@@ -29,7 +29,7 @@ pub fn ranges_grow(history: &[Timed]) -> Result<(), Violation> {
                 let before = known.iter().rev().find(|(since, ..)| since <= asked);
                 let (least, most) = before.map_or((0, 0), |before| (before.1, before.2));
                 if min > max || *min < least || *max < most {
-                    let finding = format!("{queue} goes from {min} to {max}, it went from {least} to {most} before");
+                    let finding = format!("{queue} spans offsets {min} to {max}, but spanned {least} to {most} before");
                     return Err(Violation::new(NAME, finding));
                 }
                 let (least, most) = known.last().map_or((0, 0), |last| (last.1, last.2));

@@ -30,7 +30,7 @@ pub fn handed_back_again(history: &[Event]) -> Result<(), Violation> {
         }
     }
     match waiting.first() {
-        Some((group, message)) => Err(Violation::new(NAME, format!("{group} never got {message} again"))),
+        Some((group, message)) => Err(Violation::new(NAME, format!("{message} was never redelivered to {group}"))),
         None => Ok(()),
     }
 }

@@ -48,7 +48,7 @@ pub fn nothing_skipped(history: &[Event]) -> Result<(), Violation> {
 }
 
 fn skipped(group: &str, queue: &Queue, from: u64, to: u64) -> Violation {
-    Violation::new(NAME, format!("{group} goes from {from} to {to} in {queue}"))
+    Violation::new(NAME, format!("{group} skipped from offset {from} to {to} in {queue}"))
 }
 
 #[cfg(test)]

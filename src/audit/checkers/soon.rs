@@ -49,7 +49,10 @@ pub fn sends_end(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);
     let mut running: BTreeMap<u64, Duration> = BTreeMap::new();
     let late = |message: u64| {
-        Err(Violation::new("sends end", format!("{message} had no end after {:.3} s", limit.as_secs_f64())))
+        Err(Violation::new(
+            "sends end",
+            format!("the send of {message} had not completed after {:.3} s", limit.as_secs_f64()),
+        ))
     };
     for (at, event) in history {
         let message = match event {
@@ -114,7 +117,7 @@ pub fn delayed_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Resu
         }
         let late = |(message, due): &(&u64, &Duration)| got.get(message).copied().unwrap_or(ended) > **due + limit;
         if let Some((message, due)) = due.iter().find(late) {
-            let finding = format!("{group} got {message}, due at {:.3} s, too late or never", due.as_secs_f64());
+            let finding = format!("{group} received {message}, due at {:.3} s, too late or never", due.as_secs_f64());
             return Err(Violation::new("delayed messages come in time", finding));
         }
     }

@@ -58,17 +58,17 @@ pub fn timed_kept(history: &[Timed], unsafe_for: Duration) -> Result<(), Violati
     for (message, (accepted, _)) in &story.accepted {
         let found = story.found.get(message).copied().unwrap_or_default();
         if found > 1 {
-            return Err(Violation::new(ONCE, format!("{message} lies in {found} places")));
+            return Err(Violation::new(ONCE, format!("{message} is stored {found} times")));
         }
         // The answer may have been on its way when its broker went down.
         let sent = story.sent.get(message).copied().unwrap_or_default();
         let took_it = |down: &Duration| *down >= sent && *down < *accepted + unsafe_for;
         let is_safe = unsafe_for == Duration::ZERO || !story.downs.iter().any(took_it);
         if found == 0 && !story.recalling.contains(message) && is_safe {
-            return Err(Violation::new(KEPT, format!("{message} was accepted and is lost")));
+            return Err(Violation::new(KEPT, format!("{message} was acknowledged and is lost")));
         }
         if found > 0 && story.recalled.contains(message) && unsafe_for == Duration::ZERO {
-            return Err(Violation::new(RECALLED, format!("{message} was taken back and came")));
+            return Err(Violation::new(RECALLED, format!("{message} was recalled but delivered")));
         }
     }
     Ok(())
@@ -83,11 +83,11 @@ pub fn timed_on_time(history: &[Timed], bound: Option<Duration>) -> Result<(), V
         let Some(at) = story.consumed.get(message) else { continue };
         if *at + PRECISION <= due {
             let (at, due) = (at.as_secs_f64(), due.as_secs_f64());
-            return Err(Violation::new(EARLY, format!("{message} came at {at:.3} s, due at {due:.3} s")));
+            return Err(Violation::new(EARLY, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
         if bound.is_some_and(|bound| *at > *accepted + *delay + bound) {
             let (at, due) = (at.as_secs_f64(), (*accepted + *delay).as_secs_f64());
-            return Err(Violation::new(LATE, format!("{message} came at {at:.3} s, due at {due:.3} s")));
+            return Err(Violation::new(LATE, format!("{message} was delivered at {at:.3} s, due at {due:.3} s")));
         }
     }
     Ok(())

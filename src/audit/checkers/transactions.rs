@@ -64,35 +64,35 @@ impl Transaction<'_> {
         let (commit, rollback) = (self.told.contains(&true), self.told.contains(&false));
         let seen = !self.consumed.is_empty() || !self.found.is_empty();
         if self.found.len() > 1 {
-            return Err(format!("is there {} times", self.found.len()));
+            return Err(format!("is stored {} times", self.found.len()));
         }
         if seen && !commit {
-            return Err("is seen although nobody committed it".to_owned());
+            return Err("is visible although it was never committed".to_owned());
         }
         if may_lose {
             // A decision that was lost may be taken anew, and otherwise.
             return Ok(());
         }
         if self.done.len() > 1 {
-            return Err("was committed and rolled back, said the broker".to_owned());
+            return Err("was acknowledged as both committed and rolled back".to_owned());
         }
         if self.consumed.union(&self.found).count() > 1 {
-            return Err("was seen in two places".to_owned());
+            return Err("was seen at two offsets".to_owned());
         }
         if self.done.contains(&false) && seen {
-            return Err("was rolled back and is seen".to_owned());
+            return Err("was rolled back but is visible".to_owned());
         }
         if self.done.contains(&true) && self.found.is_empty() {
-            return Err("was committed and is not there".to_owned());
+            return Err("was committed but is missing".to_owned());
         }
         if !self.prepared || !self.found.is_empty() || self.done.contains(&false) {
             return Ok(());
         }
         match (commit, rollback) {
             (_, true) => Ok(()),
-            (true, false) if self.kept == 0 => Err("was to be committed and is lost".to_owned()),
-            (true, false) if all_heard => Err("was to be committed and was given up".to_owned()),
-            (false, false) if self.kept == 0 => Err("was never decided and is nowhere".to_owned()),
+            (true, false) if self.kept == 0 => Err("should have been committed but is lost".to_owned()),
+            (true, false) if all_heard => Err("should have been committed but was given up".to_owned()),
+            (false, false) if self.kept == 0 => Err("was never committed or rolled back and is lost".to_owned()),
             _ => Ok(()),
         }
     }

@@ -93,10 +93,10 @@ fn what_was_not_asked_says_why() {
     let merged = history(&[producer, read()], "send 1, ack 1 q0:0, found 1 q0:0, found 1 q1:0");
     assert_eq!(broken(&merged, Terms::default()), [""; 0]);
     let reason = |promise| reason(&merged, Terms::default(), promise);
-    assert!(reason("messages are stored once").is_some_and(|reason| reason.contains("try again")));
+    assert!(reason("messages are stored once").is_some_and(|reason| reason.contains("retry")));
     assert!(reason("consumers get everything").is_some_and(|reason| reason.contains("no group")));
-    assert!(reason("offsets are what was committed").is_some_and(|reason| reason.contains("watched")));
-    assert!(reason("delayed messages").is_some_and(|reason| reason.contains("nothing was delayed")));
+    assert!(reason("offsets are what was committed").is_some_and(|reason| reason.contains("not recorded")));
+    assert!(reason("delayed messages").is_some_and(|reason| reason.contains("no message was delayed")));
     assert_eq!(reason("acknowledged messages"), None);
 }
 

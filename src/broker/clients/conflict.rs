@@ -30,7 +30,7 @@ impl fmt::Display for Conflict {
         let (first_subscribes, second_subscribes) = (shortened(first_subscribes), shortened(second_subscribes));
         write!(
             f,
-            "members of group {group} subscribe to different things, both will miss messages: {first} to \
+            "members of group {group} have different subscriptions, both will miss messages: {first} to \
              {first_subscribes}, {second} to {second_subscribes}"
         )
     }

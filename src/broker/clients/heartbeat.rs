@@ -89,6 +89,6 @@ fn ensure_retry_topic(
     }
     let sys_flag = if consumer.unit_mode { UNIT_SUBSCRIPTION } else { 0 };
     if let Err(error) = topics.ensure(&name, queues, order, sys_flag, wall, out) {
-        tracing::warn!(topic = &*name, %error, "cannot make the retry topic");
+        tracing::warn!(topic = &*name, %error, "cannot create the retry topic");
     }
 }

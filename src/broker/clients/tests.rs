@@ -154,7 +154,7 @@ fn sub_1_a_conflict_is_reported_at_the_first_heartbeat_and_once() {
         .collect();
     assert_eq!(
         reports,
-        ["members of group g subscribe to different things, both will miss messages: c1 to t1 *, c2 to t2 A||B"]
+        ["members of group g have different subscriptions, both will miss messages: c1 to t1 *, c2 to t2 A||B"]
     );
     for round in 2..5 {
         let (_, first) = broker.beat(1, &consumer("c1", &[("t1", "*", round)]), 0);

@@ -25,22 +25,22 @@ pub struct DueMessage<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DueError {
     /// The record at the entry's position is another one: the log was cut and written again.
-    #[error("its record belongs to something else")]
+    #[error("its queue entry points to another record")]
     OtherRecord,
     /// It does not say where to.
-    #[error("its record names no real topic and queue")]
+    #[error("its record has no destination topic and queue")]
     NoDestination,
     /// A half message: its transaction decides about it, not time.
-    #[error("its destination takes no delayed messages")]
+    #[error("its destination does not accept delayed messages")]
     HalfMessage,
     /// It does not say when.
-    #[error("its record says no time")]
+    #[error("its record has no delivery time")]
     NoTime,
     /// Retention has taken the record.
-    #[error("its record is gone")]
+    #[error("its record was deleted by retention")]
     Gone,
     /// The record's checksum is wrong.
-    #[error("its record is damaged")]
+    #[error("its record is corrupt")]
     Damaged,
     /// The copy would not be a record.
     #[error("its record cannot be copied")]
@@ -52,7 +52,7 @@ pub enum DueError {
     #[error("its topic was deleted")]
     TopicDeleted,
     /// Its producer took it back.
-    #[error("it was taken back")]
+    #[error("it was recalled")]
     Recalled,
 }
 
@@ -60,16 +60,16 @@ impl DueError {
     /// The error's text, for a report.
     pub fn why(self) -> &'static str {
         match self {
-            DueError::OtherRecord => "its record belongs to something else",
-            DueError::NoDestination => "its record names no real topic and queue",
-            DueError::HalfMessage => "its destination takes no delayed messages",
-            DueError::NoTime => "its record says no time",
-            DueError::Gone => "its record is gone",
-            DueError::Damaged => "its record is damaged",
+            DueError::OtherRecord => "its queue entry points to another record",
+            DueError::NoDestination => "its record has no destination topic and queue",
+            DueError::HalfMessage => "its destination does not accept delayed messages",
+            DueError::NoTime => "its record has no delivery time",
+            DueError::Gone => "its record was deleted by retention",
+            DueError::Damaged => "its record is corrupt",
             DueError::NoCopy => "its record cannot be copied",
             DueError::TooLarge => "its record is too large for this store",
             DueError::TopicDeleted => "its topic was deleted",
-            DueError::Recalled => "it was taken back",
+            DueError::Recalled => "it was recalled",
         }
     }
 }

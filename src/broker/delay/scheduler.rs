@@ -331,7 +331,7 @@ impl Level {
     /// A queue file that is missing leaves a hole: the entries read begin behind it.
     fn skip_hole(&mut self, number: i32, entries: &[DelayEntry], out: &mut Vec<Effect>) {
         let Some(first) = entries.first().filter(|first| first.offset > self.progress) else { return };
-        let why = "a file of the queue is missing";
+        let why = "a consume queue file is missing";
         out.push(Effect::Report(Report::DelayedLost { level: number, from: self.progress, to: first.offset, why }));
         self.progress = first.offset;
         self.done = self.done.split_off(&first.offset);

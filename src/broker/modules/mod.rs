@@ -30,13 +30,13 @@ pub enum ModuleError {
     #[error("this metaq was built without filter modules; build it with `--features filter-modules`")]
     NotBuiltIn,
     /// No subscription could name it.
-    #[error("a module's name has only letters, digits, `-` and `_`")]
+    #[error("a module name may contain only letters, digits, `-` and `_`")]
     Name,
     /// Above [`MODULES_MAX`].
-    #[error("a broker has {MODULES_MAX} filter modules at most")]
+    #[error("a broker loads at most {MODULES_MAX} filter modules")]
     TooMany,
     /// Above [`MODULE_BYTES_MAX`].
-    #[error("a filter module has {MODULE_BYTES_MAX} bytes at most")]
+    #[error("a filter module may have at most {MODULE_BYTES_MAX} bytes")]
     TooLarge,
     /// No WebAssembly, or not what a filter has to be.
     #[error("{0}")]

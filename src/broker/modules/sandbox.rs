@@ -37,7 +37,9 @@ impl Sandbox {
         let module = Module::validate(&engine, wasm).and_then(|()| Module::new(&engine, wasm)).map_err(invalid)?;
         if let Some(import) = module.imports().next() {
             let (from, name) = (import.module(), import.name());
-            return Err(ModuleError::Invalid(format!("it imports `{from}.{name}`; a filter module imports nothing")));
+            return Err(ModuleError::Invalid(format!(
+                "it imports `{from}.{name}`; a filter module must not import anything"
+            )));
         }
         let instance = Instance::new(&module).map_err(invalid)?;
         Ok(Sandbox { module, instance: Some(instance) })

@@ -66,7 +66,7 @@ fn oth_7_a_late_commit_is_reported() {
     let late = table.commit("g", ("t", 0), 100, (Who::Member(&a), None), NOW, &mut out);
     assert_eq!(late, Commit::Late { kept: 200 });
     let [Effect::Report(report)] = out.as_slice() else { panic!("{out:?}") };
-    assert_eq!(report.to_string(), "ignored a late commit of 100 by a in group g: t queue 0 stays at 200");
+    assert_eq!(report.to_string(), "ignored a stale commit of offset 100 by a in group g: t queue 0 stays at 200");
 }
 
 /// OFF-4: offsets of a deleted topic came back with the next topic of that name.

@@ -149,7 +149,7 @@ impl SendRules {
         } else if half {
             if found.has_timer {
                 // It would have to wait twice: for its producer and for its time.
-                return Err(BrokerError::Unstorable { what: "a transaction's message cannot have a time of delivery" });
+                return Err(BrokerError::Unstorable { what: "a transactional message cannot have a delivery time" });
             }
             plan.target = Target::Half;
             let (real_topic, real_queue_id) = (request.topic, queue_id.to_string());
@@ -189,7 +189,9 @@ impl SendRules {
         let is_shared = |name: &str| !own.contains(&name) && !stamped.contains(&name) && !RESERVED.contains(&name);
         let shared: Vec<_> = properties::iterate(request.properties).filter(|(name, _)| is_shared(name)).collect();
         if shared.len() > SHARED_MAX {
-            return Err(BrokerError::Unstorable { what: "a batch's header may have 16 properties for its items" });
+            return Err(BrokerError::Unstorable {
+                what: "a batch header may have at most 16 properties that its messages share",
+            });
         }
         let mut appended = self.stamps.clone();
         for (at, (name, value)) in shared.iter().enumerate() {
@@ -217,7 +219,7 @@ impl SendRules {
     /// Whether properties may be stored: recovery takes zeros in them for a part of a record that was never written.
     pub fn check_properties(&self, properties: &str) -> Result<(), BrokerError> {
         match memchr::memchr(0, properties.as_bytes()).is_some() {
-            true => Err(BrokerError::Unstorable { what: "its properties hold a zero byte" }),
+            true => Err(BrokerError::Unstorable { what: "its properties contain a zero byte" }),
             false => Ok(()),
         }
     }
@@ -281,7 +283,7 @@ impl SendRules {
             return Err(BrokerError::TransactionForbidden { address: self.address.clone() });
         }
         if !found.transaction || !found.has_group {
-            return Err(BrokerError::Unstorable { what: "a transaction's message needs TRAN_MSG=true and PGROUP" });
+            return Err(BrokerError::Unstorable { what: "a transactional message needs TRAN_MSG=true and PGROUP" });
         }
         Ok(true)
     }

@@ -110,7 +110,7 @@ impl Drain {
                 break;
             }
             let Some(Unit::Pending(pending)) = log.read(at)? else {
-                let what = format!("the timer log has no waiting unit at {}", at.0);
+                let what = format!("the timer log has no pending entry at {}", at.0);
                 return Err(io::Error::new(io::ErrorKind::InvalidData, what));
             };
             if recalls_wanted && pending.kind == PendingKind::Recall {

@@ -17,7 +17,7 @@ impl TopicTable {
         let mut new = Table::new();
         for (name, config) in master.topic_config_table {
             if name.is_empty() || name.len() > STORED_NAME_MAX {
-                tracing::warn!(bytes = name.len(), "a topic of the master has an illegal name and is left out");
+                tracing::warn!(bytes = name.len(), "skipped a topic of the master with an illegal name");
                 continue;
             }
             let view = TopicView::new(TopicConfig { topic_name: name, ..config });
@@ -30,7 +30,7 @@ impl TopicTable {
             tracing::warn!(
                 own = ?self.version,
                 master = ?version,
-                "the master's topics are older than this slave's: it has lost some, and takes none away here"
+                "the master has an older topic table; keeping this slave's extra topics"
             );
         }
         for topic in taken.put {

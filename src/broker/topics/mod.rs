@@ -82,7 +82,7 @@ pub struct TopicTable {
 /// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
 fn warn_of_unserved(topic: &TopicView) {
     for error in unserved(&topic.config().attributes) {
-        tracing::warn!(topic = &**topic.name(), why = error.to_string(), "a topic has an attribute that is not served");
+        tracing::warn!(topic = &**topic.name(), why = error.to_string(), "a topic has an unsupported attribute");
     }
 }
 
@@ -374,11 +374,11 @@ impl TopicTable {
         let refuse = |what: String| Err(BrokerError::TopicConfig { what });
         for (name, queues) in [("readQueueNums", asked.read_queue_nums), ("writeQueueNums", asked.write_queue_nums)] {
             if !(0..=QUEUES_MAX).contains(&queues) {
-                return refuse(format!("{name} of topic {topic} is {queues}, it has to be 0 to {QUEUES_MAX}"));
+                return refuse(format!("{name} of topic {topic} is {queues}, it must be 0 to {QUEUES_MAX}"));
             }
         }
         if !(0..=PERMISSION_MAX).contains(&asked.perm) {
-            return refuse(format!("perm of topic {topic} is {}, it has to be 0 to {}", asked.perm, PERMISSION_MAX));
+            return refuse(format!("perm of topic {topic} is {}, it must be 0 to {}", asked.perm, PERMISSION_MAX));
         }
         let current = self.topics.get(topic).map(|found| &found.config().attributes);
         let attributes = alter(&TOPIC_ATTRIBUTES, current, &asked.attributes)

@@ -26,7 +26,7 @@ impl fmt::Display for Decision {
         out.write_str(match self {
             Decision::Commit => "committed",
             Decision::Rollback => "rolled back",
-            Decision::GivenUp => "given up, its message lies in TRANS_CHECK_MAX_TIME_TOPIC",
+            Decision::GivenUp => "given up (its message is in TRANS_CHECK_MAX_TIME_TOPIC)",
         })
     }
 }

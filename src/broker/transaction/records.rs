@@ -27,10 +27,10 @@ pub struct HalfFacts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HalfError {
     /// The record is another one: the log was cut and written again.
-    #[error("its record belongs to something else")]
+    #[error("its queue entry points to another record")]
     OtherRecord,
     /// It names no producer group or no UNIQ_KEY.
-    #[error("its record names no transaction")]
+    #[error("its record does not identify a transaction")]
     NoTransaction,
 }
 
@@ -38,8 +38,8 @@ impl HalfError {
     /// The error's text, for a report.
     pub fn why(self) -> &'static str {
         match self {
-            HalfError::OtherRecord => "its record belongs to something else",
-            HalfError::NoTransaction => "its record names no transaction",
+            HalfError::OtherRecord => "its queue entry points to another record",
+            HalfError::NoTransaction => "its record does not identify a transaction",
         }
     }
 }

@@ -111,7 +111,7 @@ impl Admin {
     fn master(&self, broker: &BrokerData) -> Result<String, Error> {
         let name = &broker.broker_name;
         if let Some(slave) = self.client.scope.named_slave(broker) {
-            return Err(Error::Invalid(format!("{slave} is a slave of `{name}`; only its master takes changes")));
+            return Err(Error::Invalid(format!("{slave} is a slave of `{name}`; only its master accepts changes")));
         }
         broker.broker_addrs.get(&MASTER_ID).cloned().ok_or_else(|| Error::NoBroker { broker: name.clone() })
     }

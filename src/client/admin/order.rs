@@ -55,7 +55,7 @@ impl Admin {
         if !self.client.scope.is_all() {
             let ours = self.clusters().await?.broker_addr_table;
             if let Some(other) = queues.keys().find(|broker| !ours.contains_key(*broker)) {
-                return Err(Error::Invalid(format!("broker `{other}` is not among the chosen brokers")));
+                return Err(Error::Invalid(format!("broker `{other}` is not among the selected brokers")));
             }
         }
         let mut all = self.fixed_elsewhere(topic).await?;

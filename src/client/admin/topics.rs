@@ -101,7 +101,7 @@ impl Admin {
         let scope = &self.client.scope;
         if scope.broker.is_some() {
             // NameServers delete routes by cluster.
-            return Err(Error::Invalid("a topic is deleted in a whole cluster, not on one broker".into()));
+            return Err(Error::Invalid("a topic can only be deleted from a whole cluster, not from one broker".into()));
         }
         if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {
             return Err(error);

@@ -19,7 +19,7 @@ impl Admin {
     /// [`Error::Invalid`] for a message that names no producer group; [`Error::Refused`] if it is decided already.
     pub async fn end_transaction(&self, half: &Received, state: LocalTransaction) -> Result<(), Error> {
         let group = half.property(properties::PRODUCER_GROUP);
-        let group = group.ok_or_else(|| Error::Invalid("the message names no producer group".into()))?;
+        let group = group.ok_or_else(|| Error::Invalid("the message has no producer group".into()))?;
         let id = half.message_id();
         let named = Named { topic: None, group, id: &id, offset: half.offset, position: half.physical_offset };
         self.client.ask_master(&half.queue, named.end(state.code(), true)).await.map(drop)

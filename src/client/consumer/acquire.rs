@@ -48,7 +48,7 @@ impl State {
                 Ok((offset, committed)) => {
                     taken += 1;
                     let paused = self.seeks.remove(&queue).is_some_and(|sought| sought.paused);
-                    tracing::debug!(?queue, offset, "a queue is taken");
+                    tracing::debug!(?queue, offset, "acquired a queue");
                     if let Some(recorder) = self.core.recorder() {
                         recorder.began(&self.core.group, &queue, offset);
                     }
@@ -56,7 +56,7 @@ impl State {
                     owned.set_paused(paused);
                     self.begin(owned);
                 }
-                Err(error) => tracing::debug!(?queue, %error, "where to begin in a queue is not known yet"),
+                Err(error) => tracing::debug!(?queue, %error, "the start offset of a queue is not known yet"),
             }
         }
         taken == wanted
@@ -148,7 +148,10 @@ impl State {
         let core = Arc::clone(&self.core);
         core.life.stop();
         if within(&*core.client.env.clock, grace, core.life.idle()).await.is_none() {
-            tracing::warn!(group = core.group, "listeners still run and are dropped; their messages come again");
+            tracing::warn!(
+                group = core.group,
+                "cancelled listeners that were still running; their messages will be redelivered"
+            );
             // A broker frees the locks of a member that leaves: nothing may run on.
             core.life.end_calls();
         }
@@ -158,7 +161,7 @@ impl State {
         self.part(leaving, LISTENER_LIMIT).await;
         core.life.end_calls();
         if let Err(error) = core.offsets.save().await {
-            tracing::error!(%error, "offsets are not saved");
+            tracing::error!(%error, "cannot save offsets");
         }
         if let Some(seat) = core.seat.get() {
             core.client.leave_consumers(&core.group, *seat).await;
@@ -176,7 +179,7 @@ impl Core {
         if self.may_act(&leaving.owned) && self.commits() && !self.client.env.canary(Canary::ClientPartsWithoutCommit) {
             let to = leaving.offset.filter(|_| !self.client.env.canary(Canary::ClientSeeksAlone));
             if let Err(error) = self.commit_last(&leaving.owned, to).await {
-                tracing::debug!(queue = ?leaving.owned.queue, %error, "the last offset was not committed");
+                tracing::debug!(queue = ?leaving.owned.queue, %error, "the final offset was not committed");
             }
         }
     }
@@ -195,7 +198,7 @@ impl Core {
             }
         }
         if let Err(error) = self.offsets.save().await {
-            tracing::error!(%error, "offsets are not saved");
+            tracing::error!(%error, "cannot save offsets");
         }
     }
 }

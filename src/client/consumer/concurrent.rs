@@ -179,7 +179,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verd
     let mut failed = Vec::new();
     for message in batch {
         if core.broadcasting {
-            tracing::warn!(message = message.message_id(), "a listener failed; in a broadcasting group nobody retries");
+            tracing::warn!(message = message.message_id(), "a listener failed; broadcasting groups do not retry");
             owned.done([message.offset]);
             continue;
         }
@@ -188,7 +188,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: Vec<Arc<Received>>, verd
             Err(_) if core.client.env.canary(Canary::ClientForgetsFailures) => owned.done([message.offset]),
             Err(error) => {
                 crate::sometimes!("a message could not be handed back");
-                tracing::warn!(message = message.message_id(), %error, "a message could not be handed back");
+                tracing::warn!(message = message.message_id(), %error, "cannot send a message back for retry");
                 failed.push(message.offset);
             }
         }

@@ -45,7 +45,7 @@ async fn give_back(core: &Core, message: &Received, level: i32) -> Result<(), Er
     };
     let command = Command::request(request::CONSUMER_SEND_MSG_BACK).with_ext(&header);
     let Err(error) = core.client.ask_master(&message.queue, command).await else { return Ok(()) };
-    tracing::debug!(message = message.message_id(), %error, "not taken back; it is sent to the retry topic instead");
+    tracing::debug!(message = message.message_id(), %error, "send-back failed; sending to the retry topic instead");
     let hopeless = level < 0;
     send_to_retry(core, message, hopeless, (level > 0).then_some(level)).await
 }

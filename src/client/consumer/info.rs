@@ -88,7 +88,7 @@ impl GroupMember for Member {
                 Handler::Concurrent(listener) => (listener, false),
                 Handler::Orderly(listener) => (listener, true),
                 Handler::Poll(_) | Handler::Scheduled(_) => {
-                    let remark = Some("this consumer asks for messages, it has no listener".to_owned());
+                    let remark = Some("this is a pull consumer, it has no listener".to_owned());
                     let consume_result = ConsumeResult::CrThrowException;
                     return ConsumeMessageDirectlyResult { remark, consume_result, ..Default::default() };
                 }

@@ -101,7 +101,7 @@ where
         let call = guarded(|| listen(batch));
         Box::pin(async move {
             let action = call.await.and_then(Result::ok).unwrap_or_else(|| {
-                tracing::error!("a listener panicked; its messages count as failed");
+                tracing::error!("a listener panicked; its messages are treated as failed");
                 failed
             });
             action.into()

@@ -71,7 +71,7 @@ impl Core {
             self.client.ask(&address, command, ANSWER_LIMIT).await
         });
         for error in join_all(told).await.into_iter().filter_map(Result::err) {
-            tracing::debug!(%error, "locks were not given back; they expire");
+            tracing::debug!(%error, "queue locks were not released; they will expire");
         }
     }
 
@@ -92,7 +92,7 @@ impl Core {
             let granted = match answer {
                 Ok(granted) => granted,
                 Err(error) => {
-                    tracing::debug!(%error, "locks were not renewed");
+                    tracing::debug!(%error, "queue locks were not renewed");
                     continue;
                 }
             };
@@ -102,7 +102,7 @@ impl Core {
                     owned.set_locked(Some(granted.until));
                 } else {
                     crate::sometimes!("a client lost the lock of a queue");
-                    tracing::warn!(queue = ?owned.queue, "the lock of a queue was lost");
+                    tracing::warn!(queue = ?owned.queue, "lost the lock of a queue");
                     owned.set_locked(None);
                     self.tell(RebalanceMessage::LockLost { owned: Arc::clone(owned) });
                 }

@@ -39,7 +39,11 @@ impl LocalOffsets {
         let (file, loaded) = ConfigFile::open(env.disk.clone(), path, FILE_LEN_MAX, from_file::<ResetOffsetBody>)
             .map_err(|error| Error::File(format!("the offsets file cannot be read: {error}")))?;
         if let Loaded::Backup { main, .. } = &loaded {
-            tracing::warn!(path = %file.path().display(), reason = main, "the file cannot be read, its backup is used");
+            tracing::warn!(
+                path = %file.path().display(),
+                reason = main,
+                "cannot read the offsets file, using its backup"
+            );
         }
         let table = loaded.into_value().map(|body| body.offset_table).unwrap_or_default();
         Ok(LocalOffsets { table: Mutex::new(table), file: tokio::sync::Mutex::new(file) })

@@ -134,7 +134,10 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
         Verdict::Retry(_) | Verdict::DeadLetter => core.settings.suspend,
     };
     if core.broadcasting && (verdict == Verdict::DeadLetter || batch.iter().any(failed_too_often)) {
-        tracing::warn!(queue = ?owned.queue, "a listener failed for good; a broadcasting group has no dead letters");
+        tracing::warn!(
+            queue = ?owned.queue,
+            "skipping messages that the listener failed on; broadcasting groups have no dead-letter queue"
+        );
         owned.taken_done();
         return Turn::Next;
     }
@@ -144,7 +147,7 @@ async fn settle(core: &Core, owned: &OwnedQueue, batch: &[Arc<Received>], verdic
                 owned.taken_done();
                 return Turn::Next;
             }
-            Err(error) => tracing::warn!(queue = ?owned.queue, %error, "the dead letters took no message"),
+            Err(error) => tracing::warn!(queue = ?owned.queue, %error, "cannot send to the dead-letter queue"),
         }
     }
     owned.process().put_back();

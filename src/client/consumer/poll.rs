@@ -63,7 +63,7 @@ pub struct PullConsumer {
 }
 
 /// Makes a [`PullConsumer`].
-#[must_use = "a consumer begins with `start` or `scheduled`"]
+#[must_use = "call `start` or `scheduled` to start the consumer"]
 pub struct PullConsumerBuilder {
     pub(super) setup: Setup,
     pub(super) poll_max: usize,
@@ -267,7 +267,9 @@ impl PullConsumer {
         {
             let mut assigned = self.core.assigned.lock().expect("no holder panics");
             if assigned.is_none() {
-                return Err(Error::Invalid("this consumer shares its queues with other members".into()));
+                return Err(Error::Invalid(
+                    "cannot assign queues: this consumer shares its queues with other members".into(),
+                ));
             }
             *assigned = Some(queues.clone());
         }

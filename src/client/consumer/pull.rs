@@ -70,7 +70,7 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
                 let lasting = error.code().filter(|code| LASTING.contains(code));
                 if std::mem::replace(&mut refused, lasting) != lasting && lasting.is_some() {
                     let (group, queue) = (&core.group, &owned.queue);
-                    tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, trying on: {error}");
+                    tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, retrying: {error}");
                 }
                 after_error(&core, &owned, &error)
             }

@@ -97,7 +97,7 @@ pub struct PushConsumer {
 }
 
 /// Makes a [`PushConsumer`]; it begins with the choice of a listener.
-#[must_use = "a consumer begins with `concurrently` or `orderly`"]
+#[must_use = "call `concurrently` or `orderly` to start the consumer"]
 pub struct PushConsumerBuilder {
     setup: Setup,
 }

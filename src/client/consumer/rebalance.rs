@@ -93,7 +93,7 @@ impl Actor for RebalanceActor {
             RebalanceMessage::Tick => state.rebalance().await,
             RebalanceMessage::Commit => state.commit_all(),
             RebalanceMessage::Moved { owned, next } => {
-                tracing::info!(queue = ?owned.queue, next, "the broker moves the group in a queue");
+                tracing::info!(queue = ?owned.queue, next, "the broker moved the consumer offset");
                 // Who commits finds the new place as its committed offset.
                 if !state.core.commits() && !owned.is_dropped() {
                     state.seeks.insert(owned.queue.clone(), Sought { offset: next, paused: owned.is_paused() });
@@ -151,7 +151,7 @@ impl State {
                 // A topic may come to be later; that is looked for every period.
                 Err(Error::NoRoute { .. }) if topic != self.core.retry_topic() || self.is_old() => {}
                 Err(error) => {
-                    tracing::debug!(topic, %error, "the share of a topic could not be computed");
+                    tracing::debug!(topic, %error, "cannot compute the queue assignment of a topic");
                     complete = false;
                 }
             }
@@ -215,7 +215,7 @@ impl State {
         let lost: Vec<_> = owned.values().filter(|o| o.queue.topic == topic && !share.contains(&o.queue)).collect();
         let new: Vec<_> = share.iter().filter(|queue| !owned.contains_key(*queue)).cloned().collect();
         if !lost.is_empty() || !new.is_empty() {
-            tracing::info!(group = self.core.group, topic, lost = lost.len(), new = new.len(), "queues change hands");
+            tracing::info!(group = self.core.group, topic, lost = lost.len(), new = new.len(), "rebalanced queues");
         }
         self.release(lost.into_iter().map(|owned| (Arc::clone(owned), None)).collect()).await;
         let (leaving, new): (Vec<_>, _) = new.into_iter().partition(|queue| self.core.leaving().contains_key(queue));

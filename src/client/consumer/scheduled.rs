@@ -91,7 +91,7 @@ impl PullConsumerBuilder {
             let call = guarded(|| task(queue, messages));
             Box::pin(async move {
                 call.await.and_then(Result::ok).unwrap_or_else(|| {
-                    tracing::error!("a scheduled pull's task panicked; its messages come again");
+                    tracing::error!("a scheduled pull's task panicked; its messages will be redelivered");
                     NextPull::Again(AFTER_PANIC)
                 })
             })

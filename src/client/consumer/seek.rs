@@ -92,7 +92,7 @@ impl Core {
 }
 
 fn not_here(queue: &MessageQueue) -> Error {
-    Error::Invalid(format!("the queue {queue:?} is not with this consumer"))
+    Error::Invalid(format!("the queue {queue:?} is not assigned to this consumer"))
 }
 
 impl State {

@@ -126,7 +126,7 @@ impl Setup {
             }
         }
         if compiled.is_empty() && self.assigned.is_none() {
-            return Err(Error::Invalid("a consumer subscribes to at least one topic".into()));
+            return Err(Error::Invalid("a consumer must subscribe to at least one topic".into()));
         }
         Ok(compiled)
     }

@@ -106,7 +106,7 @@ impl Inner {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
             within(clock, deadline.left(clock), self.look_again(&packet.topic, &error)).await;
-            tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "an attempt to send failed");
+            tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
             failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });
             match attempts.failed(failure, clock.monotonic(), others) {
@@ -179,7 +179,7 @@ impl Inner {
 
     /// Takes back a message that waits, at the broker that holds it; its unique key.
     pub async fn recall(&self, topic: &str, handle: &str) -> Result<String, Error> {
-        let invalid = || Error::Invalid(format!("`{handle}` is no handle of a message that waits"));
+        let invalid = || Error::Invalid(format!("`{handle}` is not a valid recall handle"));
         let broker = RecallHandle::decode(handle).ok_or_else(invalid)?.broker;
         let deadline = self.deadline();
         self.route_in_time(topic, deadline).await?;

@@ -136,7 +136,10 @@ impl Producer {
         let chosen = select(&route.writable, &message);
         let queue = route.writable.get(chosen).cloned().ok_or_else(|| {
             let have = route.writable.len();
-            Error::Invalid(format!("queue {chosen} of topic `{}` was chosen, it has {have}", message.topic))
+            Error::Invalid(format!(
+                "the selector chose queue {chosen} of topic `{}`, which has {have} queues",
+                message.topic
+            ))
         })?;
         self.inner.send_one(message, Target::Queue(queue), deadline).await
     }

@@ -88,7 +88,7 @@ impl Default for AutoBatch {
 /// # Ok(())
 /// # }
 /// ```
-#[must_use = "a producer begins with `start`"]
+#[must_use = "call `start` to start the producer"]
 pub struct ProducerBuilder {
     client: Client,
     group: String,

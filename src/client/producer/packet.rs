@@ -63,7 +63,7 @@ impl Packet {
                 return invalid("the messages of a batch have different topics");
             }
             if message.properties.get(properties::WAIT) != wait {
-                return invalid("some messages of the batch wait until they are stored, others do not");
+                return invalid("the messages of a batch have different `wait_stored` settings");
             }
             if !fits_a_batch(message) {
                 return invalid("a batch cannot hold delayed messages or messages for a retry topic");

@@ -110,7 +110,7 @@ impl Producer {
     /// [`Error::Invalid`] if the message is no request; [`Error::Refused`] if nobody waits for the reply any more.
     pub async fn reply(&self, request: &Received, body: impl Into<Vec<u8>>) -> Result<Sent, SendError> {
         let property = |name: &'static str| {
-            let missing = || Error::Invalid(format!("the message is no request: it has no property `{name}`"));
+            let missing = || Error::Invalid(format!("the message is not a request: it has no property `{name}`"));
             request.property(name).ok_or_else(missing)
         };
         let topic = format!("{}_REPLY_TOPIC", property(properties::CLUSTER)?);

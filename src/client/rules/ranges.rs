@@ -14,7 +14,7 @@ pub fn in_range<T: PartialOrd + Debug>(name: &str, value: T, range: RangeInclusi
         return Ok(());
     }
     let (least, most) = range.into_inner();
-    Err(Error::Invalid(format!("`{name}` is {value:?}, and may be {least:?} to {most:?}")))
+    Err(Error::Invalid(format!("`{name}` is {value:?}, but must be {least:?} to {most:?}")))
 }
 
 #[cfg(test)]
@@ -26,6 +26,6 @@ mod tests {
     fn an_error_names_option_value_and_range() {
         assert_eq!(in_range("retries", 3, 0..=3), Ok(()));
         let error = in_range("timeout", Duration::ZERO, Duration::from_millis(1)..=Duration::from_secs(60));
-        assert_eq!(error.unwrap_err().to_string(), "`timeout` is 0ns, and may be 1ms to 60s");
+        assert_eq!(error.unwrap_err().to_string(), "`timeout` is 0ns, but must be 1ms to 60s");
     }
 }

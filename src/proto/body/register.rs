@@ -83,16 +83,16 @@ pub struct Nothing {}
 #[non_exhaustive]
 pub enum RegisterBrokerError {
     /// The JSON or a piece of it cannot be read.
-    #[error("the registration is not readable: {0}")]
+    #[error("malformed registration: {0}")]
     Json(#[from] JsonError),
     /// The stream is damaged.
-    #[error("the registration does not inflate")]
+    #[error("the registration cannot be decompressed")]
     Inflate,
     /// The stream inflates to more than [`INFLATED_MAX`].
-    #[error("the registration inflates to more than 64 MiB")]
+    #[error("the registration decompresses to more than 64 MiB")]
     TooLarge,
     /// A piece is shorter than it says, or a topic's line is not one.
-    #[error("the registration ends within its {piece}, or that is malformed")]
+    #[error("the registration is truncated or malformed in its {piece}")]
     Malformed {
         /// The piece.
         piece: &'static str,

@@ -26,13 +26,13 @@ pub enum FilterError {
     #[error(transparent)]
     Sql(#[from] SqlError),
     /// It names a module that the broker lacks.
-    #[error("there is no filter module `{name}`; a broker loads those of its filterModulesDir when it starts")]
+    #[error("there is no filter module `{name}`; a broker loads the modules in filterModulesDir at startup")]
     NoModule {
         /// The module.
         name: String,
     },
     /// In a language this broker does not know.
-    #[error("there are no expressions of type `{kind}`")]
+    #[error("unknown expression type `{kind}`")]
     Type {
         /// The type.
         kind: String,

@@ -20,7 +20,7 @@ pub enum Decoded<T> {
 #[non_exhaustive]
 pub enum FrameError {
     /// The first number of a frame says what it is, or in what state the peer is.
-    #[error("a frame begins with {found}, expected is {expected}")]
+    #[error("a frame begins with {found}, expected {expected}")]
     State {
         /// What stands there.
         found: i32,
@@ -28,7 +28,7 @@ pub enum FrameError {
         expected: i32,
     },
     /// A number that cannot be.
-    #[error("a frame gives {found} as its {field}")]
+    #[error("a frame has an invalid {field}: {found}")]
     Field {
         /// Which number.
         field: &'static str,

@@ -29,7 +29,7 @@ pub struct Item<'a> {
 #[non_exhaustive]
 pub enum BatchError {
     /// An item ends behind the batch, or its body length is negative.
-    #[error("the batch's item at byte {at} has lengths that do not fit")]
+    #[error("the batch item at byte {at} has inconsistent lengths")]
     Malformed {
         /// Where the item begins.
         at: usize,

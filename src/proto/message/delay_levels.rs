@@ -19,13 +19,13 @@ pub struct DelayLevels {
 #[non_exhaustive]
 pub enum DelayLevelsError {
     /// An entry is not a number with `s`, `m`, `h` or `d` behind it.
-    #[error("`{entry}` is no delay: write a number and s, m, h or d, like 30s")]
+    #[error("`{entry}` is not a delay: write a number and s, m, h or d, like 30s")]
     Entry {
         /// The entry.
         entry: String,
     },
     /// None or too many entries.
-    #[error("{count} delay levels: there have to be 1 to 256")]
+    #[error("{count} delay levels: there must be 1 to 256")]
     Count {
         /// Entries found.
         count: usize,

@@ -71,7 +71,7 @@ impl<'a> NewRecord<'a> {
 #[non_exhaustive]
 pub enum EncodeError {
     /// The topic is empty or too long.
-    #[error("a topic of {bytes} bytes: it has to have 1 to 255")]
+    #[error("a topic name of {bytes} bytes: it must have 1 to 255")]
     Topic {
         /// Bytes of the topic.
         bytes: usize,

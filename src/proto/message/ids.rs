@@ -11,7 +11,7 @@ pub const OFFSET_ID_V6_LEN: usize = 56;
 
 /// Why a text is not an offset message id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{id}` is no offset message id: it has to have 32 or 56 hex digits")]
+#[error("`{id}` is not an offset message id: it must have 32 or 56 hex digits")]
 pub struct IdError {
     /// The text.
     pub id: String,

@@ -103,13 +103,13 @@ pub enum Parsed<'a> {
 #[non_exhaustive]
 pub enum RecordError {
     /// Not even a size and a magic.
-    #[error("{have} bytes are no record")]
+    #[error("{have} bytes are too few for a record")]
     TooShort {
         /// Bytes there are.
         have: usize,
     },
     /// The record says it is longer than what is there.
-    #[error("the record says it has {total_size} bytes, {have} are there")]
+    #[error("truncated record: its size is {total_size} bytes, only {have} are present")]
     Truncated {
         /// The record's totalSize.
         total_size: i32,
@@ -117,7 +117,7 @@ pub enum RecordError {
         have: usize,
     },
     /// Neither a record nor a filler; 0 where nothing was written yet.
-    #[error("0x{magic:08x} is not a record's magic")]
+    #[error("bad record magic 0x{magic:08x}")]
     Magic {
         /// What stands in the magic's place.
         magic: u32,
@@ -129,7 +129,7 @@ pub enum RecordError {
         field: &'static str,
     },
     /// The body is not what was written.
-    #[error("the body's crc is {computed}, the record says {stored}")]
+    #[error("body crc mismatch: computed {computed}, stored {stored}")]
     BodyCrc {
         /// The record's bodyCRC.
         stored: u32,
@@ -137,7 +137,7 @@ pub enum RecordError {
         computed: u32,
     },
     /// The fields add up to another size than totalSize says.
-    #[error("its fields make {computed} bytes, the record says {total_size}")]
+    #[error("record size mismatch: its fields add up to {computed} bytes, its header says {total_size}")]
     TotalSize {
         /// The record's totalSize.
         total_size: i32,

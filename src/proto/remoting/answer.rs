@@ -88,7 +88,7 @@ pub fn encode_response(out: &mut Vec<u8>, serialization: Serialization, opaque: 
 
 /// An answer being written straight into a connection's output: begin it, append the body to the same buffer, finish.
 #[derive(Debug)]
-#[must_use = "a frame that is not finished has no length and breaks the connection"]
+#[must_use = "call `finish`: an unfinished frame has no length and breaks the connection"]
 pub struct ResponseFrame {
     start: usize,
     serialization: Serialization,
@@ -127,7 +127,7 @@ impl ResponseFrame {
     /// the limit, so such an answer is replaced by one that says so.
     pub fn finish(self, out: &mut Vec<u8>) {
         if let Err(len) = close_frame(out, self.start) {
-            let remark = format!("the answer has {len} bytes, more than a frame can hold");
+            let remark = format!("the response has {len} bytes, more than a frame can hold");
             let error = Response::error(response::SYSTEM_ERROR, remark);
             encode_response(out, self.serialization, self.opaque, &error);
         }

@@ -73,7 +73,7 @@ pub enum HeadError {
     #[error("the header is not UTF-8")]
     NotUtf8,
     /// A JSON header that is not JSON.
-    #[error("the JSON header is broken at byte {at}: expected {expected}")]
+    #[error("the JSON header is malformed at byte {at}: expected {expected}")]
     NotJson {
         /// Where in the header.
         at: usize,

@@ -38,7 +38,9 @@ impl Family {
             let path = family.directory.join(&entry.name);
             let len = disk.metadata(&path)?.len;
             match super::parse_base(&entry.name) {
-                None => report.damage(&path, 0, "not the name of a queue file: RocketMQ does not start with it"),
+                None => {
+                    report.damage(&path, 0, "invalid name for a consume queue file: RocketMQ would refuse to start")
+                }
                 Some(_) if len == 0 => report.add(Severity::Repairable, &path, 0, "empty queue file"),
                 Some(base) if family.files == 0 => {
                     if len % unit != 0 || base % unit != 0 {
@@ -48,7 +50,9 @@ impl Family {
                     (family.base, family.file_len, family.files) = (base, len, 1);
                 }
                 Some(base) if base == family.end() && len == family.file_len => family.files += 1,
-                Some(_) => report.damage(&path, 0, "the file does not follow the one before, or is of another length"),
+                Some(_) => {
+                    report.damage(&path, 0, "the file is not contiguous with the previous one, or differs in length")
+                }
             }
         }
         Ok((family.files > 0).then_some(family))

@@ -35,7 +35,7 @@ pub(super) fn check(
     for entry in super::list(&**disk, directory)? {
         let path = directory.join(&entry.name);
         if entry.is_dir || entry.name.len() != 17 || !entry.name.bytes().all(|byte| byte.is_ascii_digit()) {
-            report.add(Severity::Note, &path, 0, "not the name of an index file");
+            report.add(Severity::Note, &path, 0, "invalid name for an index file");
             continue;
         }
         report.index_files += 1;
@@ -48,7 +48,7 @@ pub(super) fn check(
         if len != geometry.file_len() {
             let expected = geometry.file_len();
             let what = format!(
-                "not checked: it has {len} bytes, {} slots and {} entries make {expected}",
+                "not checked: the file has {len} bytes, but {} slots and {} entries need {expected}",
                 geometry.slots(),
                 geometry.entries()
             );
@@ -141,7 +141,7 @@ fn check_entry(
     }
     match &last.hashes {
         None => {
-            let what = format!("entry {number} points to {}, where no record is", entry.phy_offset);
+            let what = format!("entry {number} points to {}, where no record starts", entry.phy_offset);
             report.damage_if_closed(path, at + 4, what);
         }
         Some(hashes) if hashes.binary_search(&entry.key_hash).is_err() => {

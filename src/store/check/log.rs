@@ -53,21 +53,21 @@ impl LogReader {
             }
             let len = disk.metadata(&path)?.len;
             match super::parse_base(&entry.name) {
-                None => report.damage(&path, 0, "not the name of a segment: RocketMQ does not start with it"),
+                None => report.damage(&path, 0, "invalid name for a segment: RocketMQ would refuse to start"),
                 Some(_) if len == 0 => report.add(Severity::Repairable, &path, 0, "empty segment"),
                 Some(base) => segments.push(Segment { base, path, len }),
             }
         }
         for pair in segments.windows(2) {
             if pair[1].base != pair[0].base + pair[0].len {
-                let what = format!("the segment before ends at {}", pair[0].base + pair[0].len);
+                let what = format!("the previous segment ends at {}", pair[0].base + pair[0].len);
                 report.damage(&pair[1].path, 0, what);
             }
         }
         for (number, pair) in segments.windows(2).enumerate().filter(|(_, pair)| pair[1].len != pair[0].len) {
             let shorter_last = number + 2 == segments.len() && pair[1].len < pair[0].len;
-            let next = if shorter_last { "; the next start brings it to that length" } else { "" };
-            let what = format!("{} bytes, the segment before has {}{next}", pair[1].len, pair[0].len);
+            let next = if shorter_last { "; the next start extends it to that length" } else { "" };
+            let what = format!("{} bytes, the previous segment has {}{next}", pair[1].len, pair[0].len);
             match shorter_last {
                 true => report.damage_if_closed(&pair[1].path, 0, what),
                 false => report.damage(&pair[1].path, 0, what),
@@ -120,7 +120,7 @@ impl LogReader {
                 }
                 Ok(Parsed::Blank { size }) if u64::from(size) == len - at => Step::Blank,
                 Ok(Parsed::Blank { size }) => {
-                    let what = format!("a filler of {size} bytes where {} are left", len - at);
+                    let what = format!("an end-of-segment marker of {size} bytes where {} are left", len - at);
                     Step::Bad { what, go_on_after: None }
                 }
                 Err(error) => self.judge(number, at, error)?,
@@ -138,14 +138,14 @@ impl LogReader {
                 Step::End => return Ok(false),
                 Step::Bad { what, go_on_after } => {
                     let ends = go_on_after.is_none() && number + 1 == self.segments.len();
-                    let next = if ends { "; the next start ends the log here" } else { "" };
+                    let next = if ends { "; the next start truncates the log here" } else { "" };
                     report.damage_if_closed(&path, at, format!("{what}{next}"));
                     let Some(size) = go_on_after else { return Ok(false) };
                     at += size;
                 }
             }
         }
-        report.damage(&path, at, "the segment ends without a filler");
+        report.damage(&path, at, "the segment has no end-of-segment marker");
         report.log_end = PhysicalOffset(base + len);
         Ok(true)
     }
@@ -177,7 +177,7 @@ impl LogReader {
         for number in from..self.segments.len() {
             let head = self.bytes(number, 0, BLANK_SIZE)?;
             if head.iter().any(|byte| *byte != 0) {
-                let what = format!("the log ends at {} but this segment is written to", report.log_end.0);
+                let what = format!("the log ends at {} but this later segment contains data", report.log_end.0);
                 report.damage_if_closed(&self.segments[number].path, 0, what);
             }
         }
@@ -194,8 +194,8 @@ impl LogReader {
         let position = at.0 - segment.base;
         Ok(match self.parse_at(number - 1, position)? {
             Ok(Parsed::Record(view)) if view.physical_offset() == at => Ok(view),
-            Ok(Parsed::Record(view)) => Err(format!("a record that says it belongs to {}", view.physical_offset().0)),
-            Ok(Parsed::Blank { .. }) => Err("a filler".to_string()),
+            Ok(Parsed::Record(view)) => Err(format!("a record whose stored offset is {}", view.physical_offset().0)),
+            Ok(Parsed::Blank { .. }) => Err("an end-of-segment marker".to_string()),
             Err(error) => Err(error.to_string()),
         })
     }
@@ -241,7 +241,7 @@ impl LogReader {
 
 fn check_record(view: &RecordView<'_>, at: u64, property_crc: bool) -> Result<(), String> {
     if view.physical_offset().0 != at {
-        return Err(format!("the record says it belongs to {}, it lies at {at}", view.physical_offset().0));
+        return Err(format!("the record's stored offset is {}, but it is at {at}", view.physical_offset().0));
     }
     if std::str::from_utf8(view.topic_bytes()).is_err() {
         return Err("the topic is not UTF-8".to_string());

@@ -82,7 +82,7 @@ fn check_checkpoint(disk: &dyn Disk, path: &Path, report: &mut CheckReport) -> i
         // Any content will do, but a broker does not start without reading it.
         Ok(_) => drop(Checkpoint::load(disk, path)?),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            report.add(Severity::Note, path, 0, "there is none: after a crash recovery reads the whole log");
+            report.add(Severity::Note, path, 0, "missing: after a crash, recovery scans the whole log");
         }
         Err(error) => return Err(error),
     }

@@ -95,8 +95,8 @@ impl Queue {
         }
         if self.superseded > 0 {
             let what = format!(
-                "{} older records have no entry, newer ones have their numbers: the topic was deleted and made again, or a \
-                 crash gave numbers out again",
+                "{} older records have no entry because newer ones reuse their offsets: the topic was deleted and \
+                 recreated, or offsets were reassigned after a crash",
                 self.superseded
             );
             report.add(Severity::Note, self.files.directory(), 0, what);
@@ -149,7 +149,11 @@ impl QueueChecker {
                 let ext = Family::list(&*self.disk, ext, 1, report)?;
                 let queues = self.by_name.entry(topic.name.clone()).or_default();
                 if queues.insert(queue_id, self.queues.len()).is_some() {
-                    report.damage(files.directory(), 0, "the topic is in consumequeue too: RocketMQ does not start");
+                    report.damage(
+                        files.directory(),
+                        0,
+                        "the topic is also in consumequeue: RocketMQ would refuse to start",
+                    );
                 }
                 self.queues.push(Queue {
                     files,
@@ -261,7 +265,7 @@ impl QueueChecker {
             damage(8, format!("entry {number} has size {}, its record {}", found.size, wanted.size));
         }
         if found.batch != wanted.batch {
-            damage(20, format!("entry {number} is not of the batch its record is"));
+            damage(20, format!("entry {number} and its record disagree about the batch"));
         }
         match self.tags_code(queue, &found, stored)? {
             Some(code) if code == wanted.tags_code => {}
@@ -295,7 +299,9 @@ impl QueueChecker {
             self.check_behind(queue, report)?;
         }
         for (topic, records) in &self.without_queue {
-            let what = format!("{records} records of topic {topic} have no queue: it was deleted or is to be built");
+            let what = format!(
+                "{records} records of topic {topic} have no consume queue: it was deleted or has yet to be rebuilt"
+            );
             report.add(Severity::Note, Path::new("consumequeue"), 0, what);
         }
         Ok(())
@@ -313,7 +319,7 @@ impl QueueChecker {
             }
             if entry.is_empty() || !(entry.ends_below(report.log_min.0) || entry.is_pre_blank()) {
                 let (file, byte) = self.queues[queue].place(number);
-                let what = format!("entry {number} points to {}, where no record of it is", entry.phy_offset);
+                let what = format!("entry {number} points to {}, where this queue has no record", entry.phy_offset);
                 report.damage_if_closed(&file, byte, what);
                 return Ok(());
             }
@@ -332,7 +338,7 @@ impl QueueChecker {
         let (file, byte) = state.place(next);
         match entry.filter(|entry| !entry.is_empty()) {
             Some(entry) if state.first.is_some() || !entry.is_pre_blank() => {
-                let what = format!("entry {next} points to {}, where no record of it is", entry.phy_offset);
+                let what = format!("entry {next} points to {}, where this queue has no record", entry.phy_offset);
                 report.damage_if_closed(&file, byte, what);
             }
             _ if state.missing.count > 0 => {

@@ -34,7 +34,7 @@ impl fmt::Display for Finding {
         let severity = match self.severity {
             Severity::Note => "note",
             Severity::Repairable => "repaired at start",
-            Severity::Damage => "damage",
+            Severity::Damage => "corruption",
         };
         write!(f, "{severity}: {} byte {}: {}", self.file.display(), self.at, self.what)
     }
@@ -78,14 +78,14 @@ impl fmt::Display for CheckReport {
         let (min, end) = (self.log_min.0, self.log_end.0);
         writeln!(
             f,
-            "commit log: {} segments from {min} to {end} with {} records and {} fillers",
+            "commit log: {} segments from {min} to {end} with {} records and {} end-of-segment markers",
             self.segments, self.records, self.blanks
         )?;
         writeln!(f, "consume queues: {} with {} entries", self.queues, self.queue_entries)?;
         writeln!(f, "index: {} files with {} entries", self.index_files, self.index_entries)?;
         let [notes, repairable, damage] = self.counts;
         let state = if self.closed { "closed" } else { "not closed" };
-        write!(f, "{state}; {damage} damaged, {repairable} repaired at start, {notes} notes")
+        write!(f, "{state}; {damage} corrupt, {repairable} repaired at start, {notes} notes")
     }
 }
 

@@ -199,7 +199,7 @@ impl QueueFiles {
 
     async fn sync_each(&self, taken: &Unsynced) -> io::Result<()> {
         if self.has_failed_sync() {
-            return Err(io::Error::other("an earlier sync of consume queues failed"));
+            return Err(io::Error::other("an earlier fsync of consume queues failed"));
         }
         let (mut syncs, mut result) = (FuturesUnordered::new(), Ok(()));
         let syncs_max = self.open.syncs_max();
@@ -331,7 +331,9 @@ pub(crate) fn check_file_sizes(disk: &dyn Disk, directory: &Path, bases: &[u64],
     match bases.iter().find(|base| !base.is_multiple_of(size)) {
         None if len <= size => Ok(()),
         None => Err(foreign(&path, format!("has {len} bytes"), size)),
-        Some(base) => Err(foreign(&path.with_file_name(paths::file_name(*base)), "begins elsewhere".into(), size)),
+        Some(base) => {
+            Err(foreign(&path.with_file_name(paths::file_name(*base)), "starts at an unexpected offset".into(), size))
+        }
     }
 }
 

@@ -45,22 +45,22 @@ impl IndexService {
         let first_unusable = unusable.iter().map(|(name, _)| name.clone()).min();
         let reason = |name: &str, header: &IndexHeader| {
             if header.is_empty() {
-                Some("it holds nothing".to_string())
+                Some("it is empty".to_string())
             } else if synced_until.is_some_and(|synced| header.end_timestamp > synced) {
-                Some("it is newer than the checkpoint and may be half there".to_string())
+                Some("it is newer than the checkpoint and may be partly written".to_string())
             } else if synced_until.is_some() && header.index_count < self.options.geometry.entries() {
                 // Its last record may be of the same millisecond as that of the last finished file.
-                Some("it was not finished and may be half there".to_string())
+                Some("it was not finished and may be partly written".to_string())
             } else {
                 let lost = first_unusable.as_deref().filter(|lost| *lost < name)?;
-                Some(format!("{lost} before it is lost"))
+                Some(format!("the earlier file {lost} is lost"))
             }
         };
         let bad = good.iter().position(|(name, header)| reason(name, header).is_some()).unwrap_or(good.len());
         let behind = good.split_off(bad);
         report.deleted = unusable;
         for (name, header) in &behind {
-            let why = reason(name, header).unwrap_or_else(|| "a file before it is lost".to_string());
+            let why = reason(name, header).unwrap_or_else(|| "an earlier file is lost".to_string());
             report.deleted.push((name.clone(), why));
         }
         // Newest first: if the power fails here, the next start must not find a file behind a gap.

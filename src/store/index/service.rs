@@ -199,7 +199,7 @@ impl IndexService {
             };
             sync_all.await.map_err(|error| {
                 failed.store(true, Ordering::Relaxed);
-                IndexError::Io { step: "sync a finished file", directory: directory.clone(), error }
+                IndexError::Io { step: "fsync a finished file", directory: directory.clone(), error }
             })?;
             Ok(finished.iter().map(|file| file.end).max())
         })
@@ -223,8 +223,8 @@ impl IndexService {
         Box::pin(async move {
             written.map_err(|error| failed("write entries", error))?;
             if let Some(current) = current {
-                current.await.map_err(|error| failed("sync the current file", error))?;
-                disk.sync_dir(&directory).await.map_err(|error| failed("sync the directory", error))?;
+                current.await.map_err(|error| failed("fsync the current file", error))?;
+                disk.sync_dir(&directory).await.map_err(|error| failed("fsync the directory", error))?;
             }
             finished.await
         })
@@ -345,7 +345,7 @@ impl IndexService {
             state.unsynced.push(Unsynced { name: name.clone(), file: open, end: file.header().end_timestamp });
             state.finished.push(Arc::new(FinishedFile { name, header: *file.header() }));
         }
-        let current = self.make_file(state, now).map_err(|error| self.failed("make a file", error))?;
+        let current = self.make_file(state, now).map_err(|error| self.failed("create a file", error))?;
         Ok(&mut state.current.insert(current).file)
     }
 

@@ -95,7 +95,7 @@ fn queues_end(disk: &dyn Disk, options: &StoreOptions, queues_max: usize) -> Res
             let files = list(disk, &queue)?.into_iter().filter(|entry| !entry.is_dir);
             let bases: Vec<u64> = files.filter_map(|entry| paths::file_base(&entry.name)).collect();
             check_file_sizes(disk, &queue, &bases, options.queue_file_size)
-                .map_err(OpenError::io("read or write queues below", &queues))?;
+                .map_err(OpenError::io("read or write consume queues under", &queues))?;
             let last = bases.iter().rev().find_map(|base| last_entry(disk, &queue.join(paths::file_name(*base))));
             end = end.max(last.map_or(0, |entry| entry.end().0));
             seen += usize::from(last.is_some());

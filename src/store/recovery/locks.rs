@@ -41,7 +41,11 @@ impl Locks {
                 }
                 Err(error) if error.kind() == io::ErrorKind::Unsupported => {
                     let directory = directory.display();
-                    tracing::warn!(%directory, %error, "cannot lock this folder; no other broker may use it");
+                    tracing::warn!(
+                        %directory,
+                        %error,
+                        "cannot lock this directory; make sure that no other broker uses it"
+                    );
                 }
                 Err(error) => return Err(OpenError::io("lock", &directory)(error)),
             }

@@ -74,7 +74,7 @@ impl Recovery<'_> {
     async fn run(&mut self, table: Option<QueueTable>) -> Result<Recovered, OpenError> {
         self.files.share_descriptors(self.env);
         let queue_dir = paths::consume_queue_dir(&self.options.root);
-        let io = || OpenError::io("read or write queues below", &queue_dir);
+        let io = || OpenError::io("read or write consume queues under", &queue_dir);
         let (log_min, log_limit) = self.log_range();
         let mut table = match table {
             Some(table) if self.is_of_this_log(&table).map_err(io())? => Some(table),
@@ -150,13 +150,13 @@ impl Recovery<'_> {
         let (index, loaded) = IndexService::load(Arc::clone(&self.env.disk), options, synced_until).map_err(failed)?;
         for (name, reason) in &loaded.deleted {
             crate::sometimes!("an index file was made again");
-            tracing::warn!(name, reason, "deleted an index file; its records are indexed again");
+            tracing::warn!(name, reason, "deleted an index file; its records will be reindexed");
         }
         let gap = index_gap::first(&self.segments, &index.spans());
         if let Some(gap) = gap {
             tracing::warn!(
                 before = gap.0,
-                "an index file is missing; its records and all later ones are indexed again"
+                "an index file is missing; its records and all later ones will be reindexed"
             );
         }
         let cut =
@@ -316,7 +316,7 @@ impl Recovery<'_> {
                 // On a full disk the store can be read, and every append tries again.
                 let _ = last.allocate().await;
             } else {
-                last.clear_from(end.at).await.map_err(OpenError::io("clear the end of", last.path()))?;
+                last.clear_from(end.at).await.map_err(OpenError::io("zero the tail of", last.path()))?;
             }
         }
         if self.exit == Exit::Unclean {
@@ -325,7 +325,7 @@ impl Recovery<'_> {
             let from = end.unsynced_from.unwrap_or(end.at);
             for segment in self.segments.iter().filter(|segment| segment.end() > from) {
                 let rewritten = segment.rewrite(from.max(segment.base()), end.at.min(segment.end()));
-                rewritten.map_err(OpenError::io("write again the end of", segment.path()))?;
+                rewritten.map_err(OpenError::io("rewrite the tail of", segment.path()))?;
             }
             for segment in self.segments.iter().filter(|segment| segment.end() > plan.verify_from) {
                 let file = segment.file().map_err(OpenError::io("open", segment.path()))?;

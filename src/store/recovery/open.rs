@@ -168,21 +168,23 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
 fn check_options(options: &StoreOptions) -> Result<(), OpenError> {
     let wrong = |what: &str| Err(OpenError::Options { what: what.to_owned() });
     if options.segment_size < 1024 || options.segment_size > i32::MAX as u64 {
-        return wrong("mappedFileSizeCommitLog has to be between 1 KiB and 2 GiB");
+        return wrong("mappedFileSizeCommitLog must be between 1 KiB and 2 GiB");
     }
     if options.queue_file_size == 0 || !options.queue_file_size.is_multiple_of(CQ_UNIT_SIZE as u64) {
-        return wrong("mappedFileSizeConsumeQueue has to be a multiple of 20");
+        return wrong("mappedFileSizeConsumeQueue must be a multiple of 20");
     }
     if options.commit_log_dir != options.root.join("commitlog")
         && options.commit_log_dir.to_string_lossy().contains(',')
     {
-        return wrong("storePathCommitLog names several folders, and metaq has one: move all files of the log into it");
+        return wrong(
+            "storePathCommitLog names several directories, but metaq supports one: move all segments into it",
+        );
     }
     if options.max_record_size() + BLANK_SIZE as u64 > options.segment_size {
         tracing::warn!(
             maxMessageSize = options.max_message_size,
             mappedFileSizeCommitLog = options.segment_size,
-            "the largest messages do not fit a file of the commit log and will be refused"
+            "the largest allowed messages do not fit a commit log segment and will be refused"
         );
     }
     Ok(())
@@ -225,7 +227,7 @@ fn open_queue_table(env: &Env, root: &Path) -> Result<(ConfigFile, Option<QueueT
     let open = || ConfigFile::open(Arc::clone(&env.disk), path.clone(), TABLE_LEN_MAX, QueueTable::decode);
     let opened = open().or_else(|error| {
         // Both versions are unusable. The log knows everything the table does.
-        tracing::warn!(%error, "the queue table is ignored");
+        tracing::warn!(%error, "ignoring the saved queue table");
         remove_queue_table(env, root);
         open()
     });

@@ -146,26 +146,28 @@ impl fmt::Display for QueueName {
 impl fmt::Display for Repair {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Repair::EmptySegmentRemoved { path } => write!(f, "removed the empty log file {}", path.display()),
+            Repair::EmptySegmentRemoved { path } => write!(f, "removed the empty segment {}", path.display()),
             Repair::SegmentSized { path, was, is } => {
-                write!(f, "brought the log file {} from {was} to {is} bytes", path.display())
+                write!(f, "resized the segment {} from {was} to {is} bytes", path.display())
             }
-            Repair::SegmentRemoved { path } => write!(f, "removed {}, which lay behind the log's end", path.display()),
-            Repair::TailCut { at, what } => write!(f, "cut the log at {}: {what}", at.0),
+            Repair::SegmentRemoved { path } => {
+                write!(f, "removed {}, which was past the end of the log", path.display())
+            }
+            Repair::TailCut { at, what } => write!(f, "truncated the log at {}: {what}", at.0),
             Repair::Damage { at, resumed, what } => {
-                write!(f, "the log is damaged at {}: {what}; went on at {}", at.0, resumed.0)
+                write!(f, "the log is corrupt at {}: {what}; resumed at {}", at.0, resumed.0)
             }
-            Repair::QueueExtended { queue, was, is } => write!(f, "{queue} had {was} entries and has {is} now"),
-            Repair::QueueCut { queue, was, is } => write!(f, "{queue} had {was} entries and was cut to {is}"),
-            Repair::EntriesReplaced { queue, count } => write!(f, "{queue} had {count} wrong entries"),
+            Repair::QueueExtended { queue, was, is } => write!(f, "extended {queue} from {was} to {is} entries"),
+            Repair::QueueCut { queue, was, is } => write!(f, "truncated {queue} from {was} to {is} entries"),
+            Repair::EntriesReplaced { queue, count } => write!(f, "replaced {count} wrong entries of {queue}"),
             Repair::EntriesMissing { queue, from, to } => {
-                write!(f, "{queue} lacks its messages {from} to {}", to.saturating_sub(1))
+                write!(f, "{queue} is missing messages {from} to {}", to.saturating_sub(1))
             }
             Repair::ImpossibleOffset { queue, at, next, found } => {
-                write!(f, "{queue} cannot have offset {found} at {} of the log, where {next} was expected", at.0)
+                write!(f, "{queue} has the impossible offset {found} at log position {}, expected {next}", at.0)
             }
             Repair::OffsetReused { queue, was, is } => {
-                write!(f, "{queue} goes back from offset {was} to {is}: the log holds that number twice")
+                write!(f, "{queue} goes back from offset {was} to {is}: the log holds that offset twice")
             }
         }
     }

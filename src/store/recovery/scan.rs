@@ -40,8 +40,8 @@ impl std::fmt::Display for Bad {
         match self {
             Bad::Unwritten => f.write_str("nothing was written here"),
             Bad::Record(error) => error.fmt(f),
-            Bad::Misplaced => f.write_str("what stands here was written for another place"),
-            Bad::Torn => f.write_str("a part of the record was never written"),
+            Bad::Misplaced => f.write_str("the record's stored offset does not match its position"),
+            Bad::Torn => f.write_str("torn write: a part of the record was never written"),
         }
     }
 }

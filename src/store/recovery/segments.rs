@@ -19,7 +19,7 @@ pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>
     let path = |base: u64| directory.join(paths::file_name(base));
     let mut files = Vec::new();
     for base in file_bases(disk, directory)? {
-        files.push((base, disk.metadata(&path(base)).map_err(OpenError::io("look at", &path(base)))?.len));
+        files.push((base, disk.metadata(&path(base)).map_err(OpenError::io("inspect", &path(base)))?.len));
     }
     while files.pop_if(|(_, len)| *len == 0).is_some() {}
     let mut expected = files.first().map_or(0, |(base, _)| *base);
@@ -38,7 +38,7 @@ pub(super) fn survey(disk: &dyn Disk, options: &StoreOptions) -> Result<Vec<u64>
 /// Refuses the segment at `base` unless it has the configured length.
 pub(super) fn check_len(disk: &dyn Disk, options: &StoreOptions, base: u64) -> Result<(), OpenError> {
     let (path, size) = (options.commit_log_dir.join(paths::file_name(base)), options.segment_size);
-    match disk.metadata(&path).map_err(OpenError::io("look at", &path))?.len {
+    match disk.metadata(&path).map_err(OpenError::io("inspect", &path))?.len {
         len if len == size => Ok(()),
         len => {
             let what = format!("has {len} bytes, not the configured {size} (mappedFileSizeCommitLog)");
@@ -96,7 +96,7 @@ fn file_bases(disk: &dyn Disk, directory: &Path) -> Result<Vec<u64>, OpenError> 
     let base = |name: &String| {
         let foreign = || OpenError::Foreign {
             path: directory.join(name),
-            what: "is no file of the commit log: move it away".to_owned(),
+            what: "is not a commit log segment: move it away".to_owned(),
         };
         paths::file_base(name).ok_or_else(foreign)
     };
@@ -115,7 +115,7 @@ fn misplaced(directory: &Path, base: u64, expected: u64, size: u64) -> OpenError
 
 /// Corrects the length of the last file.
 fn size(disk: &dyn Disk, path: &Path, size: u64, repairs: &mut Vec<Repair>) -> Result<(), OpenError> {
-    let was = disk.metadata(path).map_err(OpenError::io("look at", path))?.len;
+    let was = disk.metadata(path).map_err(OpenError::io("inspect", path))?.len;
     if was == size {
         return Ok(());
     }

@@ -25,10 +25,12 @@ const EMPTY_WAL_LEN_MAX: u64 = 32;
 /// The most bytes of `topicQueueMapping.json`.
 const MAPPING_LEN_MAX: u64 = 256 << 20;
 
-const DLEDGER: &str = "keep this broker on Apache RocketMQ; start metaq on a new folder under another brokerName, \
-                       move the producers to it, and let the consumers finish here";
-const TABLES: &str = "let a metaq slave copy this broker and promote it (docs/migrate.md); if the JSON files in \
-                      `config` are up to date (`mqadmin rocksDBConfigToJson`), move the RocksDB folders out of `config`";
+const DLEDGER: &str =
+    "keep this broker on Apache RocketMQ; start metaq on a new directory under another brokerName, move the producers \
+     to it, and let the consumers finish here";
+const TABLES: &str =
+    "let a metaq slave copy this broker and promote it (docs/migrate.md); if the JSON files in `config` are up to \
+     date (`mqadmin rocksDBConfigToJson`), move the RocksDB directories out of `config`";
 const QUEUES: &str = "move the RocksDB files out of the store: metaq builds the queues from the commit log; a queue \
                       that only RocksDB has and whose messages have all expired starts again at offset 0";
 const TIMERS: &str = "let Apache RocketMQ deliver its timed messages and decide its transactions, and wait until they \
@@ -37,8 +39,9 @@ const TIMERS: &str = "let Apache RocketMQ deliver its timed messages and decide 
 const POP: &str =
     "let the POP consumers acknowledge their messages on Apache RocketMQ, then move `kvStore` out of the \
                    store; messages that are not acknowledged by then are not delivered again";
-const TOPIC: &str = "let the consumers finish this topic on Apache RocketMQ and delete it there; if this folder is \
-                     still there then, move it out of the store";
+const TOPIC: &str =
+    "let the consumers finish this topic on Apache RocketMQ and delete it there; if this directory remains, move it \
+     out of the store";
 const STATIC: &str = "move the clients to an ordinary topic and delete the static topic on Apache RocketMQ";
 const TIERED: &str = "let the consumers read what only tiered storage has, then move this file out of the store; \
                       metaq serves only what the commit log has";
@@ -199,7 +202,7 @@ impl Search<'_> {
         for entry in self.list(&path)?.iter().filter(|entry| !entry.is_dir) {
             let file = path.join(&entry.name);
             if entry.name.ends_with(".sst") || entry.name.ends_with(".log") {
-                let file = self.disk.metadata(&file).map_err(OpenError::io("look at", &file))?;
+                let file = self.disk.metadata(&file).map_err(OpenError::io("inspect", &file))?;
                 written = written.max((file.len > EMPTY_WAL_LEN_MAX).then_some(file.modified));
             }
         }
@@ -216,7 +219,7 @@ impl Search<'_> {
                 written = written.max(self.data_written(&path, depth - 1)?);
             } else if paths::file_base(&entry.name).is_some() && self.head(&path)? != [0; 64] {
                 written =
-                    written.max(Some(self.disk.metadata(&path).map_err(OpenError::io("look at", &path))?.modified));
+                    written.max(Some(self.disk.metadata(&path).map_err(OpenError::io("inspect", &path))?.modified));
             }
         }
         Ok(written)

@@ -56,7 +56,7 @@ pub enum RetentionWarning {
         used: u32,
     },
     /// A part of `deleteWhen` is no hour and is left out.
-    #[error("deleteWhen has `{part}`, which is no hour from 00 to 23: it is ignored")]
+    #[error("deleteWhen has `{part}`, which is not an hour from 00 to 23: it is ignored")]
     NotAnHour {
         /// The part.
         part: String,
@@ -140,7 +140,7 @@ fn check_order(max_used: u32, forcibly: u32, warning: u32, warnings: &mut Vec<Re
         (
             ("diskMaxUsedSpaceRatio", max_used),
             ("diskSpaceCleanForciblyRatio", forcibly),
-            "segments go before they expire although expired ones may be left for their hour",
+            "unexpired segments may be deleted while expired ones still wait for deleteWhen",
         ),
         (
             ("diskMaxUsedSpaceRatio", max_used),
@@ -203,8 +203,8 @@ mod tests {
             warnings,
             [
                 "diskMaxUsedSpaceRatio is 99, which is outside of 10 to 95: 95 is used",
-                "diskMaxUsedSpaceRatio (95) is not below diskSpaceCleanForciblyRatio (85): segments go before they \
-                 expire although expired ones may be left for their hour",
+                "diskMaxUsedSpaceRatio (95) is not below diskSpaceCleanForciblyRatio (85): unexpired segments may be \
+                 deleted while expired ones still wait for deleteWhen",
                 "diskMaxUsedSpaceRatio (95) is not below diskSpaceWarningLevelRatio (90): writes are refused before \
                  expired segments are deleted",
             ]

@@ -210,7 +210,8 @@ impl UnitLog for TimerLog {
     fn walk(&mut self, visit: &mut dyn FnMut(UnitPosition, &Unit) -> io::Result<bool>) -> io::Result<()> {
         let mut at = self.begin;
         while at < self.written {
-            let damaged = || io::Error::new(io::ErrorKind::InvalidData, format!("the timer's unit at {at} is damaged"));
+            let damaged =
+                || io::Error::new(io::ErrorKind::InvalidData, format!("the timer log entry at {at} is corrupt"));
             let unit = self.read_in_blocks(at, WALK_BLOCK)?.ok_or_else(damaged)?;
             if !visit(UnitPosition(at), &unit)? {
                 break;

@@ -51,7 +51,7 @@ impl LogWriter {
             return refuse_rest(batch, results, &refusal);
         }
         if self.following {
-            let reason = "this broker is a slave: only its master takes messages".into();
+            let reason = "this broker is a slave: only its master accepts messages".into();
             return refuse_rest(batch, results, &StoreError::Refused { refusal: Refusal::Following, reason });
         }
         if !batch.makes_room && self.reaches_reserve(batch) {
@@ -255,7 +255,7 @@ impl LogWriter {
         if let Some(active) = &self.active {
             let (left, end) = (active.end() - self.position, active.end());
             if left > 0 {
-                self.put("end a segment", &blank(left as u32))?;
+                self.put("write an end-of-segment marker", &blank(left as u32))?;
             }
             self.position = end;
         }
@@ -269,7 +269,7 @@ impl LogWriter {
     pub(super) fn poison(&self, action: &'static str, error: io::Error) -> StoreError {
         let directory = self.store.options.commit_log_dir.display();
         self.store.state.refuse(Refusal::Poisoned, || {
-            format!("cannot {action} in {directory}: {error}; the store takes no writes until it is reopened")
+            format!("cannot {action} in {directory}: {error}; the store refuses writes until it is reopened")
         })
     }
 }

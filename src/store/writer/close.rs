@@ -35,7 +35,7 @@ impl LogWriter {
         self.remove_segment_ahead().await?;
         let (disk, root) = (&self.store.env.disk, &self.store.options.root);
         disk.remove_file(&paths::abort(root)).map_err(StoreError::io("remove the abort marker"))?;
-        disk.sync_dir(root).await.map_err(StoreError::io("sync the store's directory"))
+        disk.sync_dir(root).await.map_err(StoreError::io("fsync the store's directory"))
     }
 
     async fn write_all_queues(&mut self) -> Result<(), StoreError> {
@@ -43,7 +43,7 @@ impl LogWriter {
         while let Some(queue) = self.dirty.pop_front() {
             self.store.write_entries(&queue, 0).map_err(StoreError::io("write a consume queue"))?;
         }
-        files.sync(files.take_unsynced()).await.map_err(StoreError::io("sync the consume queues"))
+        files.sync(files.take_unsynced()).await.map_err(StoreError::io("fsync the consume queues"))
     }
 
     /// Brings the index to disk. Returns what the queue table has to say about it.

@@ -24,7 +24,7 @@ const NUMBER_MAX: u64 = i64::MAX as u64 / 20;
 #[non_exhaustive]
 pub enum ReplicateError {
     /// They are no record, or one for another place: the master's log is damaged there, or the bytes were on the way.
-    #[error("what the master has at {} is no record for that place: {what}", .at.0)]
+    #[error("the master's data at {} is not a valid record for that offset: {what}", .at.0)]
     Damaged {
         /// Where it lies in the log.
         at: PhysicalOffset,
@@ -33,8 +33,8 @@ pub enum ReplicateError {
     },
     /// A file of the master's log ends where none ends here.
     #[error(
-        "the master's log files end at {}, here they are {segment_size} bytes each: mappedFileSizeCommitLog has to be the \
-         same",
+        "a segment of the master ends at {}, but segments here have {segment_size} bytes: mappedFileSizeCommitLog \
+         must be the same",
         .at.0
     )]
     FileSize {
@@ -44,7 +44,7 @@ pub enum ReplicateError {
         segment_size: u64,
     },
     /// They do not follow what is here.
-    #[error("a master's bytes belong at {}, and this log ends at {}", .at.0, .end.0)]
+    #[error("the master's data starts at {}, but this log ends at {}", .at.0, .end.0)]
     Elsewhere {
         /// Where they belong.
         at: PhysicalOffset,
@@ -139,7 +139,10 @@ impl LogWriter {
                     records.push(record);
                 }
                 Ok(Parsed::Record(_)) => {
-                    wrong = Some(ReplicateError::Damaged { at, what: "it was written for another place".to_owned() });
+                    wrong = Some(ReplicateError::Damaged {
+                        at,
+                        what: "its stored offset does not match its position".to_owned(),
+                    });
                     break;
                 }
                 Ok(Parsed::Blank { size }) if at.0 + u64::from(size) != segment.end() => {
@@ -149,7 +152,7 @@ impl LogWriter {
                 }
                 Ok(Parsed::Blank { size }) => len += size as usize,
                 Err(RecordError::Truncated { total_size, .. }) if at.0 + total_size as u64 > segment.end() => {
-                    let what = format!("it has {total_size} bytes and reaches beyond the end of the file");
+                    let what = format!("it has {total_size} bytes and extends past the end of the segment");
                     wrong = Some(ReplicateError::Damaged { at, what });
                     break;
                 }
@@ -241,7 +244,13 @@ impl LogWriter {
             queue.begin_at(0);
         } else if number < queue.next() {
             if number > 0 {
-                tracing::warn!(%topic, id, number, next = queue.next(), "a message's number was there before");
+                tracing::warn!(
+                    %topic,
+                    id,
+                    number,
+                    next = queue.next(),
+                    "a replicated message repeats a queue offset; it gets no queue entry"
+                );
                 return Ok(None);
             }
             // The topic was deleted on the master and made again. Where that was nobody has told yet; what comes before this
@@ -264,7 +273,13 @@ impl LogWriter {
         let extent = queue.extent();
         let next = queue.next();
         if number - next > at.0.saturating_sub(extent.last_end) / OVERHEAD_V1 as u64 {
-            tracing::warn!(topic = %queue.topic(), id = queue.id(), next, number, "a message's number cannot be right");
+            tracing::warn!(
+                topic = %queue.topic(),
+                id = queue.id(),
+                next,
+                number,
+                "a replicated message has an impossible queue offset; it gets no queue entry"
+            );
             return false;
         }
         if queue.is_bare() {

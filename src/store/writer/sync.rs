@@ -53,7 +53,7 @@ impl LogWriter {
                 crate::sometimes!("the store took no more writes");
                 // The kernel may have dropped what it could not write.
                 self.store.trusted_from.store(u64::MAX, Ordering::Relaxed);
-                return Err(self.poison("sync the commit log", error));
+                return Err(self.poison("fsync the commit log", error));
             }
             _ => {}
         }

@@ -74,7 +74,8 @@ impl LogWriter {
         tracing::warn!(
             from = self.position,
             to = base.0,
-            "the master's oldest file begins behind this log: it begins anew"
+            "the master's oldest segment starts past the end of this log; discarding the log and replicating from \
+             there"
         );
         self.forget_lengths(self.position).await?;
         self.unconfirmed.clear();
@@ -88,7 +89,7 @@ impl LogWriter {
             // Readers finish in the open file. One that cannot be opened is removed all the same.
             let _ = oldest.pin();
             disk.remove_file(oldest.path()).map_err(StoreError::io("remove an expired segment"))?;
-            disk.sync_dir(&directory).await.map_err(StoreError::io("sync the commit log's directory"))?;
+            disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the commit log's directory"))?;
             self.store.log.change_segments(|segments| drop(segments.pop_first()));
         }
         (self.active, self.pages) = (None, Pages::default());
@@ -122,18 +123,19 @@ impl LogWriter {
         }
         crate::sometimes!("the end of a log was taken back");
         if !self.store.env.canary(Canary::SurplusDropped) {
-            self.store.park(end..self.position).await.map_err(StoreError::io("park the end of the log"))?;
+            self.store.park(end..self.position).await.map_err(StoreError::io("quarantine the tail of the log"))?;
         }
         tracing::warn!(
             from = end,
             to = self.position,
-            "the end of the log is cut off, for the master does not have it; `metaq store parked {}` shows the messages",
+            "truncating the tail of the log, which the master does not have; `metaq store parked {}` shows the \
+             quarantined messages",
             self.store.options.root.display()
         );
         self.forget_lengths(end).await?;
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;
-        self.cut_log(end).await.map_err(StoreError::io("cut the commit log"))?;
+        self.cut_log(end).await.map_err(StoreError::io("truncate the commit log"))?;
         if let Some(index) = &self.store.index {
             index.feed.cut(end);
         }
@@ -145,7 +147,8 @@ impl LogWriter {
         let (last, stored) = self.last_before(end).map_err(StoreError::io("read the commit log"))?;
         let store = Arc::clone(&self.store);
         let table = recovery::forget_queue_table(&store.env, &store.options.root).await;
-        let table = table.map_err(|error| StoreError::io("forget the queues' lengths")(io::Error::other(error)))?;
+        let table =
+            table.map_err(|error| StoreError::io("discard the saved queue lengths")(io::Error::other(error)))?;
         self.store.queue_table_end.store(0, Ordering::Release);
         self.store.queues_synced.store(0, Ordering::Release);
         (self.last_record, self.last_store_time) = (last, stored);
@@ -175,7 +178,7 @@ impl LogWriter {
         self.unconfirmed.retain(|unconfirmed| unconfirmed.end <= end);
         for queue in cut.into_values() {
             let next = self.first_above(&queue, end)?;
-            queue.cut(&self.store.files, next).map_err(StoreError::io("cut a consume queue"))?;
+            queue.cut(&self.store.files, next).map_err(StoreError::io("truncate a consume queue"))?;
             // What several entries waited for together may have been cut in the middle.
             let mut waiting = self.unconfirmed.iter().filter(|other| Arc::ptr_eq(&other.queue, &queue));
             let known = waiting.next_back().map_or(queue.max().0, |last| last.max);
@@ -256,8 +259,8 @@ impl LogWriter {
     pub(super) async fn remove_segment_ahead(&mut self) -> Result<(), StoreError> {
         let Some(unused) = self.upkeep.take_unused().await else { return Ok(()) };
         let disk = &self.store.env.disk;
-        disk.remove_file(unused.path()).map_err(StoreError::io("remove a segment made ahead of time"))?;
+        disk.remove_file(unused.path()).map_err(StoreError::io("remove a preallocated segment"))?;
         let directory = &self.store.options.commit_log_dir;
-        disk.sync_dir(directory).await.map_err(StoreError::io("sync the commit log's directory"))
+        disk.sync_dir(directory).await.map_err(StoreError::io("fsync the commit log's directory"))
     }
 }

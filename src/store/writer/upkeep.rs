@@ -149,7 +149,7 @@ impl Upkeep {
     /// The state's files and what the checkpoint has to say, for the last save.
     pub(super) fn take_state(&mut self) -> Result<(StateFiles, Checkpoint), StoreError> {
         let files = self.checkpoint.files.take().ok_or_else(|| {
-            StoreError::io("save the checkpoint")(io::Error::other("an earlier save has not come back"))
+            StoreError::io("save the checkpoint")(io::Error::other("an earlier save has not completed"))
         })?;
         Ok((files, self.checkpoint.current))
     }
@@ -168,7 +168,7 @@ impl Upkeep {
         checkpoint.logics_msg_timestamp = checkpoint.logics_msg_timestamp.min(store_time);
         checkpoint.confirm_phy_offset = checkpoint.confirm_phy_offset.min(end as i64);
         state.gathering = None;
-        let Some(files) = &mut state.files else { return Err(io::Error::other("an earlier save has not come back")) };
+        let Some(files) = &mut state.files else { return Err(io::Error::other("an earlier save has not completed")) };
         files.queue_table = queue_table;
         files.checkpoint.save(checkpoint).await?;
         state.saved = *checkpoint;
@@ -235,7 +235,7 @@ impl LogWriter {
                 // The log is what counts: without the checkpoint a recovery only reads more of it.
                 // Two files: the one may find space where the other does not.
                 match queues {
-                    Some(_) => self.upkeep.saving_queues.note("save the lengths of the queues", &result),
+                    Some(_) => self.upkeep.saving_queues.note("save the queue lengths", &result),
                     None => self.upkeep.saving.note("save the checkpoint", &result),
                 }
                 let state = &mut self.upkeep.checkpoint;
@@ -249,7 +249,7 @@ impl LogWriter {
                     }
                     // Entries may be gone from memory and disk alike, and retention would never go on.
                     Err(error) if self.store.files.has_failed_sync() => {
-                        drop(self.poison("sync the queues of the log", error))
+                        drop(self.poison("fsync the consume queues", error))
                     }
                     Err(_) => {}
                 }
@@ -427,5 +427,5 @@ impl LogWriter {
 
 /// What failed, in the same words for producers, the log and `cluster health`.
 fn making_segment(store: &Store) -> String {
-    format!("make the next segment in {}", store.options.commit_log_dir.display())
+    format!("create the next segment in {}", store.options.commit_log_dir.display())
 }

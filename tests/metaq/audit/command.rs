@@ -64,6 +64,6 @@ fn what_is_no_history_is_refused() {
     server.fails(&["audit", &path("")], 1, &["there are no histories", "hint: "]);
     server.fails(&["audit", &path("missing")], 1, &["missing"]);
     std::fs::write(Path::new(&path("x.history")), "no history").unwrap();
-    server.fails(&["audit", &path("x.history")], 1, &["it is no history"]);
+    server.fails(&["audit", &path("x.history")], 1, &["not a history file"]);
     assert_eq!(server.run(&["audit", "run", "--topic", "Shop"]).code, Some(2));
 }

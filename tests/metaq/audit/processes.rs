@@ -83,7 +83,7 @@ fn a_dropped_message_is_found(histories: &Path) {
     assert!(dropped);
     let judged = run(&["audit", histories.to_str().unwrap()]);
     assert_eq!(judged.code, Some(1), "{judged:?}");
-    assert!(judged.says("BROKEN") && judged.says("is lost") | judged.says("is gone"), "{judged:?}");
+    assert!(judged.says("BROKEN") && judged.says("is lost") | judged.says("is no longer stored"), "{judged:?}");
 }
 
 #[tokio::test]

@@ -246,7 +246,7 @@ async fn a_damaged_body_and_a_reused_file_are_noticed() {
     assert_eq!(broken, ["consumers get whole messages"]);
 
     let again = Recorder::create(&case.cluster.env, case.path("sends"));
-    assert!(again.err().unwrap().to_string().contains("cannot be made"));
+    assert!(again.err().unwrap().to_string().contains("cannot create history"));
     let client = case.recorded(&takes);
     assert!(client.record(&takes).is_err(), "a client is recorded once");
 }

@@ -108,7 +108,7 @@ async fn a_broker_that_takes_anothers_place_is_noticed_by_both_sides() {
     let args = ["broker", "-n", &nameserver, "--listen", ANY, "--data", text(&data), "--set", "brokerName=broker-a"];
     let mut second = Process::start(&[&args, &SMALL[..]].concat());
     second.line_with("this broker took the place of another that has its brokerName");
-    first.line_with("another address takes a broker's place; if both run, give each a brokerName of its own");
+    first.line_with("registered with this brokerName and id; if both brokers run, give each its own brokerName");
     stop(second);
     stop(first);
 }

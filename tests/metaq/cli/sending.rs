@@ -225,7 +225,7 @@ fn mistakes_are_told_with_what_to_do() {
     server.fails(&["tail", "Orders", "--from", "soon"], 2, &["is no time"]);
     server.fails(&["tail", "Orders", "-g", "cg", "--from", "3"], 2, &["metaq group reset cg Orders"]);
     let elsewhere = ["tail", "Orders", "-n", "127.0.0.1:1"];
-    server.fails(&elsewhere, 3, &["no NameServer answered", "hint: is a NameServer running there? `metaq up`"]);
+    server.fails(&elsewhere, 3, &["no NameServer responded", "hint: is a NameServer running there? `metaq up`"]);
     let ran = server.run(&["tail", "Ordrs", "-n", server.nameserver()]);
     assert!(ran.err.contains("list all with `metaq topic list`"), "{ran:?}");
 }

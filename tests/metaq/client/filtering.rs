@@ -94,7 +94,7 @@ async fn what_cannot_be_evaluated_is_refused_at_the_start() {
     start("cg", "n > 5").await.unwrap();
     let broken = start("cg2", "n > 5 AND kind =").await.unwrap_err();
     assert!(matches!(&broken, Error::Refused { code: 23, .. }), "{broken:?}");
-    assert!(broken.to_string().contains("character 17: it ends where"), "{broken}");
+    assert!(broken.to_string().contains("character 17: expected a property"), "{broken}");
 }
 
 #[cfg(feature = "filter-modules")]

@@ -72,7 +72,7 @@ async fn a_request_that_nobody_answers_ends_in_time() {
     let plain = cluster.client().producer("plain").start().unwrap();
     plain.send(Message::new("Questions", "plain")).await.unwrap();
     let plain = reader.poll(LIMIT).await.unwrap().remove(0);
-    assert!(replier.reply(&plain, "x").await.unwrap_err().to_string().contains("is no request"));
+    assert!(replier.reply(&plain, "x").await.unwrap_err().to_string().contains("is not a request"));
 }
 
 #[tokio::test]

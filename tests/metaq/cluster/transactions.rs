@@ -79,7 +79,7 @@ async fn a_committed_half_message_is_seen_once_whatever_its_producer_says_later(
     assert_eq!((bodies(&seen), seen[0].property("TAGS")), (vec!["a"], Some("T")));
     assert_eq!(end(&client, &half, COMMIT).await.0, 0, "T2: repeated, answered, nothing written");
     let (code, remark) = end(&client, &half, ROLLBACK).await;
-    assert_eq!((code, remark.contains("has been committed")), (604, true), "{remark}");
+    assert_eq!((code, remark.contains("was already committed")), (604, true), "{remark}");
     assert_eq!(all(&client, "Orders").await.len(), 1);
     assert_eq!(bodies(&all(&client, OP).await), ["0,"]);
 }
@@ -98,7 +98,7 @@ async fn a_rolled_back_half_message_is_never_seen() {
     let broker = broker.restarted().await;
     let client = broker.client().await;
     let (code, remark) = end(&client, &first, COMMIT).await;
-    assert_eq!((code, remark.contains("has ended before")), (604, true), "{remark}");
+    assert_eq!((code, remark.contains("has already ended")), (604, true), "{remark}");
     assert_eq!(all(&client, "Orders").await.len(), 1);
 }
 
@@ -156,7 +156,7 @@ async fn ends_that_name_no_half_message_of_theirs_are_refused() {
         ((offset, at), "other", None, "The producer group wrong"),
         ((offset + 1, at), "pg", None, "The transaction state table offset wrong"),
         ((-1, at), "pg", None, "The transaction state table offset wrong"),
-        ((offset, at), "pg", Some("K2"), "its id is another one"),
+        ((offset, at), "pg", Some("K2"), "does not belong to transaction K2"),
     ] {
         let answer = client.ask(end_command(place, COMMIT, group, id)).await;
         let said = answer.remark.unwrap_or_default();

@@ -130,8 +130,8 @@ async fn a_cut_log_is_told_with_what_the_start_does() {
     let report = check(&world);
     let said: Vec<_> = report.findings.iter().filter(|finding| finding.file == path).map(|f| f.what.clone()).collect();
     assert!(!report.is_sound());
-    assert!(said.iter().any(|what| what.ends_with("the next start brings it to that length")), "{said:?}");
-    assert!(said.iter().any(|what| what.ends_with("the next start ends the log here")), "{said:?}");
+    assert!(said.iter().any(|what| what.ends_with("the next start extends it to that length")), "{said:?}");
+    assert!(said.iter().any(|what| what.ends_with("the next start truncates the log here")), "{said:?}");
     let mut running = world.open().await;
     running.dispatcher.drain(Millis(START)).unwrap();
     running.close().await;

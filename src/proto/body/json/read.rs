@@ -10,7 +10,7 @@ pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, JsonError> {
     let value = T::deserialize(&mut reader).map_err(|error| reader.place(error))?;
     reader.skip_blanks();
     if reader.at != text.len() {
-        return Err(reader.error("something stands behind the value"));
+        return Err(reader.error("trailing characters after the value"));
     }
     Ok(value)
 }
@@ -193,7 +193,7 @@ impl<'de> de::Deserializer<'de> for &mut Reader<'de> {
             Scalar::Text(Text::Borrowed(text)) | Scalar::Number(text) => visitor.visit_borrowed_str(text),
             Scalar::Text(Text::Unescaped(text)) => visitor.visit_string(text),
             Scalar::Bool(value) => visitor.visit_borrowed_str(if value { "true" } else { "false" }),
-            Scalar::Null => Err(self.error("expected a text")),
+            Scalar::Null => Err(self.error("expected a string")),
         }
     }
 

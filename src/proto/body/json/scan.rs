@@ -67,7 +67,7 @@ impl<'de> Reader<'de> {
     /// The first byte of what comes next.
     pub(super) fn next_byte(&mut self) -> Result<u8, JsonError> {
         self.skip_blanks();
-        self.peek().ok_or_else(|| self.error("the text ends too early"))
+        self.peek().ok_or_else(|| self.error("unexpected end of input"))
     }
 
     pub(super) fn expect(&mut self, byte: u8) -> Result<(), JsonError> {
@@ -97,7 +97,7 @@ impl<'de> Reader<'de> {
             b't' => self.word("true").map(|()| Scalar::Bool(true)),
             b'f' => self.word("false").map(|()| Scalar::Bool(false)),
             b'n' => self.word("null").map(|()| Scalar::Null),
-            _ => Err(self.error("expected a text, a number or a boolean")),
+            _ => Err(self.error("expected a string, a number or a boolean")),
         }
     }
 
@@ -122,7 +122,7 @@ impl<'de> Reader<'de> {
         let start = self.at;
         let rest = &self.text.as_bytes()[start..];
         let Some(stop) = rest.iter().position(|byte| matches!(byte, b'"' | b'\\')) else {
-            return Err(self.error("a text has no end"));
+            return Err(self.error("unterminated string"));
         };
         self.at += stop;
         let plain = &self.text[start..self.at];
@@ -138,14 +138,14 @@ impl<'de> Reader<'de> {
         loop {
             let rest = &self.text[self.at..];
             let Some(stop) = rest.find(['"', '\\']) else {
-                return Err(self.error("a text has no end"));
+                return Err(self.error("unterminated string"));
             };
             text.push_str(&rest[..stop]);
             self.at += stop + 1;
             if rest.as_bytes()[stop] == b'"' {
                 return Ok(text);
             }
-            let escape = self.peek().ok_or_else(|| self.error("a text has no end"))?;
+            let escape = self.peek().ok_or_else(|| self.error("unterminated string"))?;
             self.at += 1;
             text.push(match escape {
                 b'"' | b'\\' | b'/' | b'\'' => char::from(escape),
@@ -155,7 +155,7 @@ impl<'de> Reader<'de> {
                 b'r' => '\r',
                 b't' => '\t',
                 b'u' => self.unicode_escape()?,
-                _ => return Err(self.error("no such escape")),
+                _ => return Err(self.error("invalid escape")),
             });
         }
     }

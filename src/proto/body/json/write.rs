@@ -185,7 +185,7 @@ impl ser::SerializeTuple for Elements<'_> {
 macro_rules! refuse {
     ($($method:ident($($argument:ty),*) -> $ok:ty;)*) => {
         $(fn $method(self, $(_: $argument),*) -> Result<$ok, JsonError> {
-            Err(ser::Error::custom("no body holds such a value"))
+            Err(ser::Error::custom("unsupported type of value"))
         })*
     };
 }
@@ -281,7 +281,7 @@ impl<'w> ser::Serializer for &'w mut Writer {
         _: &'static str,
         _: &T,
     ) -> Result<(), JsonError> {
-        Err(ser::Error::custom("no body holds such a value"))
+        Err(ser::Error::custom("unsupported type of value"))
     }
 
     refuse! {
@@ -352,7 +352,7 @@ impl<'w> ser::Serializer for KeyWriter<'w> {
         _: &'static str,
         _: &T,
     ) -> Result<(), JsonError> {
-        Err(ser::Error::custom("no body holds such a key"))
+        Err(ser::Error::custom("unsupported type of key"))
     }
 
     refuse! {

@@ -52,13 +52,13 @@ const SYMBOLS: [&str; 11] = ["<>", ">=", "<=", "=", ">", "<", "+", "-", "(", ")"
 
 /// What people write out of habit, and what to write instead.
 const HABITS: [(&str, &str); 7] = [
-    ("!=", "`<>` is how to say unequal"),
-    ("!", "`NOT` is how to negate"),
-    ("&&", "`AND` is how to say and"),
-    ("||", "`OR` is how to say or"),
-    ("\"", "strings stand between single quotes"),
-    ("*", "there is no arithmetic"),
-    ("/", "there is no arithmetic"),
+    ("!=", "use `<>` for not equal"),
+    ("!", "use `NOT` to negate"),
+    ("&&", "use `AND` instead"),
+    ("||", "use `OR` instead"),
+    ("\"", "strings take single quotes"),
+    ("*", "arithmetic is not supported"),
+    ("/", "arithmetic is not supported"),
 ];
 
 /// Cuts an expression into words.
@@ -96,7 +96,7 @@ impl<'a> Lexer<'a> {
             if rest.starts_with("--") {
                 self.at += rest.find(['\n', '\r']).unwrap_or(rest.len());
             } else if let Some(comment) = rest.strip_prefix("/*") {
-                let Some(end) = comment.find("*/") else { return Err(self.error(self.at, "this comment has no end")) };
+                let Some(end) = comment.find("*/") else { return Err(self.error(self.at, "unterminated comment")) };
                 self.at += end + 4;
             } else {
                 return Ok(());
@@ -139,7 +139,7 @@ impl<'a> Lexer<'a> {
             return self.double(start, text);
         }
         if text.len() > 1 && text.starts_with('0') {
-            return Err(self.error(start, "a whole number does not begin with 0"));
+            return Err(self.error(start, "an integer must not begin with 0"));
         }
         if text != "0" && matches!(bytes.get(end), Some(b'l' | b'L')) {
             self.at += 1;
@@ -149,11 +149,11 @@ impl<'a> Lexer<'a> {
     }
 
     fn double(&self, start: usize, text: &str) -> Result<Token<'a>, SqlError> {
-        let value: f64 = text.parse().map_err(|_| self.error(start, "this is no number"))?;
+        let value: f64 = text.parse().map_err(|_| self.error(start, "invalid number"))?;
         let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
         let vanished = value == 0.0 && mantissa.bytes().any(|byte| matches!(byte, b'1'..=b'9'));
         if vanished || !value.is_finite() {
-            return Err(self.error(start, format!("{text} is beyond what a double can hold")));
+            return Err(self.error(start, format!("{text} is out of range for a double")));
         }
         Ok(Token::Double(value))
     }
@@ -164,7 +164,7 @@ impl<'a> Lexer<'a> {
         let mut text = String::new();
         loop {
             let rest = &self.text[self.at + 1..];
-            let Some(end) = rest.find('\'') else { return Err(self.error(start, "this string has no end")) };
+            let Some(end) = rest.find('\'') else { return Err(self.error(start, "unterminated string")) };
             text.push_str(&rest[..end]);
             self.at += 1 + end;
             if !self.text[self.at + 1..].starts_with('\'') {
@@ -183,7 +183,7 @@ impl<'a> Lexer<'a> {
             return Ok(Token::Symbol(symbol));
         }
         let habit = HABITS.iter().find(|(habit, _)| rest.starts_with(habit));
-        let what = habit.map_or("no word begins with this", |(_, instead)| instead);
+        let what = habit.map_or("unexpected character", |(_, instead)| instead);
         Err(self.error(self.at, what))
     }
 

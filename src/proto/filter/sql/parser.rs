@@ -37,7 +37,7 @@ impl<'a> Parser<'a> {
     /// The tree of an expression, and the names of the properties in it.
     pub(super) fn parse(text: &'a str) -> Result<(Node, Vec<Box<str>>), SqlError> {
         if text.len() > EXPRESSION_BYTES_MAX {
-            let what = format!("an expression has {EXPRESSION_BYTES_MAX} bytes at most");
+            let what = format!("an expression may have at most {EXPRESSION_BYTES_MAX} bytes");
             return Err(SqlError::at(text, EXPRESSION_BYTES_MAX, what));
         }
         let mut lexer = Lexer::new(text);
@@ -118,7 +118,7 @@ impl<'a> Parser<'a> {
                 Token::Symbol("<=") => self.order(left, Order::LessOrEqual)?,
                 Token::Word(Word::Not) => {
                     self.advance()?;
-                    self.predicate(left, true)?.map_err(|_| self.unexpected("BETWEEN, IN or CONTAINS behind NOT"))?
+                    self.predicate(left, true)?.map_err(|_| self.unexpected("BETWEEN, IN or CONTAINS after NOT"))?
                 }
                 _ => match self.predicate(left, false)? {
                     Ok(predicate) => predicate,
@@ -231,7 +231,7 @@ impl<'a> Parser<'a> {
             Token::Name(name) => {
                 let node = Node::Property(self.place_of(name));
                 if self.names.len() > PROPERTIES_MAX {
-                    let what = format!("an expression may look at {PROPERTIES_MAX} different properties");
+                    let what = format!("an expression may use at most {PROPERTIES_MAX} different properties");
                     return Err(self.lexer.error(start, what));
                 }
                 self.advance()?;
@@ -267,7 +267,7 @@ impl<'a> Parser<'a> {
             }
             other => {
                 self.token = other;
-                Err(self.unexpected("a string between single quotes"))
+                Err(self.unexpected("a string in single quotes"))
             }
         }
     }
@@ -301,8 +301,8 @@ impl<'a> Parser<'a> {
 
     fn check_number(&self, part: &Part) -> Result<(), SqlError> {
         let what = match &part.node {
-            Node::Constant(Constant::Text(_)) => "strings have no order here, only numbers do",
-            node if node.is_boolean() => "conditions have no order, only numbers do",
+            Node::Constant(Constant::Text(_)) => "only numbers can be compared by order, not strings",
+            node if node.is_boolean() => "only numbers can be compared by order, not conditions",
             _ => return Ok(()),
         };
         Err(self.lexer.error(part.start, what))
@@ -311,12 +311,12 @@ impl<'a> Parser<'a> {
     fn check_equal(&self, operator: usize, left: &Part, right: &Part) -> Result<(), SqlError> {
         for part in [left, right] {
             if part.node == Node::Constant(Constant::Null) {
-                return Err(self.lexer.error(part.start, "nothing equals NULL, `IS NULL` is how to ask"));
+                return Err(self.lexer.error(part.start, "nothing equals NULL; use `IS NULL`"));
             }
         }
         match (&left.node, &right.node) {
             (Node::Constant(Constant::Boolean(_)), Node::Constant(right)) if !matches!(right, Constant::Boolean(_)) => {
-                Err(self.lexer.error(operator, "a truth value never equals a number or a string"))
+                Err(self.lexer.error(operator, "a boolean never equals a number or a string"))
             }
             _ => Ok(()),
         }
@@ -344,14 +344,14 @@ impl<'a> Parser<'a> {
 
     fn unexpected(&self, wanted: &str) -> SqlError {
         let what = match self.token {
-            Token::End => format!("it ends where {wanted} should follow"),
-            _ => format!("here should be {wanted}"),
+            Token::End => format!("expected {wanted}, but the expression ends"),
+            _ => format!("expected {wanted}"),
         };
         self.lexer.error(self.start, what)
     }
 
     fn too_deep(&self, at: usize) -> SqlError {
-        self.lexer.error(at, format!("more than {DEPTH_MAX} levels"))
+        self.lexer.error(at, format!("nested more than {DEPTH_MAX} levels deep"))
     }
 }
 

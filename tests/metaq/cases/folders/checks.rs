@@ -106,5 +106,5 @@ fn op_4_the_warning_about_a_backup_says_why() {
     let mut broker =
         Process::start(&["broker", "--listen", "127.0.0.1:0", "--data", text(root.path()), "--set", small]);
     let warning = broker.line_with("its backup is used");
-    assert!(warning.contains("topics.json") && warning.contains("behind the value at byte 3"), "{warning}");
+    assert!(warning.contains("topics.json") && warning.contains("after the value at byte 3"), "{warning}");
 }

@@ -33,13 +33,13 @@ async fn opn_2_a_folder_without_its_log_is_refused_and_opens_with_it() {
     for root in [apaches().await, filled().await] {
         let (log, away) = (root.path().join("commitlog"), root.path().join("away"));
         fs::rename(&log, &away).unwrap();
-        assert!(refusal(root.path(), "").await.contains("holds no file of the commit log"));
+        assert!(refusal(root.path(), "").await.contains("holds no commit log segment"));
         // A mount point without its disk.
         fs::create_dir(&log).unwrap();
-        assert!(refusal(root.path(), "").await.contains("holds no file of the commit log"));
+        assert!(refusal(root.path(), "").await.contains("holds no commit log segment"));
         fs::rename(&away, &log).unwrap();
         let elsewhere = format!("storePathCommitLog={}", away.display());
-        assert!(refusal(root.path(), &elsewhere).await.contains("away holds no file of the commit log"));
+        assert!(refusal(root.path(), &elsewhere).await.contains("away holds no commit log segment"));
         assert_whole(root.path()).await;
     }
 }
@@ -50,7 +50,7 @@ async fn opn_2_queues_checkpoint_and_offsets_each_tell_of_a_log() {
     for witness in [&format!("consumequeue/Orders/0/{FIRST}"), "checkpoint", "config/consumerOffset.json"] {
         let root = TempDir::new().unwrap();
         put(root.path(), witness, &fs::read(whole.path().join(witness)).unwrap());
-        assert!(refusal(root.path(), "").await.contains("holds no file of the commit log"), "{witness}");
+        assert!(refusal(root.path(), "").await.contains("holds no commit log segment"), "{witness}");
     }
     // The way out.
     let root = TempDir::new().unwrap();

@@ -35,7 +35,7 @@ async fn opn_18_a_log_without_a_next_segment_fails_with_the_producers_reason_unt
     disk.faults.allocations_fail.store(true, Relaxed);
     let remark = refusal(&client).await;
     let reason = remark.strip_prefix("store failed: ").unwrap();
-    assert!(reason.starts_with("cannot make the next segment in "), "{remark}");
+    assert!(reason.starts_with("cannot create the next segment in "), "{remark}");
     assert_eq!(cluster.health_says(&address, reason).await, failed());
     disk.faults.allocations_fail.store(false, Relaxed);
     assert_eq!(cluster.health_says(&address, "disk 50% full").await, ok(), "without another send");
@@ -52,7 +52,7 @@ async fn opn_18_op_10_a_failed_fsync_is_the_first_thing_that_health_and_the_rema
     let answer = client.ask(send_command("Orders", "b", &[])).await;
     let remark = answer.remark.unwrap();
     assert_eq!(answer.code, response::SERVICE_NOT_AVAILABLE);
-    assert!(remark.starts_with("cannot sync ") && !remark.contains("disk is full"), "{remark}");
+    assert!(remark.starts_with("cannot fsync ") && !remark.contains("disk is full"), "{remark}");
     let reason = remark.strip_suffix("; service not available now").unwrap();
     assert_eq!(cluster.health_says(&broker.address().to_string(), reason).await, failed());
 }
@@ -94,7 +94,7 @@ async fn op_8_a_disk_smaller_than_a_segment_fails_before_the_first_send() {
     let (cluster, disk) = (Cluster::start(), test_disk());
     disk.faults.allocations_fail.store(true, Relaxed);
     let broker = cluster.broker_on(&disk, "").await;
-    assert_eq!(cluster.health_says(&broker.address().to_string(), "cannot make the next segment").await, failed());
+    assert_eq!(cluster.health_says(&broker.address().to_string(), "cannot create the next segment").await, failed());
 }
 
 #[tokio::test]

@@ -61,7 +61,7 @@ async fn mm_11_a_folder_with_unserved_attributes_opens_with_a_warning_for_each()
     process.line("ready");
     process.signal(libc::SIGTERM);
     let ended = process.ended();
-    let warnings: Vec<_> = ended.lines_with("attribute that is not served").collect();
+    let warnings: Vec<_> = ended.lines_with("unsupported attribute").collect();
     assert_eq!(warnings.len(), 3, "{ended:?}");
     for (line, (topic, key)) in warnings.iter().zip([
         ("Compact", "cleanup.policy"),

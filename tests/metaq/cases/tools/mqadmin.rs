@@ -18,7 +18,7 @@ fn opn_17_delete_topic_deletes_in_the_named_cluster_only() {
     site.done("topic order T --fix test:1 --fix live:1");
     site.fails("mqadmin deleteTopic -t T", 2, "several clusters: Live, Test");
     site.fails("topic delete T", 2, "delete topic T in clusters Live and Test with 3 messages");
-    site.fails("topic delete T --broker test --yes", 2, "not on one broker");
+    site.fails("topic delete T --broker test --yes", 2, "not from one broker");
     site.done("mqadmin deleteTopic -c Test -t T");
     assert_eq!(site.rows("tail T", "{broker}:{body}"), "live:l0|live:l1");
     assert_eq!(site.rows("topic list --cluster Test", "{topic}"), "");

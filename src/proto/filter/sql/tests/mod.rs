@@ -173,41 +173,41 @@ fn and_binds_tighter_than_or_and_words_have_no_case() {
 
 /// Expressions, the character that is wrong, and a part of what is said of it.
 const WRONG: &[(&str, usize, &str)] = &[
-    ("", 1, "it ends where a property"),
+    ("", 1, "or `(`, but the expression ends"),
     ("5", 1, "a value, not a condition"),
     ("'a' AND price = 5", 1, "a value, not a condition"),
     ("price = 5 AND 'x'", 15, "a value, not a condition"),
-    ("price >", 8, "it ends where a property"),
+    ("price >", 8, "or `(`, but the expression ends"),
     ("price = 5 price", 11, "AND, OR"),
-    ("price > 'high'", 9, "strings have no order"),
-    ("price > TRUE", 9, "conditions have no order"),
+    ("price > 'high'", 9, "by order, not strings"),
+    ("price > TRUE", 9, "by order, not conditions"),
     ("price = NULL", 9, "IS NULL"),
     ("TRUE = 5", 6, "never equals"),
-    ("a = 1 OR (b = 2", 16, "it ends where AND, OR"),
+    ("a = 1 OR (b = 2", 16, "but the expression ends"),
     ("a = 1)", 6, "AND, OR"),
     ("a == 1", 4, "a property, a number"),
     ("a != 1", 3, "`<>`"),
     ("a = 1 && b = 2", 7, "`AND`"),
     ("a = 1 || b = 2", 7, "`OR`"),
     ("a = \"x\"", 5, "single quotes"),
-    ("a = 'x", 5, "has no end"),
-    ("a = 1 /* x", 7, "has no end"),
+    ("a = 'x", 5, "unterminated string"),
+    ("a = 1 /* x", 7, "unterminated comment"),
     ("a LIKE 'x'", 3, "AND, OR"),
     ("a + 1 = 2", 3, "AND, OR"),
     ("a IN (1)", 7, "single quotes"),
     ("a IN ('x'", 10, "`,` or `)`"),
     ("5 IN ('x')", 1, "IN takes a property"),
-    ("a NOT 5", 7, "behind NOT"),
+    ("a NOT 5", 7, "after NOT"),
     ("a IS 5", 6, "NULL"),
     ("a BETWEEN 5 AND 4", 11, "above the upper"),
     ("a BETWEEN -4 AND -5", 11, "above the upper"),
     ("a BETWEEN 1 OR 2", 13, "AND and the upper limit"),
     ("a = 9223372036854775808", 5, "above 9223372036854775807"),
-    ("a = 1e999", 5, "beyond what a double"),
-    ("a = 1e-999", 5, "beyond what a double"),
-    ("a = 007", 5, "does not begin with 0"),
-    ("größe = 5", 3, "no word begins"),
-    ("a = 'ö' ? b", 9, "no word begins"),
+    ("a = 1e999", 5, "out of range for a double"),
+    ("a = 1e-999", 5, "out of range for a double"),
+    ("a = 007", 5, "must not begin with 0"),
+    ("größe = 5", 3, "unexpected character"),
+    ("a = 'ö' ? b", 9, "unexpected character"),
 ];
 
 #[test]
@@ -218,7 +218,7 @@ fn errors_point_at_the_character() {
         assert!(error.what.contains(what), "{expression}\n{error}");
     }
     let text = Sql::compile("price > 'high'").unwrap_err().to_string();
-    assert_eq!(text, "character 9: strings have no order here, only numbers do\n  price > 'high'\n          ^");
+    assert_eq!(text, "character 9: only numbers can be compared by order, not strings\n  price > 'high'\n          ^");
     let long = format!("{}ä\n= ? AND {0}", "a = 1 AND ".repeat(50));
     let text = Sql::compile(&long).unwrap_err().to_string();
     let [_, shown, caret] = text.lines().collect::<Vec<_>>()[..] else { panic!("{text}") };
