@@ -49,17 +49,17 @@ impl CompressionType {
     }
 }
 
-/// Why a body is not unpacked.
+/// Why a body was not decompressed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UnpackError {
-    /// The bytes are not what their sender says.
+    /// The compressed data is corrupt.
     #[error("the compressed body is corrupt: {0}")]
     Damaged(String),
-    /// It would become longer than 64 MiB.
+    /// It would exceed 64 MiB.
     #[error("the body decompresses to more than {UNPACKED_MAX} bytes")]
     TooLong,
-    /// A type that nobody sends.
+    /// The compression type is unknown.
     #[error("the body has the unknown compression type {0}")]
     UnknownType(u8),
     /// The other results of the same query have used up its 256 MiB of unpacked bodies.

@@ -14,7 +14,7 @@ use crate::proto::remoting::response;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// What the caller passed cannot be.
+    /// An argument or option is invalid.
     #[error("{0}")]
     Invalid(String),
     /// No NameServer knows the topic.
@@ -23,57 +23,57 @@ pub enum Error {
         /// The topic.
         topic: String,
     },
-    /// No NameServer gave an answer.
+    /// No NameServer responded.
     #[error("no NameServer responded: {reason}")]
     NoNameServer {
-        /// What the last one tried said.
+        /// The error from the last one tried.
         reason: String,
     },
-    /// The routes name no address for the broker.
+    /// The routes have no address for the broker.
     #[error("broker `{broker}` has no address in the routes")]
     NoBroker {
         /// The broker's name.
         broker: String,
     },
-    /// The server cannot be connected to. The request was not sent.
+    /// The connection failed. The request was not sent.
     #[error("cannot connect to {address}: {reason}")]
     Unreachable {
         /// The server.
         address: String,
-        /// What the operating system said.
+        /// Why the connection failed.
         reason: String,
     },
-    /// No answer came in time. Whether the server has carried the request out is unknown.
+    /// No response came in time. The server may or may not have executed the request.
     #[error("{address} did not respond within {limit_ms} ms")]
     TimedOut {
         /// The server.
         address: String,
-        /// How long was waited, in ms.
+        /// The timeout, in ms.
         limit_ms: u64,
     },
-    /// The connection ended before the answer. Whether the server has carried the request out is unknown.
+    /// The connection closed before the response. The server may or may not have executed the request.
     #[error("the connection to {address} was lost before the response")]
     Disconnected {
         /// The server.
         address: String,
     },
-    /// Too many requests wait already; this one was not sent.
+    /// Too many requests are pending; this one was not sent.
     #[error("too many pending requests to {address}")]
     Busy {
         /// The server.
         address: String,
     },
-    /// The server said no.
+    /// The server responded with an error code.
     #[error("{address} refused: {remark} (code {code}{})", code_name(*code))]
     Refused {
         /// The server.
         address: String,
         /// RocketMQ's response code.
         code: i32,
-        /// The server's own words.
+        /// The server's error text.
         remark: String,
     },
-    /// An answer that cannot be read.
+    /// The response cannot be decoded.
     #[error("malformed response from {address}: {what}")]
     Malformed {
         /// The server.
@@ -90,7 +90,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether the same request may succeed when it is made again, later or at another server.
+    /// Whether a retry may succeed, later or on another server.
     pub fn retryable(&self) -> bool {
         match self {
             Error::Invalid(_) | Error::Malformed { .. } | Error::File(_) | Error::Closed => false,
@@ -105,7 +105,7 @@ impl Error {
         }
     }
 
-    /// Whether the server may have carried the request out all the same.
+    /// Whether the server may have executed the request despite the error.
     pub fn outcome_unknown(&self) -> bool {
         matches!(self, Error::TimedOut { .. } | Error::Disconnected { .. } | Error::Malformed { .. })
     }

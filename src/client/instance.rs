@@ -25,8 +25,8 @@ const UPKEEP_PERIOD: Duration = Duration::from_secs(30);
 /// A route younger than this is not fetched again because something failed.
 const ROUTE_AGE_MIN: Duration = Duration::from_millis(500);
 
-/// What every RocketMQ client program starts with: a connection to one cluster. Cheap to clone; producers, consumers and
-/// tools made from it share its connections, routes and heartbeats.
+/// A connection to one cluster, and the entry point of the library. Cheap to clone. Producers, consumers and
+/// [`Admin`](super::Admin) handles created from it share its connections, routes and heartbeats.
 ///
 /// There is no global state: two clients in one process may talk to two clusters.
 ///
@@ -78,11 +78,10 @@ pub(super) struct Shared {
 }
 
 impl Client {
-    /// A client of the cluster whose NameServers are `HOST:PORT`, several with `;` between. Nothing is connected before
-    /// it is needed.
+    /// Creates a client. `nameservers` is `HOST:PORT`, or several separated by `;`. Connections open on first use.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if no NameServer is named.
+    /// [`Error::Invalid`] if `nameservers` holds no address.
     pub fn new(env: &Env, nameservers: &str) -> Result<Client, Error> {
         Client::within(env, nameservers, Scope::default())
     }
@@ -119,13 +118,13 @@ impl Client {
         &self.shared.id
     }
 
-    /// The environment it lives in.
+    /// The [`Env`] that this client uses for time, network and disk.
     pub fn env(&self) -> &Env {
         &self.shared.env
     }
 
-    /// Leaves all groups and ends all connections. Consumers should be stopped before: what they hold is not committed
-    /// here. Everything made from this client fails from now on with [`Error::Closed`].
+    /// Leaves all groups and closes all connections. Stop the consumers first: this does not commit their offsets.
+    /// Everything created from this client then fails with [`Error::Closed`].
     pub async fn close(&self) {
         if let Some(tracer) = self.shared.tracer.get() {
             tracer.flush(&*self.shared.env.clock).await;

@@ -32,22 +32,23 @@ pub struct Message {
 }
 
 impl Message {
-    /// A message for `topic`.
+    /// Creates a message for `topic`.
     pub fn new(topic: impl Into<String>, body: impl Into<Vec<u8>>) -> Message {
         Message { topic: topic.into(), body: body.into(), properties: BTreeMap::new(), flag: 0 }
     }
 
-    /// With another body.
+    /// Replaces the body.
     pub fn with_body(self, body: impl Into<Vec<u8>>) -> Message {
         Message { body: body.into(), ..self }
     }
 
-    /// With a tag, by which subscriptions can choose. A message has at most one.
+    /// Sets the tag, which subscriptions can filter on. A message has at most one.
     pub fn tag(self, tag: impl Into<String>) -> Message {
         self.property(properties::TAGS, tag)
     }
 
-    /// With one more key, by which the message can be found later. Keys have no blanks in them.
+    /// Adds a key by which the message can be queried. A key must not contain spaces. Keys do not select the queue: see
+    /// [`Producer::send_ordered`](super::Producer::send_ordered).
     pub fn key(mut self, key: impl AsRef<str>) -> Message {
         let keys = self.properties.entry(properties::KEYS.to_owned()).or_default();
         if !keys.is_empty() {
@@ -57,47 +58,46 @@ impl Message {
         self
     }
 
-    /// Delivered only after the delay of a level: 1 is 1 s, 3 is 10 s, 5 is 1 min, 18 is 2 h with a broker's default
-    /// table.
+    /// Delays delivery by a delay level. With a broker's default table, 1 is 1 s, 3 is 10 s, 5 is 1 min and 18 is 2 h.
     pub fn delay_level(self, level: u8) -> Message {
         self.property(properties::DELAY, level.to_string())
     }
 
-    /// Delivered only after this time, counted by the broker from its arrival, in the first second that begins then. The
-    /// broker says how long a message may wait; three days by default.
+    /// Delays delivery by `delay`, counted from arrival at the broker and rounded up to a whole second of its clock.
+    /// The broker limits the delay, by default to three days.
     pub fn delay(self, delay: Duration) -> Message {
         self.property(properties::TIMER_DELAY_MS, delay.as_millis().to_string())
     }
 
-    /// Delivered only from this time on, in the first second that begins then; at once if it is over.
+    /// Delivers the message at `time`, rounded up to a whole second; at once if that time has passed.
     pub fn deliver_at(self, time: Millis) -> Message {
         self.property(properties::TIMER_DELIVER_MS, time.0.to_string())
     }
 
-    /// Whether the broker answers only when the message is as safe as the broker's settings say (the default), or as
-    /// soon as it has taken it.
+    /// With `true` (the default), the broker responds after the fsync and replication that its settings require. With
+    /// `false` it responds as soon as it has appended the message.
     pub fn wait_stored(self, wait: bool) -> Message {
         self.property(properties::WAIT, if wait { "true" } else { "false" })
     }
 
-    /// With a property of the application's own.
+    /// Sets a user property.
     pub fn property(mut self, name: impl Into<String>, value: impl Into<String>) -> Message {
         self.properties.insert(name.into(), value.into());
         self
     }
 
-    /// With a number of the application's own.
+    /// Sets the flag, an integer for the application's own use.
     pub fn flag(mut self, flag: i32) -> Message {
         self.flag = flag;
         self
     }
 
-    /// Where it goes.
+    /// The topic.
     pub fn topic(&self) -> &str {
         &self.topic
     }
 
-    /// What it says.
+    /// The body.
     pub fn body(&self) -> &[u8] {
         &self.body
     }
@@ -137,39 +137,39 @@ impl Message {
     }
 }
 
-/// A message as a consumer gets it.
+/// A message as a consumer receives it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Received {
-    /// The topic it was sent to; for one that comes again after a failure, too.
+    /// The topic it was sent to, also when it is redelivered from the retry topic.
     pub topic: Arc<str>,
     /// The queue it was read from: of its topic, or of its group's retry topic.
     pub queue: Arc<MessageQueue>,
-    /// Its number in that queue.
+    /// Its offset in that queue.
     pub offset: i64,
-    /// What it says, unpacked; if it cannot be, as it came.
+    /// The decompressed body. If decompression failed, the body as received; see `body_error`.
     pub body: Vec<u8>,
-    /// Why the body is not unpacked.
+    /// Why the body could not be decompressed.
     pub body_error: Option<UnpackError>,
-    /// Its properties, as one text; see [`Received::property`].
+    /// Its properties in wire format; see [`Received::property`].
     pub properties: String,
-    /// How often consumers failed to consume it.
+    /// How many times it has been retried.
     pub reconsume_times: i32,
-    /// When its producer made it, by the producer's clock.
+    /// When the producer created it, by the producer's clock.
     pub born_at: Millis,
-    /// When the broker took it, by the broker's clock.
+    /// When the broker stored it, by the broker's clock.
     pub stored_at: Millis,
-    /// Where its producer is.
+    /// The producer's address.
     pub born_host: SocketAddr,
-    /// The broker that took it.
+    /// The address of the broker that stored it.
     pub store_host: SocketAddr,
-    /// Where in the broker's log it lies.
+    /// Its byte position in the broker's commit log.
     pub physical_offset: i64,
-    /// The application's own number.
+    /// The flag that the application set.
     pub flag: i32,
-    /// RocketMQ's bits.
+    /// RocketMQ's `sysFlag` bits.
     pub sys_flag: i32,
-    /// Bytes of the record it came in.
+    /// The size of its stored record, in bytes.
     pub size: usize,
 }
 
@@ -265,12 +265,13 @@ impl Received {
         properties::keys(&self.properties)
     }
 
-    /// The id its producer gave it, which repeated sends and deliveries share; else its place.
+    /// The producer-assigned id (RocketMQ's `msgId`), the same across retries and redeliveries. Without one, the offset
+    /// message id.
     pub fn message_id(&self) -> String {
         self.property(properties::UNIQ_KEY).map_or_else(|| self.offset_message_id(), str::to_owned)
     }
 
-    /// The id of its place: broker and position in the log.
+    /// RocketMQ's `offsetMsgId`: the broker's address and the position in its commit log.
     pub fn offset_message_id(&self) -> String {
         ids::offset_message_id(self.store_host, crate::proto::PhysicalOffset(self.physical_offset as u64))
     }

@@ -1,20 +1,48 @@
-//! The client library: producers, consumers and tools for a metaq or RocketMQ cluster.
+//! The client library: producers, consumers and an admin API for a metaq or Apache RocketMQ cluster.
 //!
-//! Everything starts with a [`Client`], which knows the NameServers and shares its connections:
+//! Create a [`Client`] from the NameServer addresses, then build producers and consumers from it. This example runs
+//! against [`Embedded`](crate::Embedded), a NameServer and a broker inside the process:
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use metaq::client::{Client, ConsumeFrom, Message};
+//!
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+//! let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+//! let client = Client::new(&env, cluster.nameserver())?;
+//!
+//! let producer = client.producer("shop").start()?;
+//! producer.send(Message::new("Orders", "a book")).await?;
+//!
+//! let billing = client.pull_consumer("billing").subscribe("Orders", "*");
+//! let mut consumer = billing.consume_from(ConsumeFrom::First).start().await?;
+//! let messages = consumer.poll(Duration::from_secs(5)).await?;
+//! assert_eq!(messages[0].body, b"a book");
+//!
+//! consumer.close().await;
+//! client.close().await;
+//! cluster.stop().await?;
+//! # Ok(())
+//! # }
+//! ```
 //!
 //! | to | use |
 //! | --- | --- |
-//! | send | [`Client::producer`], [`Producer`] |
-//! | send together with a local transaction | [`ProducerBuilder::transactional`], [`TransactionProducer`] |
-//! | have messages brought to a listener | [`Client::push_consumer`], [`PushConsumer`] |
-//! | ask for messages, as a group or alone | [`Client::pull_consumer`], [`Client::reader`], [`PullConsumer`] |
-//! | ask each queue when it suits the application | [`PullConsumerBuilder::scheduled`], [`ScheduledConsumer`] |
-//! | look after the cluster | [`Client::admin`], [`Admin`] |
-//! | have it proved that nothing went wrong | [`Client::record`], [`Recorder`] |
-
+//! | send messages | [`Client::producer`], [`Producer`] |
+//! | send atomically with a local transaction | [`ProducerBuilder::transactional`], [`TransactionProducer`] |
+//! | consume with a listener, retries and a dead-letter queue | [`Client::push_consumer`], [`PushConsumer`] |
+//! | poll, with or without a consumer group | [`Client::pull_consumer`], [`Client::reader`], [`PullConsumer`] |
+//! | pull each queue on your own schedule | [`PullConsumerBuilder::scheduled`], [`ScheduledConsumer`] |
+//! | manage topics, groups and offsets | [`Client::admin`], [`Admin`] |
+//! | record a history for `metaq audit` | [`Client::record`], [`Recorder`] |
 //!
-//! Failures that it deals with itself are `tracing` events at debug, within spans: `send` for each send, `queue` for what
-//! a consumer does in one, `rebalance`, and `request` for each question to a server.
+//! A queue ([`MessageQueue`]) corresponds to a Kafka partition. NameServers map topics to brokers and queues.
+//!
+//! The library logs failures that it retries as `tracing` events at debug level. Its spans are `send` for each send,
+//! `queue` for a consumer's work on one queue, `rebalance`, and `request` for each request to a server.
 
 mod admin;
 mod compression;

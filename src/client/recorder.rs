@@ -77,10 +77,10 @@ struct Output {
 }
 
 impl Client {
-    /// Has everything recorded that this client's producers and consumers do from now on. Call it before they start, once.
+    /// Records everything that this client's producers and consumers do from now on. Call it once, before they start.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if the client is recorded already.
+    /// [`Error::Invalid`] if the client already has a recorder.
     pub fn record(&self, recorder: &Recorder) -> Result<(), Error> {
         let set = self.shared.recorder.set(recorder.clone());
         set.map_err(|_| Error::Invalid("the client already has a recorder".into()))
@@ -88,10 +88,10 @@ impl Client {
 }
 
 impl Recorder {
-    /// Begins a history. The file must not be there; by custom its name ends in `.history`.
+    /// Creates a history file. It must not exist; by convention its name ends in `.history`.
     ///
     /// # Errors
-    /// [`Error::File`] if it cannot be made.
+    /// [`Error::File`] if it cannot be created.
     pub fn create(env: &Env, path: impl AsRef<Path>) -> Result<Recorder, Error> {
         let path = path.as_ref().to_owned();
         let made = env.disk.open(&path, OpenMode::CreateNew);
@@ -108,30 +108,30 @@ impl Recorder {
         Ok(Recorder { inner })
     }
 
-    /// Adds what somebody did or saw who is neither producer nor consumer of the library.
+    /// Records an event from outside this library's producers and consumers.
     pub fn add(&self, event: Event) {
         self.add_all([event]);
     }
 
-    /// Adds all that lies in a queue at the end, as a reader gets it.
+    /// Records a message found by the final read of a queue.
     pub fn found(&self, message: &Received) {
         self.add(Event::Found(number_of(message), place_of(message)));
     }
 
-    /// Says that all messages of a topic were [`Recorder::found`] that are there.
+    /// Records that all stored messages of a topic were passed to [`Recorder::found`].
     pub fn read(&self, topic: &str) {
         self.gather(|at_us| [Entry::Read(at_us, topic.into())]);
     }
 
-    /// Writes what has gathered.
+    /// Writes the buffered events.
     ///
     /// # Errors
-    /// [`Error::File`] if it cannot be written; the history ends there, and its verdict will say so.
+    /// [`Error::File`] if the write fails. The history ends there, and the audit reports it as incomplete.
     pub fn flush(&self) -> Result<(), Error> {
         self.inner.flush()
     }
 
-    /// Ends the history: everything was told. What is added later is not.
+    /// Marks the history as complete. Later events are not recorded.
     ///
     /// # Errors
     /// As [`Recorder::flush`].

@@ -50,20 +50,20 @@ enum Note {
 }
 
 impl Client {
-    /// Notes in the cluster's trace topic what this client's producers and push consumers do from now on, so that
-    /// `metaq message trace` and RocketMQ's tools can tell the story of a message. Brokers have the topic if
-    /// `traceTopicEnable` is set. Traces may be lost; sends and deliveries never suffer.
+    /// Sends message traces of this client's producers and push consumers to the cluster's trace topic, for `metaq
+    /// message trace` and RocketMQ's tools. Brokers have that topic if `traceTopicEnable` is set. Traces may be lost;
+    /// they never hold up sends or deliveries.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if it does so already.
+    /// [`Error::Invalid`] if tracing is already on.
     pub fn trace(&self) -> Result<(), Error> {
         self.trace_to(TRACE_TOPIC)
     }
 
-    /// As [`Client::trace`], in a topic of one's own.
+    /// As [`Client::trace`], to a topic of your choice.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an illegal name, or if it does so already.
+    /// [`Error::Invalid`] for an illegal name, or if tracing is already on.
     pub fn trace_to(&self, topic: &str) -> Result<(), Error> {
         validate_topic(topic).map_err(|error| Error::Invalid(error.to_string()))?;
         let (notes, noted) = mpsc::channel(WAITING_MAX);

@@ -21,10 +21,10 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{request, response, Command};
 
 impl Admin {
-    /// All groups that some broker keeps settings of.
+    /// All consumer groups that any broker has settings for.
     ///
     /// # Errors
-    /// [`Error::NoNameServer`], [`Error::NoBroker`], or a broker does not answer.
+    /// [`Error::NoNameServer`], [`Error::NoBroker`], or a broker does not respond.
     pub async fn groups(&self) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
         let mut groups = BTreeMap::new();
         for broker in self.brokers().await? {
@@ -33,7 +33,7 @@ impl Admin {
         Ok(groups)
     }
 
-    /// Makes a group, or changes it to be as given, on every broker.
+    /// Creates or updates a consumer group on every broker.
     ///
     /// # Errors
     /// [`Error::Refused`] for an illegal name.
@@ -41,7 +41,7 @@ impl Admin {
         self.tell_all(put_group_command(group)).await
     }
 
-    /// Makes or changes a group on one broker, by its address.
+    /// Creates or updates a consumer group on the broker at `address`.
     ///
     /// # Errors
     /// As [`Admin::put_group`].
@@ -77,7 +77,7 @@ impl Admin {
         self.tell_all(Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)).await
     }
 
-    /// The members of a group that are connected, and what they subscribe to; `None` if nobody is.
+    /// The connected members of a group and their subscriptions; `None` if no member is connected.
     ///
     /// # Errors
     /// As [`Admin::groups`].
@@ -154,10 +154,10 @@ impl Admin {
         Ok(topics)
     }
 
-    /// What a member says of itself (ConsumerRunningInfo as JSON), relayed by a broker it is connected to.
+    /// A member's `ConsumerRunningInfo` as JSON, relayed by a broker that it is connected to.
     ///
     /// # Errors
-    /// [`Error::Refused`] if no broker knows the member, or it does not answer.
+    /// [`Error::Refused`] if no broker knows the member, or it does not respond.
     pub async fn running_info(&self, group: &str, client_id: &str) -> Result<Vec<u8>, Error> {
         let header =
             GetConsumerRunningInfo { consumer_group: group.into(), client_id: client_id.into(), jstack_enable: false };
@@ -172,8 +172,8 @@ impl Admin {
         Err(last)
     }
 
-    /// What each member of a group that is connected says that it subscribes to, by client id. All should subscribe to the
-    /// same: brokers keep one subscription a topic for all of them (SUB-1). Members that do not answer are left out.
+    /// The subscriptions that each connected member of a group reports, by client id. They should all be the same:
+    /// RocketMQ brokers keep one subscription per topic for the whole group. Members that do not respond are omitted.
     ///
     /// # Errors
     /// As [`Admin::groups`].

@@ -10,18 +10,18 @@ use crate::proto::body::{ConsumeStats, OffsetWrapper};
 use crate::proto::remoting::requests::GetConsumeStats;
 use crate::proto::remoting::{request, response, Command};
 
-/// How far a group is, queue by queue.
+/// A consumer group's lag, per queue.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GroupLag {
-    /// End of the queue and the group's offsets. Where retention has deleted messages that the group had not consumed,
-    /// `consumer_offset` is the queue's first message, at which the group goes on.
+    /// Each queue's end and the group's offsets. If retention deleted unconsumed messages, `consumer_offset` is the
+    /// queue's first message, where the group resumes.
     pub queues: BTreeMap<MessageQueue, OffsetWrapper>,
-    /// Messages a second that the group consumes.
+    /// The group's consumption rate, in messages per second.
     pub consume_tps: f64,
 }
 
 impl GroupLag {
-    /// Messages that wait.
+    /// The total lag, in messages.
     pub fn total(&self) -> i64 {
         self.queues.values().map(|queue| (queue.broker_offset - queue.consumer_offset).max(0)).sum()
     }
@@ -31,7 +31,7 @@ impl GroupLag {
 pub(crate) type Expired = BTreeMap<MessageQueue, i64>;
 
 impl Admin {
-    /// How far a group is in one topic, or in all topics it consumes. Its retry topic counts as one.
+    /// A group's lag in one topic, or in all topics that it consumes, including its retry topic.
     ///
     /// # Errors
     /// As [`Admin::groups`].

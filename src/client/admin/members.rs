@@ -12,22 +12,25 @@ use crate::proto::remoting::requests::{PromoteBroker, PromoteBrokerResponse, Unr
 use crate::proto::remoting::{own_request, request, response, Command};
 
 impl Admin {
-    /// How replication stands at a broker, by its address: a master tells of its slaves, a slave of itself.
+    /// The replication status of the broker at `address`. A master reports on its slaves, a slave on itself.
     ///
     /// # Errors
-    /// If the broker does not answer.
+    /// If the broker does not respond.
     pub async fn replication(&self, address: &str) -> Result<HaRuntimeInfo, Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_HA_STATUS)).await?;
         read_body(&answer)
     }
 
-    /// Makes a slave of metaq, by its address, the master of its broker name; returns where its log ended then. What the
-    /// old master had above is lost unless it comes back as a slave and parks it. With `despite_master` although NameServers
-    /// still name a master: only when that is known to be gone. With `despite_others` although other slaves do not answer, which
-    /// may still follow the old master, or have more of its log.
+    /// Promotes the metaq slave at `address` to master and returns the end of its log. What the old master had beyond
+    /// that is lost, unless it rejoins as a slave and quarantines that tail.
+    ///
+    /// - `despite_master`: promote although NameServers still list a master. Use it only if that master is known to be
+    ///   down.
+    /// - `despite_others`: promote although other slaves do not respond. They may still follow the old master, or have
+    ///   more of its log.
     ///
     /// # Errors
-    /// Why it was not promoted: it is a slave as before.
+    /// Why the promotion failed; the broker is then still a slave.
     pub async fn promote(&self, address: &str, despite_master: bool, despite_others: bool) -> Result<i64, Error> {
         let command =
             Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master, despite_others });

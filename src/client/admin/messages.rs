@@ -13,11 +13,10 @@ use crate::proto::remoting::requests::{ConsumeMessageDirectly, QueryMessage, Vie
 use crate::proto::remoting::{request, response, Command};
 
 impl Admin {
-    /// The message at the place that an offset message id names. If that broker is gone, another one with a copy of its
-    /// log is asked.
+    /// Looks up a message by its offset message id. If the broker in the id is down, a replica is queried.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a text that is no such id; [`Error::Refused`] if nothing is there any more.
+    /// [`Error::Invalid`] if `id` is not an offset message id; [`Error::Refused`] if the message is no longer stored.
     pub async fn message_by_id(&self, id: &str) -> Result<Received, Error> {
         let (host, at) = parse_offset_message_id(id).map_err(|error| Error::Invalid(error.to_string()))?;
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
@@ -56,8 +55,9 @@ impl Admin {
         settings.lines().find_map(|line| line.strip_prefix("brokerName=")).unwrap_or(address).to_owned()
     }
 
-    /// Messages of a topic with a key, stored from `from` to `to`, oldest first; at most `limit` of each broker, which
-    /// gives no more than 64. Bodies beyond 256 MiB in all stay packed; see [`Received::unpacked`].
+    /// A topic's messages with this key that were stored between `from` and `to`, oldest first. Each broker returns at
+    /// most `limit`, and never more than 64. Bodies beyond 256 MiB in total stay compressed; see
+    /// [`Received::unpacked`].
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.
@@ -85,7 +85,8 @@ impl Admin {
         Ok(found)
     }
 
-    /// What clients noted in a trace topic about a message, found by either id or by a key; oldest first.
+    /// The traces of a message in `trace_topic`, oldest first. `id_or_key` is its message id, its offset message id or
+    /// a key.
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.
@@ -134,10 +135,10 @@ impl Admin {
         Ok(found)
     }
 
-    /// Has a member of a group consume a message now, out of order, without touching offsets.
+    /// Makes one member of a group consume a message now, out of order and without changing offsets.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the member is not connected to the message's broker, or does not answer.
+    /// [`Error::Refused`] if the member is not connected to the message's broker, or does not respond.
     pub async fn consume_directly(
         &self,
         group: &str,

@@ -1,4 +1,4 @@
-//! Looking after a cluster: topics, groups, offsets, routes, messages, statistics.
+//! Cluster administration: topics, groups, offsets, routes, message queries and statistics. Start with [`Admin`].
 
 mod brokers;
 mod groups;
@@ -32,10 +32,10 @@ pub use statistics::TopicTraffic;
 /// change after the other: with many at once 3 s were not enough. A member that is asked through its broker has 10 s.
 const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 
-/// Asks and changes what tools do. Cheap to clone; made by [`Client::admin`].
+/// The admin API: what `mqadmin` and the `metaq` commands do. Cheap to clone; created by [`Client::admin`].
 ///
-/// Changes go to the master of every broker of the cluster, one after the other; the first refusal ends them and is the
-/// error, so what was done before stays. All of them may be repeated. Reads go to a slave while its master is gone.
+/// A change goes to each master of the cluster in turn. The first error ends it, and masters already changed stay
+/// changed. All changes are safe to repeat. Reads go to a slave while its master is down.
 ///
 /// ```
 /// # #[tokio::main(flavor = "current_thread")]
@@ -62,7 +62,7 @@ pub struct Admin {
 }
 
 impl Client {
-    /// The tools' view of the cluster.
+    /// Returns the admin API of the cluster.
     pub fn admin(&self) -> Admin {
         Admin { client: Arc::clone(&self.shared), missed: Arc::default() }
     }
@@ -77,15 +77,15 @@ impl Admin {
         self.client.cluster_info().await
     }
 
-    /// Where a topic's queues are, straight from a NameServer.
+    /// A topic's route, fetched from a NameServer without caching.
     ///
     /// # Errors
-    /// [`Error::NoRoute`] if there is no such topic, or no NameServer answers.
+    /// [`Error::NoRoute`] if there is no such topic, or no NameServer responds.
     pub async fn route(&self, topic: &str) -> Result<TopicRouteData, Error> {
         self.client.fetch_route(topic).await
     }
 
-    /// The queues of a topic that can be read, by broker name and number.
+    /// The readable queues of a topic, sorted by broker name and queue id.
     ///
     /// # Errors
     /// As [`Admin::route`].

@@ -11,7 +11,7 @@ use crate::proto::body::ResetOffsetBody;
 use crate::proto::remoting::requests::{CloneGroupOffset, ResetOffset};
 use crate::proto::remoting::{request, Command};
 
-/// Where a group is to go on.
+/// The target of an offset reset.
 ///
 /// ```
 /// # use metaq::client::{ConsumeFrom, Message, ResetTo};
@@ -37,11 +37,11 @@ use crate::proto::remoting::{request, Command};
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResetTo {
-    /// At each queue's first message.
+    /// Each queue's first message.
     Begin,
-    /// At each queue's end: what waits is skipped.
+    /// Each queue's end, which skips the backlog.
     End,
-    /// At the first message stored at this time or later.
+    /// The first message stored at this time or later.
     Time(Millis),
 }
 
@@ -49,7 +49,7 @@ impl Admin {
     /// The offset of a queue's first message.
     ///
     /// # Errors
-    /// [`Error::NoBroker`] if the queue's broker is gone, or does not answer.
+    /// [`Error::NoBroker`] if the queue's broker is not in the routes; other errors if it does not respond.
     pub async fn min_offset(&self, queue: &MessageQueue) -> Result<i64, Error> {
         self.client.min_offset(queue).await
     }
@@ -70,7 +70,7 @@ impl Admin {
         self.client.search_offset(queue, time).await
     }
 
-    /// The offset at which a group goes on in a queue; `None` if it never committed one.
+    /// A group's committed offset in a queue; `None` if it never committed one.
     ///
     /// # Errors
     /// As [`Admin::min_offset`].
@@ -78,8 +78,7 @@ impl Admin {
         self.client.committed(group, queue, true).await
     }
 
-    /// Sets the offset at which a group goes on in a queue. Members that run may commit over it; [`Admin::reset`] is for
-    /// them.
+    /// Commits an offset for a group. Running members may overwrite it; use [`Admin::reset`] for a running group.
     ///
     /// # Errors
     /// As [`Admin::min_offset`].
@@ -87,7 +86,7 @@ impl Admin {
         self.client.commit(group, queue, offset).await
     }
 
-    /// Resets a group's offsets of a topic, whether members run or not, and says what they are now.
+    /// Resets a group's offsets in a topic, even while members run, and returns the new offsets.
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic; [`Error::Refused`] if a broker knows no such group.
@@ -125,10 +124,11 @@ impl Admin {
         Ok(offsets)
     }
 
-    /// Gives a group the offsets of another, for one topic or all it has. Neither should run.
+    /// Copies one group's offsets to another, for one topic or for all. Neither group should be running.
     ///
     /// # Errors
-    /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::NoBroker`] if a broker of `topic` has no master.
+    /// [`Error::Refused`] if a broker knows no such group or topic; [`Error::NoBroker`] if a broker of `topic` has no
+    /// master.
     pub async fn clone_offsets(&self, from: &str, to: &str, topic: Option<&str>) -> Result<(), Error> {
         if let Some(topic) = topic {
             if let Err(error @ Error::NoBroker { .. }) = self.all_masters_of(topic, None).await {

@@ -11,7 +11,7 @@ use crate::proto::remoting::{request, response, Command};
 const NAMESPACE: &str = "ORDER_TOPIC_CONFIG";
 
 impl Admin {
-    /// How many queues of a topic are fixed on each broker; `None` if its queues are those of the brokers that are there.
+    /// The number of fixed queues of a topic on each broker; `None` if its queues are not fixed.
     ///
     /// # Errors
     /// [`Error::NoNameServer`].
@@ -46,11 +46,11 @@ impl Admin {
         }
     }
 
-    /// Fixes a topic's queues: clients are told these and no others, whether their broker is there or not, if the
-    /// NameServers have `orderMessageEnable`. All NameServers are told.
+    /// Fixes a topic's queues on all NameServers. With `orderMessageEnable`, routes then list exactly these queues,
+    /// even while one of their brokers is down.
     ///
     /// # Errors
-    /// [`Error::NoNameServer`]; it may be told to some of them then.
+    /// [`Error::NoNameServer`]; some NameServers may already have the change.
     pub async fn fix_queues(&self, topic: &str, queues: &BTreeMap<String, i32>) -> Result<(), Error> {
         if !self.client.scope.is_all() {
             let ours = self.clusters().await?.broker_addr_table;
@@ -66,7 +66,7 @@ impl Admin {
         self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
     }
 
-    /// Lets a topic's queues be those of the brokers that are there.
+    /// Undoes [`Admin::fix_queues`]: routes list the queues of live brokers again.
     ///
     /// # Errors
     /// As [`Admin::fix_queues`].

@@ -23,37 +23,37 @@ pub struct TopicTraffic {
 }
 
 impl Admin {
-    /// The state of a broker by its address: names and values, such as `putTps` and `commitLogDiskRatio`.
+    /// The runtime statistics of the broker at `address`, such as `putTps` and `commitLogDiskRatio`.
     ///
     /// # Errors
-    /// If the broker does not answer.
+    /// If the broker does not respond.
     pub async fn broker_state(&self, address: &str) -> Result<BTreeMap<String, String>, Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_RUNTIME_INFO)).await?;
         Ok(read_body::<KvTable>(&answer)?.table)
     }
 
-    /// The settings of a broker by its address: `key=value` lines.
+    /// The settings of the broker at `address`, as `key=value` lines.
     ///
     /// # Errors
-    /// If the broker does not answer.
+    /// If the broker does not respond.
     pub async fn broker_settings(&self, address: &str) -> Result<String, Error> {
         let answer = self.ask(address, Command::request(request::GET_BROKER_CONFIG)).await?;
         Ok(String::from_utf8_lossy(&answer.body).into_owned())
     }
 
-    /// A number that a broker counts over minute, hour and day, such as `TOPIC_PUT_NUMS` of a topic.
+    /// One of a broker's counters over the last minute, hour and day, such as `TOPIC_PUT_NUMS` of a topic.
     ///
     /// # Errors
-    /// [`Error::Refused`] if it counts no such thing.
+    /// [`Error::Refused`] if the broker has no such counter.
     pub async fn broker_stats(&self, address: &str, name: &str, key: &str) -> Result<BrokerStatsData, Error> {
         let header = ViewBrokerStatsData { stats_name: name.into(), stats_key: key.into() };
         let command = Command::request(request::VIEW_BROKER_STATS_DATA).with_ext(&header);
         read_body(&self.ask(address, command).await?)
     }
-    /// What came into a topic and went out of it lately, as its brokers counted. What they never counted is 0.
+    /// A topic's recent traffic, summed over its brokers. A missing counter is 0.
     ///
     /// # Errors
-    /// [`Error::NoRoute`] if there is no such topic, or a broker does not answer.
+    /// [`Error::NoRoute`] if there is no such topic, or a broker does not respond.
     pub async fn topic_traffic(&self, topic: &str) -> Result<TopicTraffic, Error> {
         let groups = self.groups_of_topic(topic).await?;
         let mut traffic = TopicTraffic::default();

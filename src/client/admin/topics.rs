@@ -29,7 +29,7 @@ impl Admin {
         Ok(topics.into_iter().collect())
     }
 
-    /// Makes a topic with so many queues on every broker, to be written and read.
+    /// Creates a readable and writable topic with `queues` queues on every broker.
     ///
     /// # Errors
     /// As [`Admin::put_topic`].
@@ -37,15 +37,15 @@ impl Admin {
         self.put_topic(&TopicConfig::new(topic, queues, permission::READ | permission::WRITE)).await
     }
 
-    /// Makes a topic, or changes it to be as given, on every broker. Routes show it within moments.
+    /// Creates or updates a topic on every broker. The routes show the change shortly afterwards.
     ///
     /// # Errors
-    /// [`Error::Refused`] for an illegal name, or of a system topic; [`Error::NoBroker`] of an empty cluster.
+    /// [`Error::Refused`] for an illegal name or a system topic; [`Error::NoBroker`] if the cluster has no broker.
     pub async fn put_topic(&self, topic: &TopicConfig) -> Result<(), Error> {
         self.tell_all(put_topic_command(topic)).await
     }
 
-    /// Makes or changes a topic on one broker, by its address.
+    /// Creates or updates a topic on the broker at `address`.
     ///
     /// # Errors
     /// As [`Admin::put_topic`].
@@ -66,10 +66,11 @@ impl Admin {
         Ok(configs)
     }
 
-    /// The settings of all topics, by broker name and topic; of a broker that does not answer, why. All are asked at once.
+    /// The settings of all topics, by broker name and topic. Brokers are queried concurrently; one that fails has its
+    /// error instead.
     ///
     /// # Errors
-    /// [`Error::NoNameServer`]; [`Error::NoBroker`] of an empty cluster.
+    /// [`Error::NoNameServer`]; [`Error::NoBroker`] if the cluster has no broker.
     pub async fn all_topic_configs(
         &self,
     ) -> Result<BTreeMap<String, Result<BTreeMap<String, TopicConfig>, Error>>, Error> {
@@ -89,7 +90,8 @@ impl Admin {
     /// Deletes a topic and its messages on every broker, its routes and its fixed queues.
     ///
     /// # Errors
-    /// [`Error::Refused`] of a system topic; [`Error::NoBroker`] if a broker of it has no master, which would bring it back.
+    /// [`Error::Refused`] for a system topic; [`Error::NoBroker`] if one of its brokers has no master, because that
+    /// master would bring the topic back.
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
         self.delete_topic_and_routes(topic).await?;
         // A topic of that name that is made later begins without them.
@@ -117,7 +119,7 @@ impl Admin {
         Ok(())
     }
 
-    /// First and next offset of each queue, and when its newest message came.
+    /// The first and next offset of each queue, and the store time of its newest message.
     ///
     /// # Errors
     /// [`Error::NoRoute`] if there is no such topic.

@@ -12,11 +12,12 @@ use crate::proto::remoting::requests::ResumeCheckHalfMessage;
 use crate::proto::remoting::{own_request, request, response, Command};
 
 impl Admin {
-    /// Decides about the transaction of a half message, read from the half topic, in the place of its producer. The broker
-    /// keeps to the first decision.
+    /// Commits or rolls back a transaction on behalf of its producer. `half` is its message, read from the half topic.
+    /// The first decision stands.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a message that names no producer group; [`Error::Refused`] if it is decided already.
+    /// [`Error::Invalid`] if the message has no producer group; [`Error::Refused`] if the transaction has already
+    /// ended.
     pub async fn end_transaction(&self, half: &Received, state: LocalTransaction) -> Result<(), Error> {
         let group = half.property(properties::PRODUCER_GROUP);
         let group = group.ok_or_else(|| Error::Invalid("the message has no producer group".into()))?;
@@ -25,11 +26,11 @@ impl Admin {
         self.client.ask_master(&half.queue, named.end(state.code(), true)).await.map(drop)
     }
 
-    /// The physical offsets of those messages in a queue of `TRANS_CHECK_MAX_TIME_TOPIC` that were put into work again. An
-    /// Apache broker knows of none.
+    /// The physical offsets of the resumed messages in a queue of `TRANS_CHECK_MAX_TIME_TOPIC`. An Apache broker
+    /// reports none.
     ///
     /// # Errors
-    /// If the queue's broker does not answer.
+    /// If the queue's broker does not respond.
     pub async fn resumed_transactions(&self, queue: &MessageQueue) -> Result<BTreeSet<i64>, Error> {
         match self.client.ask_broker(queue, Command::request(own_request::GET_RESUMED_TRANSACTIONS)).await {
             Err(error) if error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED) => Ok(BTreeSet::new()),
@@ -37,11 +38,11 @@ impl Admin {
         }
     }
 
-    /// Puts a transaction that was given up into work again: its producer is asked anew. `given_up` is its message in
-    /// `TRANS_CHECK_MAX_TIME_TOPIC`.
+    /// Resumes a transaction that was given up, so that its producer gets back-checks again. `given_up` is its message
+    /// in `TRANS_CHECK_MAX_TIME_TOPIC`.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the transaction is open; of metaq also if this message was put into work before.
+    /// [`Error::Refused`] if the transaction is open; a metaq broker also refuses a message that was resumed before.
     pub async fn resume_transaction(&self, given_up: &Received) -> Result<(), Error> {
         let at = crate::proto::PhysicalOffset(given_up.physical_offset as u64);
         let header = ResumeCheckHalfMessage {

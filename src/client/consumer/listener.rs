@@ -12,29 +12,29 @@ use crate::client::message::Received;
 use crate::client::trace::ConsumeCode;
 use crate::env::BoxFuture;
 
-/// What becomes of a message, or batch, that a concurrent listener got.
+/// What a concurrent listener returns for a message or batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// It is consumed.
+    /// Consumed successfully.
     Done,
-    /// It failed and comes again; each time later than the last, from 10 s to 2 h.
+    /// Failed: redeliver it with a backoff that grows from 10 s to 2 h.
     Retry,
-    /// It failed and comes again after the delay of this level: 1 is 1 s, 3 is 10 s, 5 is 1 min.
+    /// Failed: redeliver it after this delay level. 1 is 1 s, 3 is 10 s, 5 is 1 min.
     RetryAtLevel(u8),
-    /// It is hopeless: to the group's dead letters, at once.
+    /// Failed permanently: send it to the group's dead-letter queue now.
     DeadLetter,
 }
 
-/// What becomes of a message that an orderly listener got.
+/// What an orderly listener returns for a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OrderlyAction {
-    /// It is consumed.
+    /// Consumed successfully.
     Done,
-    /// It failed: its queue stands still a moment (a second, unless set otherwise), then it comes again.
+    /// Failed: pause the queue (1 s by default), then redeliver the message.
     Suspend,
-    /// It failed: its queue stands still so long, 10 ms to 30 s, then it comes again.
+    /// Failed: pause the queue for this long (10 ms to 30 s), then redeliver the message.
     SuspendFor(Duration),
-    /// It is hopeless: to the group's dead letters, and its queue goes on.
+    /// Failed permanently: send it to the group's dead-letter queue and continue with the next message.
     DeadLetter,
 }
 

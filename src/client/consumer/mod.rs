@@ -1,15 +1,15 @@
-//! Consuming messages: what push and pull consumers share, and both of them.
+//! Consumers: [`PushConsumer`], [`PullConsumer`] and [`ScheduledConsumer`], and their shared rebalancing and pulling.
 //!
 //! ```text
-//! RebalanceActor ── who has which queue: acquire (lock, find the start) and release (commit, unlock)
+//! RebalanceActor ── assigns queues: acquire (lock, find the start offset) and release (commit, unlock)
 //!   └ per queue: pull loop ── long polls ──> OwnedQueue ──┬─> a task per batch (concurrent)
 //!                                                         ├─> one worker (orderly)
 //!                                                         └─> poll (pull consumer)
-//!   └ or, per queue: pull, call, pause as long as the call said (scheduled pulls)
+//!   └ or, per queue: pull, call the task, pause for the time it returns (scheduled pulls)
 //! ```
 //!
-//! A queue that is lost and comes back is another [`OwnedQueue`](owned::OwnedQueue): late answers and late listeners hold
-//! the old one, which moves no offset any more.
+//! A queue that is revoked and assigned again gets a new [`OwnedQueue`](owned::OwnedQueue). Late responses and listener
+//! calls hold the old one, which can no longer move an offset.
 
 mod acquire;
 mod concurrent;

@@ -27,11 +27,12 @@ use crate::proto::filter::ExpressionType;
 /// How long a stream waits between looks whether its consumer still lives.
 const STREAM_POLL: Duration = Duration::from_secs(30);
 
-/// A consumer that asks for messages when it wants some, made by
+/// A consumer that the application polls, like Kafka's. Created by
 /// [`Client::pull_consumer`](super::super::Client::pull_consumer) or [`Client::reader`](super::super::Client::reader).
 ///
-/// Polling again says that what the last poll gave is consumed; only then does the group's offset pass it. So each message
-/// is consumed at least once, provided it is done with before the next poll. There are no retries and no dead letters.
+/// Each poll marks the messages of the previous poll as consumed; only then does the group's offset pass them. Delivery
+/// is therefore at least once if you finish with them before you poll again. There are no retries and no dead-letter
+/// queue.
 ///
 /// ```
 /// # use metaq::client::{ConsumeFrom, Message};
@@ -62,7 +63,7 @@ pub struct PullConsumer {
     leaves_packed: bool,
 }
 
-/// Makes a [`PullConsumer`].
+/// Configures and starts a [`PullConsumer`].
 #[must_use = "call `start` or `scheduled` to start the consumer"]
 pub struct PullConsumerBuilder {
     pub(super) setup: Setup,
@@ -70,12 +71,12 @@ pub struct PullConsumerBuilder {
 }
 
 impl Client {
-    /// A consumer of a group that asks for its messages, to be set up and started.
+    /// Returns a builder for a pull consumer of `group`.
     pub fn pull_consumer(&self, group: impl Into<String>) -> PullConsumerBuilder {
         PullConsumerBuilder { setup: Setup::new(self.clone(), Some(group.into())), poll_max: 32 }
     }
 
-    /// A consumer in no group: it reads the queues it is assigned, and no offset is kept.
+    /// Returns a builder for a consumer without a group. It reads the queues that you assign and commits no offsets.
     ///
     /// ```
     /// # use metaq::client::{ConsumeFrom, Message};
@@ -102,53 +103,58 @@ impl Client {
 }
 
 impl PullConsumerBuilder {
-    /// Subscribes to a topic's messages with one of these tags, `a || b`; `*` for all. Members of the group share its
-    /// queues, unless queues are assigned.
+    /// Subscribes to a topic with a tag expression: `a || b`, or `*` for all messages. The members of the group share
+    /// its queues, unless you [assign](Self::assign) queues.
     pub fn subscribe(mut self, topic: impl Into<String>, tags: impl Into<String>) -> Self {
         self.setup.subscriptions.push((topic.into(), ExpressionType::Tag, tags.into()));
         self
     }
 
-    /// Subscribes to a topic's messages whose properties fit an SQL92 expression, where brokers allow that.
-    /// The expression `wasm:NAME ARGUMENT` calls one of metaq's filter modules instead.
+    /// Subscribes to a topic with an SQL92 filter on message properties. The brokers must allow such filters. The
+    /// expression `wasm:NAME ARGUMENT` calls one of metaq's filter modules instead.
     pub fn subscribe_sql(mut self, topic: impl Into<String>, expression: impl Into<String>) -> Self {
         self.setup.subscriptions.push((topic.into(), ExpressionType::Sql92, expression.into()));
         self
     }
 
-    /// Reads these queues, whatever other members read. Without a subscription to a queue's topic, all its messages.
+    /// Reads exactly these queues, without rebalancing. A queue whose topic has no subscription is read unfiltered.
     pub fn assign(mut self, queues: Vec<MessageQueue>) -> Self {
         self.setup.assigned = Some(queues);
         self
     }
 
-    /// Where to begin in a queue for which the group has no offset; at its end.
+    /// Where to start in a queue without a committed offset (like Kafka's `auto.offset.reset`). Default
+    /// [`ConsumeFrom::Last`].
     pub fn consume_from(mut self, from: ConsumeFrom) -> Self {
         self.setup.settings.consume_from = from;
         self
     }
 
-    /// How members share queues; as evenly as can be, neighbours together. All members use the same.
+    /// How a rebalance assigns queues to members. The default is contiguous ranges of even size. All members must use
+    /// the same.
     pub fn allocation(mut self, allocation: Allocation) -> Self {
         self.setup.settings.allocation = allocation;
         self
     }
 
-    /// Whether offsets are committed every 5 s and at the end; true. Else only [`PullConsumer::commit`] does.
+    /// Whether offsets are committed every 5 s and on close. Default `true`; otherwise only [`PullConsumer::commit`]
+    /// commits.
     pub fn auto_commit(mut self, commits: bool) -> Self {
         self.setup.settings.auto_commit = commits && self.setup.group.is_some();
         self
     }
 
-    /// The most messages of one poll, 1 to 1,000,000; 32. One scheduled pull brings at most 1024. A poll also ends before
-    /// its unpacked bodies pass 64 MiB.
+    /// The most messages that one poll returns. Default 32; 1 to 1,000,000. A scheduled pull returns at most 1024. A
+    /// poll also stops before its decompressed bodies exceed 64 MiB.
     pub fn poll_max(mut self, messages: usize) -> Self {
         self.poll_max = messages;
         self
     }
 
-    /// How much of one queue is held here at most: messages and bytes; 1000 and 100 MiB. At least 1 and 1 KiB; at most
-    /// 1,000,000 and 4 GiB.
+    /// Limits what is buffered per queue.
+    ///
+    /// - `messages`: default 1000; 1 to 1,000,000.
+    /// - `bytes`: default 100 MiB; 1 KiB to 4 GiB.
     pub fn flow_control(mut self, messages: usize, bytes: usize) -> Self {
         let limits = &mut self.setup.settings.limits;
         (limits.count, limits.bytes) = (messages, bytes);
@@ -159,11 +165,11 @@ impl PullConsumerBuilder {
         in_range("poll_max", self.poll_max, 1..=1_000_000)
     }
 
-    /// Starts; messages are fetched from now on, ahead of polls.
+    /// Starts the consumer, which prefetches messages ahead of polls.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a setup that cannot be, such as an option beyond its range; [`Error::Refused`] if a broker does not take the SQL92 expression.
-    /// Topics and brokers that are not there are waited for.
+    /// [`Error::Invalid`] for an invalid setup, such as an option out of range; [`Error::Refused`] if a broker rejects
+    /// the SQL92 expression. Missing topics and brokers are not errors: the consumer waits for them.
     pub async fn start(mut self) -> Result<PullConsumer, Error> {
         self.check()?;
         self.setup.settings.limits.span = None;
@@ -173,8 +179,8 @@ impl PullConsumerBuilder {
 }
 
 impl PullConsumer {
-    /// Messages of one queue in order, as soon as there are some; none if none come within `wait`. What the last poll gave
-    /// counts as consumed from now on.
+    /// Returns messages of one queue, in order, as soon as there are any, or none after `wait`. Marks the messages of
+    /// the previous poll as consumed.
     ///
     /// # Errors
     /// [`Error::Closed`].
@@ -203,9 +209,9 @@ impl PullConsumer {
         }
     }
 
-    /// Messages one by one, without end; it ends when the client is closed. Asking for the next one says that all before
-    /// it are consumed. Of a stream that is dropped the last message counts as those of a poll do, and what it has not given
-    /// comes next.
+    /// A stream of messages that ends when the client is closed. Requesting the next message marks the earlier ones as
+    /// consumed. If you drop the stream, its last message is treated like the last poll's, and consumption resumes
+    /// after it.
     ///
     /// ```
     /// # use futures::StreamExt;
@@ -239,10 +245,10 @@ impl PullConsumer {
         })
     }
 
-    /// Commits the offsets behind all that was polled, the last poll included.
+    /// Commits the offsets of all polled messages, including the last poll's.
     ///
     /// # Errors
-    /// The first one that a broker did not take; the others are committed.
+    /// The first commit that failed; the other queues are still committed.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.taken_done();
         let owned = self.owned();
@@ -251,18 +257,19 @@ impl PullConsumer {
         committed.and(self.core.offsets.save().await)
     }
 
-    /// Goes on at another place of a queue it has. What was polled before is left as it is.
+    /// Moves the position in an assigned queue. Messages already polled are not affected.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an offset beyond the queue's ends, or a queue it does not have; or its broker does not answer.
+    /// [`Error::Invalid`] for an offset out of range or a queue that is not assigned; other errors if the broker does
+    /// not respond.
     pub async fn seek(&mut self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
         self.core.seek(queue, to).await
     }
 
-    /// Reads these queues from now on instead of those it had. Only for one that was started with assigned queues.
+    /// Replaces the assigned queues. The consumer must have been started with [`PullConsumerBuilder::assign`].
     ///
     /// # Errors
-    /// [`Error::Invalid`] if its queues are shared among members.
+    /// [`Error::Invalid`] if its queues are assigned by rebalancing.
     pub async fn assign(&mut self, queues: Vec<MessageQueue>) -> Result<(), Error> {
         {
             let mut assigned = self.core.assigned.lock().expect("no holder panics");
@@ -279,7 +286,7 @@ impl PullConsumer {
         taken.await.map_err(|_| Error::Closed)
     }
 
-    /// The queues it has now, and the offset of each that the next poll gives or waits for.
+    /// The assigned queues, each with the offset of the next message that a poll returns.
     pub fn positions(&self) -> Vec<(MessageQueue, i64)> {
         let position = |owned: Arc<OwnedQueue>| (owned.queue.clone(), owned.process().position());
         self.owned().into_iter().map(position).collect()
@@ -297,18 +304,18 @@ impl PullConsumer {
         self.leaves_packed = true;
     }
 
-    /// Fetches no more of these queues until [`PullConsumer::resume`].
+    /// Stops fetching from these queues until [`PullConsumer::resume`].
     pub fn pause(&self, queues: &[MessageQueue]) {
         self.set_paused(queues, true);
     }
 
-    /// Goes on with queues that were paused.
+    /// Resumes fetching from paused queues.
     pub fn resume(&self, queues: &[MessageQueue]) {
         self.set_paused(queues, false);
     }
 
-    /// Ends: all that was polled counts as consumed and is committed, if offsets are, and the group is left. Dropped
-    /// instead, the last poll's messages come again.
+    /// Marks all polled messages as consumed, commits them if auto-commit is on, and leaves the group. If the consumer
+    /// is dropped instead, the last poll's messages are redelivered.
     pub async fn close(self) {
         self.taken_done();
         self.core.stop(Duration::ZERO).await;

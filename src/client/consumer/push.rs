@@ -18,11 +18,11 @@ use crate::client::rules::allocation::Allocation;
 use crate::client::{Client, MessageQueue};
 use crate::proto::filter::ExpressionType;
 
-/// A member of a consumer group whose messages go to a listener, made by
+/// A member of a consumer group that passes messages to a listener. Created by
 /// [`Client::push_consumer`](super::super::Client::push_consumer).
 ///
-/// Members of a group share the queues of its topics; every message is consumed at least once by one of them. End it with
-/// [`PushConsumer::stop`]: dropped, it ends without waiting for what its listener has begun.
+/// The members of a group share the queues of its topics, and each message is consumed at least once by one of them.
+/// Shut it down with [`PushConsumer::stop`]: dropping it does not wait for running listener calls.
 ///
 /// ```
 /// # use metaq::client::{Action, ConsumeFrom, Message};
@@ -58,7 +58,7 @@ use crate::proto::filter::ExpressionType;
 /// # }
 /// ```
 ///
-/// In order, and one queue at a time; then once more, from the first message on:
+/// An orderly consumer, which then rewinds a queue to its first message:
 ///
 /// ```
 /// # use metaq::client::{ConsumeFrom, Message, OrderlyAction, Position};
@@ -96,35 +96,36 @@ pub struct PushConsumer {
     core: Held,
 }
 
-/// Makes a [`PushConsumer`]; it begins with the choice of a listener.
+/// Configures a [`PushConsumer`]. [`concurrently`](Self::concurrently) or [`orderly`](Self::orderly) starts it.
 #[must_use = "call `concurrently` or `orderly` to start the consumer"]
 pub struct PushConsumerBuilder {
     setup: Setup,
 }
 
 impl Client {
-    /// A consumer of a group whose messages go to a listener, to be set up and started.
+    /// Returns a builder for a push consumer of `group`.
     pub fn push_consumer(&self, group: impl Into<String>) -> PushConsumerBuilder {
         PushConsumerBuilder { setup: Setup::new(self.clone(), Some(group.into())) }
     }
 }
 
 impl PushConsumerBuilder {
-    /// Subscribes to a topic's messages with one of these tags, `a || b`; `*` for all. All members of a group subscribe to
-    /// the same.
+    /// Subscribes to a topic with a tag expression: `a || b`, or `*` for all messages. All members of a group must have
+    /// the same subscriptions.
     pub fn subscribe(mut self, topic: impl Into<String>, tags: impl Into<String>) -> Self {
         self.setup.subscriptions.push((topic.into(), ExpressionType::Tag, tags.into()));
         self
     }
 
-    /// Subscribes to a topic's messages whose properties fit an SQL92 expression, where brokers allow that.
-    /// The expression `wasm:NAME ARGUMENT` calls one of metaq's filter modules instead.
+    /// Subscribes to a topic with an SQL92 filter on message properties. The brokers must allow such filters. The
+    /// expression `wasm:NAME ARGUMENT` calls one of metaq's filter modules instead.
     pub fn subscribe_sql(mut self, topic: impl Into<String>, expression: impl Into<String>) -> Self {
         self.setup.subscriptions.push((topic.into(), ExpressionType::Sql92, expression.into()));
         self
     }
 
-    /// Every member gets all messages, and keeps its own offsets in a file. What fails is not retried.
+    /// Broadcasting mode: every member receives all messages and keeps its offsets in a local file. Failures are not
+    /// retried.
     pub fn broadcasting(mut self) -> Self {
         self.setup.broadcasting = true;
         self
@@ -137,68 +138,77 @@ impl PushConsumerBuilder {
         self
     }
 
-    /// Where to begin in a queue for which the group has no offset; at its end.
+    /// Where to start in a queue without a committed offset (like Kafka's `auto.offset.reset`). Default
+    /// [`ConsumeFrom::Last`].
     pub fn consume_from(mut self, from: ConsumeFrom) -> Self {
         self.setup.settings.consume_from = from;
         self
     }
 
-    /// How members share queues; as evenly as can be, neighbours together. All members use the same.
+    /// How a rebalance assigns queues to members. The default is contiguous ranges of even size. All members must use
+    /// the same.
     pub fn allocation(mut self, allocation: Allocation) -> Self {
         self.setup.settings.allocation = allocation;
         self
     }
 
-    /// Calls of the listener that run at a time, 1 to 10,000; 20. In order, each queue has at most one.
+    /// How many listener calls run at once. Default 20; 1 to 10,000. An orderly consumer runs at most one per queue.
     pub fn concurrency(mut self, calls: usize) -> Self {
         self.setup.settings.concurrency = calls;
         self
     }
 
-    /// How long a call of a concurrent listener may take, 1 ms to 24 h; 15 min. Then it is dropped at its next await, and its messages
-    /// come again.
+    /// The timeout of one call of a concurrent listener. Default 15 min; 1 ms to 24 h. The call is then cancelled at
+    /// its next await, and its messages are redelivered.
     pub fn consume_timeout(mut self, limit: Duration) -> Self {
         self.setup.settings.consume_timeout = limit;
         self
     }
 
-    /// How often a message that failed comes again before it goes to the dead letters, from 0 on; 16 times, in order without end.
+    /// How many times a failed message is retried before it goes to the dead-letter queue; 0 or more. Default 16, or
+    /// unlimited for an orderly consumer.
     pub fn max_reconsume_times(mut self, times: i32) -> Self {
         self.setup.settings.max_reconsume_times = Some(times);
         self
     }
 
-    /// How long a queue that is consumed in order stands still after a failure, 10 ms to 30 s; 1 s.
+    /// How long an orderly consumer pauses a queue after a failure. Default 1 s; 10 ms to 30 s.
     pub fn suspend(mut self, pause: Duration) -> Self {
         self.setup.settings.suspend = pause;
         self
     }
 
-    /// How much of one queue is held here at most: messages, bytes, and, unless in order, offsets between first and last;
-    /// 1000, 100 MiB and 2000. At least 1, 1 KiB and 1; at most 1,000,000, 4 GiB and any span.
+    /// Limits what is buffered per queue.
+    ///
+    /// - `messages`: default 1000; 1 to 1,000,000.
+    /// - `bytes`: default 100 MiB; 1 KiB to 4 GiB.
+    /// - `span`, the distance between the first and last buffered offset: default 2000; at least 1. Orderly consumers
+    ///   ignore it.
     pub fn flow_control(mut self, messages: usize, bytes: usize, span: i64) -> Self {
         let limits = &mut self.setup.settings.limits;
         (limits.count, limits.bytes, limits.span) = (messages, bytes, Some(span));
         self
     }
 
-    /// Messages wanted of one pull, 1 to 1024; 32.
+    /// The most messages that one pull requests. Default 32; 1 to 1024.
     pub fn pull_batch(mut self, messages: i32) -> Self {
         self.setup.settings.pull_batch = messages;
         self
     }
 
-    /// How long a broker may hold a pull while there is nothing, 1 ms to 10 min; 15 s. A reset by a tool is noticed with the next pull.
+    /// The long-polling timeout of a pull. Default 15 s; 1 ms to 10 min. An offset reset takes effect with the next
+    /// pull.
     pub fn long_poll(mut self, hold: Duration) -> Self {
         self.setup.settings.hold = hold;
         self
     }
 
-    /// Starts with a listener that gets one message at a time, many at once, in no order. One that panics has failed.
+    /// Starts the consumer. The listener gets one message per call; calls run concurrently and in no order. A panic is
+    /// a failure.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a setup that cannot be, such as an option beyond its range; [`Error::Refused`] if a broker does not take the SQL92 expression.
-    /// Topics and brokers that are not there are waited for.
+    /// [`Error::Invalid`] for an invalid setup, such as an option out of range; [`Error::Refused`] if a broker rejects
+    /// the SQL92 expression. Missing topics and brokers are not errors: the consumer waits for them.
     pub async fn concurrently<F>(
         self,
         listener: impl Fn(Arc<Received>) -> F + Send + Sync + 'static,
@@ -209,11 +219,11 @@ impl PushConsumerBuilder {
         self.start(Handler::Concurrent(of_messages(listener, Action::Retry))).await
     }
 
-    /// As [`PushConsumerBuilder::concurrently`], with up to `size` messages of one queue, 1 to 1024, in each call. What it returns goes
-    /// for all of them.
+    /// As [`PushConsumerBuilder::concurrently`], with up to `size` (1 to 1024) messages of one queue per call. The
+    /// returned action applies to all of them.
     ///
     /// # Errors
-    /// As there.
+    /// As [`PushConsumerBuilder::concurrently`].
     pub async fn concurrently_in_batches<F>(
         mut self,
         size: usize,
@@ -226,8 +236,8 @@ impl PushConsumerBuilder {
         self.start(Handler::Concurrent(of_batches(listener, Action::Retry))).await
     }
 
-    /// Starts with a listener that gets the messages of each queue one after the other, in order. While it has a queue,
-    /// nobody else does: should the broker's lock be lost, the call is dropped at its next await.
+    /// Starts an orderly consumer: the listener gets the messages of each queue one at a time, in order. A lock on the
+    /// broker keeps other members off the queue. If the lock is lost, the running call is cancelled at its next await.
     ///
     /// # Errors
     /// As [`PushConsumerBuilder::concurrently`].
@@ -247,20 +257,21 @@ impl PushConsumerBuilder {
 }
 
 impl PushConsumer {
-    /// The queues it has now.
+    /// The queues currently assigned to this consumer.
     pub fn queues(&self) -> Vec<MessageQueue> {
         self.core.owned().keys().cloned().collect()
     }
 
-    /// Subscribes to another topic, or to other tags of one: brokers know of it when this returns. All members have to.
+    /// Adds a subscription, or changes the tags of one. The brokers have been notified when this returns. All members
+    /// of the group must make the same change.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an illegal name or an expression that is none.
+    /// [`Error::Invalid`] for an illegal name or an invalid expression.
     pub async fn subscribe(&self, topic: &str, tags: &str) -> Result<(), Error> {
         self.core.resubscribe(topic, Some(tags)).await
     }
 
-    /// Ends the subscription to a topic; its queues are given back.
+    /// Unsubscribes from a topic and releases its queues.
     ///
     /// # Errors
     /// [`Error::Invalid`] for an illegal name.
@@ -268,34 +279,35 @@ impl PushConsumer {
         self.core.resubscribe(topic, None).await
     }
 
-    /// Goes on at another place of a queue it has, in the name of the whole group; after [`PushConsumer::pause`] once it is
+    /// Moves the group's position in an assigned queue. A [paused](PushConsumer::pause) consumer continues there when
     /// resumed.
     ///
-    /// When this returns, nothing is begun any more that was pulled before. Calls of the listener that run go on, but what
-    /// they say of the queue's messages no longer counts: it moves no offset, and what fails does not come again, unless
-    /// the new place lies before it. A queue that is consumed in order goes on once its call is over.
+    /// After this returns, no message pulled earlier is passed to the listener. Running calls finish, but their results
+    /// for this queue are ignored: they move no offset, and a failed message is redelivered only if the new position is
+    /// before it. An orderly consumer continues with the queue when its running call ends.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an offset beyond the queue's ends, or a queue it does not have; or its broker does not answer.
+    /// [`Error::Invalid`] for an offset out of range or a queue that is not assigned; other errors if the broker does
+    /// not respond.
     pub async fn seek(&self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
         self.core.seek(queue, to).await
     }
 
-    /// Pulls no more of any queue until [`PushConsumer::resume`], those included that it is given meanwhile. What is here
-    /// already is consumed, queues and locks are kept.
+    /// Stops pulling until [`PushConsumer::resume`], also from queues assigned meanwhile. Buffered messages are still
+    /// consumed, and the consumer keeps its queues and locks.
     pub fn pause(&self) {
         self.core.paused.store(true, Ordering::Release);
     }
 
-    /// Goes on after [`PushConsumer::pause`].
+    /// Resumes pulling after [`PushConsumer::pause`].
     pub fn resume(&self) {
         self.core.paused.store(false, Ordering::Release);
         self.core.owned().values().for_each(|owned| owned.room.notify_one());
         self.core.rebalance();
     }
 
-    /// Ends: begins nothing more, waits at most `grace` for calls of the listener that run and then drops them, commits,
-    /// gives locks back and leaves the group, so that other members take over at once.
+    /// Shuts down. Waits up to `grace` for running listener calls and cancels the rest. Then commits offsets, releases
+    /// locks and leaves the group, so that other members take over at once.
     pub async fn stop(self, grace: Duration) {
         self.core.stop(grace).await;
     }

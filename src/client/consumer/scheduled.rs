@@ -21,23 +21,23 @@ use crate::env::BoxFuture;
 /// When messages come again whose call panicked.
 const AFTER_PANIC: Duration = Duration::from_secs(1);
 
-/// What comes after a scheduled pull.
+/// What a scheduled pull's task returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextPull {
-    /// The messages are consumed; the queue is asked for more after this time.
+    /// The messages are consumed; pull the queue again after this time.
     After(Duration),
-    /// The messages are not consumed; the same come again after this time.
+    /// The messages are not consumed; redeliver them after this time.
     Again(Duration),
 }
 
 /// An application's part in it.
 pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture<'static, NextPull> + Send + Sync>;
 
-/// A member of a consumer group that asks each of its queues for messages when its task wants it to, made by
+/// A member of a consumer group whose task decides when each queue is pulled next. Created by
 /// [`PullConsumerBuilder::scheduled`].
 ///
-/// Queues come and go as members do; a call that runs when its queue is taken away is waited for up to half a second, and
-/// what it did counts if it was in time. There are no retries and no dead letters.
+/// When a rebalance revokes a queue, the consumer waits up to 500 ms for the running call and honours its result if it
+/// ends in time. There are no retries and no dead-letter queue.
 ///
 /// ```
 /// # use metaq::client::{ConsumeFrom, Message, NextPull};
@@ -71,9 +71,10 @@ pub struct ScheduledConsumer {
 }
 
 impl PullConsumerBuilder {
-    /// Starts with a task that is called for each queue this consumer has, with what a pull of it brought: up to
-    /// [`poll_max`](PullConsumerBuilder::poll_max) messages in order, none if there are none. The task says when the next
-    /// pull is. Calls for one queue never overlap; 20 run at a time. A call that panics counts as `Again` after 1 s.
+    /// Starts the consumer. `task` is called with the result of each pull of an assigned queue: up to
+    /// [`poll_max`](PullConsumerBuilder::poll_max) messages in order, possibly none. It returns when to pull next.
+    /// Calls for one queue never overlap, and at most 20 run at once. A panic is treated as [`NextPull::Again`] after 1
+    /// s.
     ///
     /// # Errors
     /// As [`PullConsumerBuilder::start`].
@@ -101,21 +102,23 @@ impl PullConsumerBuilder {
 }
 
 impl ScheduledConsumer {
-    /// The queues it has now.
+    /// The queues currently assigned to this consumer.
     pub fn queues(&self) -> Vec<MessageQueue> {
         self.core.owned().keys().cloned().collect()
     }
 
-    /// Goes on at another place of a queue it has, in the name of the whole group. A call that runs goes on, but its messages
-    /// do not count as consumed; the next call for the queue comes once it is over.
+    /// Moves the group's position in an assigned queue. A running call finishes, but its messages are not marked as
+    /// consumed. The next call for the queue starts after it.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an offset beyond the queue's ends, or a queue it does not have; or its broker does not answer.
+    /// [`Error::Invalid`] for an offset out of range or a queue that is not assigned; other errors if the broker does
+    /// not respond.
     pub async fn seek(&self, queue: &MessageQueue, to: Position) -> Result<(), Error> {
         self.core.seek(queue, to).await
     }
 
-    /// Ends: begins no call, waits at most `grace` for those that run and then drops them, commits, and leaves the group.
+    /// Shuts down. Waits up to `grace` for running calls and cancels the rest. Then commits offsets and leaves the
+    /// group.
     pub async fn stop(self, grace: Duration) {
         self.core.stop(grace).await;
     }

@@ -13,7 +13,7 @@ use crate::client::error::Error;
 use crate::client::MessageQueue;
 use crate::env::Millis;
 
-/// A place in a queue.
+/// A position to seek to in a queue.
 ///
 /// ```
 /// # use metaq::client::{Message, Position};
@@ -39,7 +39,7 @@ use crate::env::Millis;
 pub enum Position {
     /// Its first message.
     Begin,
-    /// Behind its last message.
+    /// After its last message.
     End,
     /// This offset.
     Offset(i64),

@@ -1,4 +1,4 @@
-//! Sending messages.
+//! Producers: plain, ordered, batched, transactional and request-reply sends. Start with [`Producer`].
 
 mod deliver;
 mod gather;
@@ -32,10 +32,11 @@ pub use result::{Attempt, Durability, SendError, Sent};
 pub(super) use transaction::Named;
 pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 
-/// Sends messages as a member of a producer group. Cheap to clone; made by [`Client::producer`](super::Client::producer).
+/// Sends messages as a member of a producer group. Cheap to clone; created by
+/// [`Client::producer`](super::Client::producer).
 ///
-/// Every send is bounded by one time-out over all its attempts. Dropping the future of a send leaves nothing behind; the
-/// message may or may not be stored, as after a time-out.
+/// One timeout covers all attempts of a send. Dropping the future cancels the send; as after a timeout, the message may
+/// or may not be stored.
 ///
 /// ```
 /// # use metaq::client::Message;
@@ -46,11 +47,11 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// let producer = client.producer("order-service").start()?;
 /// let sent = producer.send(Message::new("Orders", "a book").key("order-17")).await?;
-/// println!("{} is number {} of {}/{}", sent.message_id, sent.offset, sent.queue.broker_name, sent.queue.queue_id);
+/// println!("{} has offset {} in {}/{}", sent.message_id, sent.offset, sent.queue.broker_name, sent.queue.queue_id);
 ///
 /// match producer.send(Message::new("Orders", "a pen")).await {
 ///     Ok(sent) => println!("stored, {:?}", sent.durability),
-///     Err(error) if error.may_be_stored() => println!("nobody knows: {error}"),
+///     Err(error) if error.may_be_stored() => println!("outcome unknown: {error}"),
 ///     Err(error) => println!("certainly not stored: {error}"),
 /// }
 /// # assert_eq!(client.admin().message_by_id(&sent.offset_message_id).await?.body, b"a book");
@@ -93,11 +94,11 @@ enum Target {
 }
 
 impl Producer {
-    /// Sends a message to one of its topic's queues in turn and waits until it is stored. What fails at one broker is
-    /// tried at another, under the same message id.
+    /// Sends a message to the topic's queues round-robin and waits until it is stored. A failed attempt is retried on
+    /// another broker, with the same message id.
     ///
     /// # Errors
-    /// [`SendError`], which lists the attempts and tells whether one of them may have stored the message.
+    /// [`SendError`], which lists the attempts and says whether one of them may have stored the message.
     pub async fn send(&self, message: Message) -> Result<Sent, SendError> {
         if self.inner.settings.auto_batch.is_some() && packet::fits_a_batch(&message) {
             return self.gather(message).await;
@@ -105,11 +106,11 @@ impl Producer {
         self.inner.send_one(message, Target::Any, self.inner.deadline()).await
     }
 
-    /// Sends a message to the queue of its key: messages with one key stand in one queue, in the order in which their
-    /// sends succeeded. Await each before the next.
+    /// Sends a message to the queue that `key` hashes to. Messages with one key go to one queue, in the order in which
+    /// their sends succeeded. Await each send before the next.
     ///
-    /// It is repeated only if it was certainly not stored, and never at another queue. If the topic's queues change, keys
-    /// move to other queues.
+    /// The send is retried only if the message was certainly not stored, and never on another queue. If the topic's
+    /// queues change, keys move to other queues.
     ///
     /// # Errors
     /// As [`Producer::send`].
@@ -117,8 +118,8 @@ impl Producer {
         self.send_with(message, |queues, _| by_key(key, queues.len())).await
     }
 
-    /// Sends a message to the queue that `select` chooses by its place in the list, in the order of brokers and numbers.
-    /// As with [`Producer::send_ordered`] no other queue is tried.
+    /// Sends a message to the queue whose index `select` returns. The list is sorted by broker name and queue id. As
+    /// with [`Producer::send_ordered`], no other queue is tried.
     ///
     /// # Errors
     /// As [`Producer::send`].
@@ -156,20 +157,20 @@ impl Producer {
         self.inner.send_one(message, Target::Queue(queue.clone()), self.inner.deadline()).await
     }
 
-    /// Sends messages of one topic to one queue in one request: all are stored, one after the other, or none. Only a broker
-    /// that dies before it answers may have kept the first ones alone.
+    /// Sends messages of one topic to one queue in one request. The broker stores all of them at consecutive offsets,
+    /// or none. Only a broker that crashes before it responds may keep just the first ones.
     ///
     /// # Errors
-    /// As [`Producer::send`]; [`Error::Invalid`] for messages that cannot share a batch: delayed ones, of different
-    /// topics, or together longer than a message may be.
+    /// As [`Producer::send`]; [`Error::Invalid`] if a message is delayed, the topics differ, or the batch exceeds the
+    /// size limit of one message.
     pub async fn send_batch(&self, messages: Vec<Message>) -> Result<Vec<Sent>, SendError> {
         self.inner.send_batch(messages).await
     }
 
-    /// Sends a message and waits for nothing: it may be lost without a word.
+    /// Sends a message without waiting for a response. It may be lost silently.
     ///
     /// # Errors
-    /// What went wrong before the message was handed to a connection.
+    /// Only failures before the message was handed to a connection.
     pub async fn send_oneway(&self, mut message: Message) -> Result<(), SendError> {
         message.check(self.inner.settings.body_max)?;
         // Nobody will say what came of it.
@@ -178,20 +179,20 @@ impl Producer {
         self.inner.throw(&packet).await
     }
 
-    /// Takes back a message of `topic` that waits for a time of its own, with the handle that came of its sending; the
-    /// message's id. When this returns `Ok`, the message does not come.
+    /// Recalls a message of `topic` that was sent with [`Message::delay`] or [`Message::deliver_at`], and returns its
+    /// id. `handle` is [`Sent::recall_handle`]. After `Ok`, the message is not delivered.
     ///
     /// # Errors
-    /// [`Error::Refused`] if its time has come, or if the broker does not allow it (`recallMessageEnable`); after any
-    /// other error it may come or not.
+    /// [`Error::Refused`] if the message is already due, or if the broker does not allow recalls
+    /// (`recallMessageEnable`). After any other error the message may or may not be delivered.
     pub async fn recall(&self, topic: &str, handle: &str) -> Result<String, Error> {
         self.inner.recall(topic, handle).await
     }
 
-    /// The queues a topic's messages go to now, in the order in which [`Producer::send_with`] sees them.
+    /// The topic's writable queues, in the order in which [`Producer::send_with`] sees them.
     ///
     /// # Errors
-    /// [`Error::NoRoute`] if there is no such topic, or no NameServer answers.
+    /// [`Error::NoRoute`] if there is no such topic, or no NameServer responds.
     pub async fn queues(&self, topic: &str) -> Result<Vec<MessageQueue>, Error> {
         Ok(self.inner.route(topic).await?.writable.clone())
     }
@@ -201,7 +202,7 @@ impl Producer {
         &self.inner.group
     }
 
-    /// Leaves the group. Sends under way go on; the client's connections stay.
+    /// Leaves the group. Sends in flight continue, and the client's connections stay open.
     pub async fn close(&self) {
         if let Some(seat) = self.inner.seat {
             self.inner.client.leave_producers(&self.inner.group, seat).await;

@@ -54,12 +54,13 @@ impl Settings {
     }
 }
 
-/// When a batch that gathers by itself is sent.
+/// When an automatic batch is sent; see [`ProducerBuilder::auto_batch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AutoBatch {
-    /// Bytes of bodies and properties that make it full, 1 to 16 MiB and never more than a body may have; 32 KiB.
+    /// The batch is sent at this many bytes of bodies and properties (like Kafka's `batch.size`). Default 32 KiB; 1
+    /// byte to 16 MiB, capped at the body limit.
     pub bytes: usize,
-    /// How long its first message waits for others, 1 ms to 30 s; 10 ms.
+    /// How long the first message waits for others (like Kafka's `linger.ms`). Default 10 ms; 1 ms to 30 s.
     pub hold: Duration,
 }
 
@@ -69,7 +70,7 @@ impl Default for AutoBatch {
     }
 }
 
-/// Makes a [`Producer`].
+/// Configures and starts a [`Producer`].
 ///
 /// ```
 /// # use std::time::Duration;
@@ -96,7 +97,7 @@ pub struct ProducerBuilder {
 }
 
 impl Client {
-    /// A producer of a group, to be set up and started.
+    /// Returns a builder for a producer of `group`.
     pub fn producer(&self, group: impl Into<String>) -> ProducerBuilder {
         let settings = Settings {
             timeout: Duration::from_secs(3),
@@ -114,60 +115,65 @@ impl Client {
 }
 
 impl ProducerBuilder {
-    /// How long a send may take with all its attempts, 1 ms to 1 h; 3 s. A broker that flushes before it answers may take 5 s.
+    /// The timeout of a send, over all its attempts. Default 3 s; 1 ms to 1 h. A broker with `SYNC_FLUSH` may take 5 s
+    /// to respond.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.settings.timeout = timeout;
         self
     }
 
-    /// How often a send that failed is tried again, at most 1000 times; twice.
+    /// How many times a failed send is retried. Default 2; at most 1000.
     pub fn retries(mut self, retries: u32) -> Self {
         self.settings.retries = retries;
         self
     }
 
-    /// Bodies from so many bytes on travel compressed, unless that makes them no smaller; 4096. `None`: none do.
+    /// Compresses bodies of at least this many bytes, if that makes them smaller. Default 4096; `None` turns
+    /// compression off.
     pub fn compress_above(mut self, bytes: Option<usize>) -> Self {
         self.settings.compress_above = bytes;
         self
     }
 
-    /// How bodies are compressed; zlib. Consumers of other makes may not read the other ones.
+    /// The compression codec. Default zlib; other client libraries may not support the others.
     pub fn compress_with(mut self, kind: CompressionType) -> Self {
         self.settings.compress_with = kind;
         self
     }
 
-    /// The longest body, and the longest batch, in bytes, 1 to 16 MiB; 4 MiB, as brokers have it.
+    /// The size limit of a body or a batch, in bytes. Default 4 MiB, as on brokers; 1 byte to 16 MiB.
     pub fn body_max(mut self, bytes: usize) -> Self {
         self.settings.body_max = bytes;
         self
     }
 
-    /// Queues that a topic gets on each broker if the first send creates it, 1 to 16384; 4. A broker may allow fewer.
+    /// The queues per broker of a topic that the first send creates. Default 4; 1 to 16384. A broker may allow fewer.
     pub fn default_queues(mut self, queues: i32) -> Self {
         self.settings.default_queues = queues;
         self
     }
 
-    /// [`Producer::send`] gathers messages of one topic and sends them together. Each waits for its batch.
+    /// Makes [`Producer::send`] batch the messages of a topic. Each call returns when its batch is stored.
     pub fn auto_batch(mut self, batch: AutoBatch) -> Self {
         self.settings.auto_batch = Some(batch);
         self
     }
 
-    /// Messages, and bytes of their bodies, that may be under way, 1 to 1,000,000 and 1 KiB to 4 GiB; 1024 and 100 MiB. Further sends wait, within their
-    /// time-out.
+    /// Limits the sends in flight. Further sends wait, within their timeout.
+    ///
+    /// - `messages`: default 1024; 1 to 1,000,000.
+    /// - `bytes` of bodies: default 100 MiB; 1 KiB to 4 GiB.
     pub fn in_flight_max(mut self, messages: usize, bytes: usize) -> Self {
         self.settings.in_flight_max = messages;
         self.settings.in_flight_bytes_max = bytes;
         self
     }
 
-    /// Joins the group. Brokers are told with the next heartbeat, and when they are connected to.
+    /// Starts the producer. It registers with brokers on connecting and with the next heartbeat.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an illegal group name or an option beyond its range, or if this client has a producer of the group already.
+    /// [`Error::Invalid`] for an illegal group name or an option out of range, or if this client already has a producer
+    /// of the group.
     pub fn start(self) -> Result<Producer, Error> {
         self.join(None)
     }

@@ -17,23 +17,23 @@ use crate::proto::message::properties;
 /// What replies say they are.
 pub(super) const REPLY: &str = "reply";
 
-/// A request without a reply.
+/// Why [`Producer::request`] got no reply.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RequestError {
-    /// It could not be sent. If [`SendError::may_be_stored`], somebody may have got it all the same.
+    /// The send failed. If [`SendError::may_be_stored`], a consumer may still receive the request.
     #[error("the request was not sent: {0}")]
     NotSent(#[from] SendError),
-    /// It was sent, and nobody replied in time. It may be consumed yet.
+    /// The request was sent, but no reply came in time. It may still be consumed.
     #[error("no reply came within {} ms", after.as_millis())]
     NoReply {
-        /// How long it was waited for.
+        /// How long the producer waited.
         after: Duration,
     },
 }
 
 impl RequestError {
-    /// Whether the same request may have a reply when it is made again. Somebody may consume it twice then.
+    /// Whether a retry may get a reply. The request may then be consumed twice.
     pub fn retryable(&self) -> bool {
         match self {
             RequestError::NotSent(error) => error.retryable(),
@@ -104,10 +104,10 @@ impl Producer {
         }
     }
 
-    /// Replies to a request that was consumed. When this returns `Ok`, the one who waits has the reply.
+    /// Replies to a consumed request. After `Ok`, the requester has the reply.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if the message is no request; [`Error::Refused`] if nobody waits for the reply any more.
+    /// [`Error::Invalid`] if the message is not a request; [`Error::Refused`] if the requester no longer waits.
     pub async fn reply(&self, request: &Received, body: impl Into<Vec<u8>>) -> Result<Sent, SendError> {
         let property = |name: &'static str| {
             let missing = || Error::Invalid(format!("the message is not a request: it has no property `{name}`"));

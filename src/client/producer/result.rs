@@ -7,38 +7,39 @@ use crate::client::rules::retry::certainly_not_stored;
 use crate::client::{Error, MessageQueue};
 use crate::proto::remoting::response;
 
-/// A message that is stored.
+/// The result of a successful send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Sent {
-    /// The id its producer gave it: the same in every attempt, so consumers can tell repetitions by it.
+    /// The producer-assigned id (RocketMQ's `msgId`). It is the same in every attempt, so consumers can deduplicate by
+    /// it.
     pub message_id: String,
-    /// The id of its place: broker and position in the log.
+    /// RocketMQ's `offsetMsgId`: the broker's address and the position in its commit log.
     pub offset_message_id: String,
     /// The queue it went to.
     pub queue: MessageQueue,
-    /// Its number there. A delayed message gets another one when it is due.
+    /// Its offset in that queue. A delayed message gets another offset when it is due.
     pub offset: i64,
-    /// What takes it back while it waits for a time of its own: see [`Producer::recall`](super::Producer::recall).
+    /// For a message with a delivery time, the handle for [`Producer::recall`](super::Producer::recall).
     pub recall_handle: Option<String>,
-    /// How safe it is.
+    /// Whether the broker completed its fsync and replication.
     pub durability: Durability,
-    /// Attempts that failed before; those with an unknown outcome may have stored a copy of their own.
+    /// Earlier attempts that failed. One with an unknown outcome may have stored a duplicate.
     pub failed_attempts: Vec<Attempt>,
     /// The broker's region, if it wants traces.
     pub(in crate::client) trace_region: Option<String>,
 }
 
-/// How safe a stored message is.
+/// How durable a stored message is: RocketMQ's `SendStatus`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// As safe as the broker's settings promise.
+    /// `SEND_OK`: as durable as the broker's settings promise.
     AsAsked,
-    /// Stored, but the broker's disk did not confirm it in time.
+    /// `FLUSH_DISK_TIMEOUT`: stored, but the fsync did not complete in time.
     NotFlushed,
-    /// Stored, but no slave confirmed its copy in time.
+    /// `FLUSH_SLAVE_TIMEOUT`: stored, but slaves did not acknowledge it in time.
     NotReplicated,
-    /// Stored, but there is no slave to copy it to.
+    /// `SLAVE_NOT_AVAILABLE`: stored, but no slave is available to replicate it.
     NoReplica,
 }
 
@@ -55,7 +56,7 @@ impl Durability {
     }
 }
 
-/// One attempt to send that failed.
+/// One failed attempt of a send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
     /// The broker's name.
@@ -69,22 +70,23 @@ pub struct Attempt {
 /// A send that did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct SendError {
-    /// The last thing that went wrong.
+    /// The last error.
     #[source]
     pub error: Error,
-    /// All attempts, in order; none if there was nothing to try.
+    /// All attempts, in order; empty if the send failed before the first.
     pub attempts: Vec<Attempt>,
 }
 
 impl SendError {
-    /// Whether sending the same message again may succeed. If [`SendError::may_be_stored`], it may be stored twice then,
-    /// under two message ids.
+    /// Whether sending the message again may succeed. If [`SendError::may_be_stored`], that may store it twice, under
+    /// two message ids.
     pub fn retryable(&self) -> bool {
         self.error.retryable()
     }
 
-    /// Whether some broker may have stored the message all the same: it did not answer, or with an error that RocketMQ's
-    /// brokers also give for what they have stored (SYSTEM_ERROR). `false` is certain.
+    /// Whether a broker may have stored the message despite the error: it did not respond, or responded with
+    /// `SYSTEM_ERROR`, which RocketMQ brokers also return for stored messages. `false` means that it is certainly not
+    /// stored.
     pub fn may_be_stored(&self) -> bool {
         self.attempts.iter().any(|attempt| match &attempt.error {
             Error::Refused { code, .. } => !certainly_not_stored(*code),

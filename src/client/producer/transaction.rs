@@ -17,14 +17,14 @@ use crate::proto::remoting::{request, Command};
 /// How long the broker may take to say that it has taken a decision.
 const END_LIMIT: Duration = Duration::from_secs(3);
 
-/// What became of a local transaction.
+/// The outcome of a local transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LocalTransaction {
-    /// It is committed: consumers get the message.
+    /// Committed: consumers receive the message.
     Commit,
-    /// It is rolled back: nobody ever sees the message.
+    /// Rolled back: the message is never delivered.
     Rollback,
-    /// Nobody knows yet: the broker asks later.
+    /// Not known yet: the broker sends a back-check later.
     Unknown,
 }
 
@@ -39,23 +39,24 @@ impl LocalTransaction {
     }
 }
 
-/// A message whose local transaction has run.
+/// The result of [`TransactionProducer::send`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Transacted {
-    /// Where the message waited for its decision. [`Sent::queue`] is the queue in which consumers find it.
+    /// The send result of the half message. [`Sent::queue`] is the queue that consumers read it from after a commit.
     pub half: Sent,
-    /// What became of the local transaction.
+    /// The outcome of the local transaction.
     pub state: LocalTransaction,
-    /// Whether the broker has taken the decision. After an error, or if the state is unknown, it asks for it.
+    /// Whether the broker accepted the outcome. After an error, or if the state is unknown, it sends a back-check.
     pub told: Result<(), Error>,
 }
 
-/// Sends messages that consumers get if, and only if, a local transaction is committed: a change of a database, say. Cheap
-/// to clone; made by [`ProducerBuilder::transactional`].
+/// Sends messages that are delivered if and only if a local transaction, such as a database update, commits. Cheap to
+/// clone; created by [`ProducerBuilder::transactional`].
 ///
-/// The broker keeps each message back until it is told the decision. If it is not, because this process died or a frame was
-/// lost, it asks any live producer of the group, so what was decided has to be found by the message alone.
+/// The broker stores a half message, which consumers cannot see, until it receives the commit or rollback. If neither
+/// arrives, because this process crashed or a request was lost, it sends a back-check to any live producer of the
+/// group. Each producer must therefore be able to look up the outcome from the message alone.
 ///
 /// ```
 /// # use metaq::client::{LocalTransaction, Message};
@@ -87,8 +88,8 @@ pub struct TransactionProducer {
 }
 
 impl ProducerBuilder {
-    /// Joins the group as a producer of transactions. `check` is asked about messages whose decision the broker does not
-    /// know, perhaps those of another process of the group; of several questions at once each gets a call of its own.
+    /// Starts a transactional producer. `check` handles back-checks: it returns the outcome for a half message, which
+    /// another process of the group may have sent. Calls of `check` may run concurrently.
     ///
     /// # Errors
     /// As [`ProducerBuilder::start`].
@@ -113,15 +114,15 @@ impl ProducerBuilder {
 }
 
 impl TransactionProducer {
-    /// Stores a message that nobody sees, runs the local transaction, and tells the broker what became of it.
+    /// Sends a half message, runs the local transaction, and sends its outcome to the broker.
     ///
-    /// The local transaction runs only if the message is as safe as the broker's settings promise; if it is stored, but its
-    /// disk or slave was too slow, it is rolled back and the local transaction not run. A delay level of the message does
-    /// not count. Dropping the future leaves the decision to the broker's question.
+    /// The local transaction runs only after `SEND_OK`. If the half message is stored but its fsync or replication
+    /// timed out, it is rolled back and `local` is not called. A delay level on the message is ignored. Dropping the
+    /// future leaves the outcome to a back-check.
     ///
     /// # Errors
-    /// As [`Producer::send`]; the local transaction has not run then. What failed attempts may have stored is asked about
-    /// later, under the same message id.
+    /// As [`Producer::send`]; the local transaction has then not run. Half messages that failed attempts stored get a
+    /// back-check later, under the same message id.
     pub async fn send<F, D>(&self, message: Message, local: F) -> Result<Transacted, SendError>
     where
         F: FnOnce(&Sent) -> D,
@@ -146,7 +147,7 @@ impl TransactionProducer {
         self.producer.group()
     }
 
-    /// Leaves the group: others of it are asked from now on.
+    /// Leaves the group. Back-checks then go to its other producers.
     pub async fn close(&self) {
         self.producer.close().await;
     }

@@ -24,12 +24,12 @@ const VIRTUAL_NODES: usize = 10;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub enum Allocation {
-    /// Neighbouring queues, as equally many for each as possible.
+    /// Contiguous ranges of queues, as even in size as possible.
     #[default]
     Average,
-    /// One queue after the other, as cards are dealt.
+    /// Round-robin.
     AverageByCircle,
-    /// These queues, whatever the others have.
+    /// Exactly these queues, regardless of the other members.
     Config(Vec<MessageQueue>),
     /// Queues of brokers named `room@name` whose room is one of these; nobody gets the others.
     MachineRoom(BTreeSet<String>),
@@ -44,7 +44,7 @@ pub enum Allocation {
     ConsistentHash,
 }
 
-/// Tells where brokers and clients stand.
+/// Maps brokers and clients to machine rooms (data centers).
 ///
 /// ```
 /// use std::sync::Arc;
@@ -74,7 +74,7 @@ pub trait MachineRooms: Send + Sync + fmt::Debug {
     fn of_client(&self, client_id: &str) -> Option<String>;
 }
 
-/// Why queues cannot be shared; the members keep what they have.
+/// Why queues cannot be assigned; the members keep their current ones.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AllocationError {

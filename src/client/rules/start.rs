@@ -3,14 +3,14 @@
 use crate::env::Millis;
 use crate::proto::body::ConsumeFromWhere;
 
-/// Where a group begins in a queue it has committed no offset for.
+/// Where a group starts in a queue for which it has no committed offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ConsumeFrom {
-    /// At the end: only what comes from now on. Of a queue so young that its first message is still there the broker
-    /// gives all, so that a new topic's first messages are not missed.
+    /// At the end: only new messages. If the queue is so new that its first message is still stored, the broker starts
+    /// the group there instead, so that it does not miss a new topic's first messages.
     #[default]
     Last,
-    /// At the first message there is.
+    /// At the oldest stored message.
     First,
     /// At the first message stored at this time or later.
     Time(Millis),
