@@ -23,7 +23,7 @@ const DEFAULT_NAMESERVER: &str = "127.0.0.1:9876";
 /// Which cluster.
 #[derive(Clone, Debug, Args)]
 pub struct ClusterArgs {
-    /// NameServers, separated by `;`
+    /// NameServer addresses, separated by `;`
     #[arg(
         short = 'n',
         long = "namesrv",
@@ -33,10 +33,10 @@ pub struct ClusterArgs {
         hide_env_values = true
     )]
     nameservers: String,
-    /// Only the brokers of this cluster; else of all clusters that the NameServers know
+    /// Use only the brokers of this cluster (default: all clusters on the NameServers)
     #[arg(long = "cluster", value_name = "NAME")]
     only_cluster: Option<String>,
-    /// Only this broker, by its name or address
+    /// Use only this broker, given by name or address
     #[arg(short = 'b', long = "broker", value_name = "NAME")]
     only_broker: Option<String>,
     /// The command waits for brokers, so a cluster that is not registered yet is no error.
@@ -104,7 +104,7 @@ fn assumed_nameservers() -> String {
 fn tell_missed_masters(admin: &Admin) {
     let missed = admin.missed_masters();
     for broker in &missed.read_from_slave {
-        tell!("note: the master of {broker} is gone; a slave answered, whose data may be some seconds behind");
+        tell!("note: the master of {broker} is down; this data comes from a slave and may be a few seconds old");
     }
     for broker in &missed.unchanged {
         tell!("warning: {broker} has no master and was not changed; repeat the command when it has one");
@@ -218,7 +218,7 @@ impl Cluster {
         match nearest(topic, known.iter().map(String::as_str)) {
             Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),
             None => failure.hint(format!(
-                "list all with {list}, make it with {}",
+                "list all with {list}, or create it with {}",
                 self.command(&words!("topic create {}", topic))
             )),
         }

@@ -98,7 +98,7 @@ pub fn hints(error: &anyhow::Error) -> Vec<String> {
         } else {
             cause.downcast_ref::<io::Error>().and_then(|error| match error.kind() {
                 io::ErrorKind::AddrInUse => {
-                    Some("stop what listens there, or choose another address; `--help` shows how")
+                    Some("stop the process that uses this address, or choose another one (see `--help`)")
                 }
                 io::ErrorKind::ConnectionRefused => Some(NO_NAMESERVER),
                 _ => None,
@@ -112,22 +112,26 @@ pub fn hints(error: &anyhow::Error) -> Vec<String> {
 }
 
 const NO_NAMESERVER: &str = "is a NameServer running there? `metaq up` starts one with a broker; `-n HOST:PORT` or \
-                             NAMESRV_ADDR names another";
+                             NAMESRV_ADDR selects another";
 
 fn client_hint(error: &Error) -> Option<&'static str> {
     match error {
         Error::NoNameServer { .. } => Some(NO_NAMESERVER),
-        Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` makes one"),
-        Error::NoBroker { .. } => Some("`metaq cluster health` shows which brokers are there, and who lacks a master"),
-        Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
-            Some("`metaq cluster health` shows which brokers answer")
+        Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` creates one"),
+        Error::NoBroker { .. } => {
+            Some("`metaq cluster health` shows which brokers are registered and which have no master")
         }
-        Error::Busy { .. } => Some("try again, or send less at once"),
+        Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
+            Some("`metaq cluster health` shows which brokers respond")
+        }
+        Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
         Error::Refused { code, remark, .. } => match *code {
-            response::NO_PERMISSION => Some("`metaq topic show TOPIC` shows what is allowed; `topic update --perm rw`"),
+            response::NO_PERMISSION => {
+                Some("`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it")
+            }
             response::SUBSCRIPTION_GROUP_NOT_EXIST => Some("`metaq group list` shows all groups"),
             response::SYSTEM_ERROR if remark.contains("SQL92") => {
-                Some("brokers filter by SQL92 if `enablePropertyFilter=true` stands in their broker.conf")
+                Some("SQL92 filters need `enablePropertyFilter=true` in broker.conf")
             }
             response::SYSTEM_BUSY => Some("the broker is busy; try again"),
             _ => None,

@@ -19,7 +19,7 @@ use crate::env::real;
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct CompletionsArgs {
-    /// Which shell
+    /// Target shell
     shell: Shell,
 }
 
@@ -30,7 +30,7 @@ pub struct CompletionsArgs {
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct ManArgs {
-    /// Write a page for each command into this folder
+    /// Write one page per command into this directory
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }

@@ -31,7 +31,7 @@ pub struct MessageArgs {
 enum MessageCommand {
     /// Show a message by its id, with all its properties
     Show(ShowMessage),
-    /// Find the messages of a key
+    /// Find messages by key
     Find(FindMessages),
     Trace(TraceMessage),
     Resend(ResendMessage),
@@ -43,9 +43,9 @@ enum MessageCommand {
 pub struct ShowMessage {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// The id of its place, or its producer's id together with `--topic`
+    /// Offset message id (offsetMsgId), or unique message id (msgId) together with `--topic`
     pub id: String,
-    /// Where a producer's id is looked for
+    /// Topic in which to look up a unique message id (msgId)
     #[arg(long)]
     pub topic: Option<String>,
     #[command(flatten)]
@@ -57,45 +57,45 @@ pub struct ShowMessage {
 pub struct FindMessages {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// In which topic
+    /// Topic name
     pub topic: String,
-    /// One of the messages' keys
+    /// Message key
     #[arg(short = 'k', long)]
     pub key: String,
-    /// Stored at this time or later: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
+    /// Only messages stored at or after this time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub from: Option<When>,
-    /// Stored at this time or before
+    /// Only messages stored at or before this time
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub to: Option<When>,
-    /// At most so many of each broker, which gives no more than 64
+    /// Maximum number of messages per broker; a broker returns at most 64
     #[arg(long, value_name = "N", default_value_t = 64)]
     pub max: usize,
     #[command(flatten)]
     pub list: ListArgs,
 }
 
-/// Send a message again
+/// Send a stored message again
 ///
-/// As a new message to its topic, so all groups get it; or with `--group` and
-/// `--client` to one member of one group, which consumes it now.
+/// By default a copy goes to the same topic, so all groups receive it. With
+/// `--group`, one consumer of that group consumes the message directly.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct ResendMessage {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// The id of its place, or its producer's id together with `--topic`
+    /// Offset message id (offsetMsgId), or unique message id (msgId) together with `--topic`
     id: String,
-    /// Where a producer's id is looked for
+    /// Topic in which to look up a unique message id (msgId)
     #[arg(long)]
     topic: Option<String>,
     /// Send it to this topic instead
     #[arg(long, value_name = "TOPIC", conflicts_with = "group")]
     to: Option<String>,
-    /// Have a member of this group consume it
+    /// Deliver the message directly to one consumer of this group
     #[arg(short = 'g', long)]
     group: Option<String>,
-    /// Which member; needed only if there are several
+    /// Client id of that consumer; required if the group has several
     #[arg(long, value_name = "CLIENT", requires = "group")]
     client: Option<String>,
     #[command(flatten)]
@@ -104,16 +104,16 @@ pub struct ResendMessage {
     list: ListArgs,
 }
 
-/// Take back a message that waits for its time
+/// Recall a scheduled message before its delivery time
 ///
-/// The broker needs `recallMessageEnable=true`. Messages that wait in a delay
-/// level have no handle.
+/// The broker needs `recallMessageEnable=true`. Messages sent with a delay level
+/// have no recall handle.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct RecallMessage {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// The `recallHandle` of its send, as `metaq send --at TIME --json` tells it
+    /// The `recallHandle` that `metaq send --at TIME --json` printed
     handle: String,
     #[command(flatten)]
     json: JsonArg,
@@ -132,14 +132,14 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
 
 async fn recall(cluster: Cluster, args: RecallMessage) -> Result<ExitCode> {
     let Some(RecallHandle { topic, .. }) = RecallHandle::decode(&args.handle) else {
-        let failure = Failure::usage(format!("`{}` is no recall handle", args.handle));
-        return Err(failure.hint("`metaq send TOPIC BODY --at TIME --json` tells it as `recallHandle`").into());
+        let failure = Failure::usage(format!("`{}` is not a recall handle", args.handle));
+        return Err(failure.hint("`metaq send TOPIC BODY --at TIME --json` prints it as `recallHandle`").into());
     };
     cluster.route(&topic).await?;
     let id = cluster.client.producer("metaq-recall").start()?.recall(&topic, &args.handle).await?;
     match args.json.json {
         true => say!("{}", serde_json::json!({ "topic": topic, "id": id })),
-        false => say!("{id} is taken back and will not come to {topic}"),
+        false => say!("recalled {id}; it will not be delivered to {topic}"),
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -160,23 +160,24 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
     }
     if parse_offset_message_id(id).is_err() {
         return Err(match topic {
-            Some(topic) => not_found(cluster, id).hint(format!("`{topic}` has no such message any more, or not yet")),
-            None => Failure::usage(format!("`{id}` does not say where the message is"))
-                .hint("a producer's id is looked for in a topic: add `--topic TOPIC`"),
+            Some(topic) => not_found(cluster, id)
+                .hint(format!("`{topic}` has no such message; it may have expired, or may not be indexed yet")),
+            None => Failure::usage(format!("`{id}` is not an offset message id (offsetMsgId)"))
+                .hint("to look up a unique message id (msgId), add `--topic TOPIC`"),
         }
         .into());
     }
     match cluster.admin.message_by_id(id).await {
         Ok(message) => Ok(message),
-        Err(Error::Refused { .. }) => Err(not_found(cluster, id).hint("it may have been deleted with its time").into()),
+        Err(Error::Refused { .. }) => Err(not_found(cluster, id).hint("retention may have deleted it").into()),
         // A producer's id looks like a place, too; whoever is there is no broker.
         Err(Error::Unreachable { .. } | Error::TimedOut { .. }) if topic.is_none() => {
-            let failure = not_found(cluster, id).hint("the broker that this id names does not answer");
-            Err(failure.hint("if it is a producer's id, add `--topic TOPIC`").into())
+            let failure = not_found(cluster, id).hint("the broker at the address in this id does not respond");
+            Err(failure.hint("if it is a unique message id (msgId), add `--topic TOPIC`").into())
         }
-        Err(Error::NoBroker { .. }) => {
-            Err(not_found(cluster, id).hint("the broker that this id names is not among the chosen ones").into())
-        }
+        Err(Error::NoBroker { .. }) => Err(not_found(cluster, id)
+            .hint("the broker at the address in this id is not among the selected brokers")
+            .into()),
         Err(error) => Err(error.into()),
     }
 }
@@ -211,13 +212,13 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<ExitCode> {
     if found.is_empty() {
         let what = format!("topic `{}` has no message with key `{}`", args.topic, args.key);
         return Err(Failure::refused(what)
-            .hint("the index follows sends within moments; keys are compared whole")
+            .hint("keys must match exactly; a new message takes a moment to be indexed")
             .into());
     }
     if !args.list.json.json && args.list.format.is_none() {
         let first = &found[0];
         let show = words!("message show {} --topic {}", first.message_id(), args.topic);
-        cluster.hint("see all of one with", &show);
+        cluster.hint("see a message's details with", &show);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -288,7 +289,7 @@ async fn resend(cluster: Cluster, args: ResendMessage) -> Result<ExitCode> {
     let changes = list_of(std::iter::once(&message), &args.list);
     if let Some(group) = &args.group {
         let member = member(&cluster, group, args.client.as_deref()).await?;
-        let plan = Plan { what: format!("have {member} of group {group} consume it now"), changes };
+        let plan = Plan { what: format!("deliver the message directly to {member} of group {group}"), changes };
         if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
             return consume(&cluster, group, &member, &message).await;
         }
@@ -297,9 +298,9 @@ async fn resend(cluster: Cluster, args: ResendMessage) -> Result<ExitCode> {
     let topic = args.to.as_deref().unwrap_or(&message.topic).to_owned();
     cluster.route(&topic).await?;
     if let Some(error) = &message.body_error {
-        return Err(Failure::refused(format!("it cannot be copied: {error}")).into());
+        return Err(Failure::refused(format!("the message cannot be copied: {error}")).into());
     }
-    let plan = Plan { what: format!("send it as a new message to topic {topic}"), changes };
+    let plan = Plan { what: format!("send a copy of the message to topic {topic}"), changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;
         let sent = producer.send(copy_of(&message, &topic)).await?;
@@ -327,7 +328,7 @@ async fn member(cluster: &Cluster, group: &str, named: Option<&str>) -> Result<S
         (Some(named), _) => {
             Err(Failure::refused(format!("group `{group}` has no member `{named}`")).hint(show + " lists them").into())
         }
-        (None, []) => Err(Failure::refused(format!("nobody of group `{group}` is connected")).into()),
+        (None, []) => Err(Failure::refused(format!("group `{group}` has no connected consumer")).into()),
         (None, [only]) => Ok(only.clone()),
         (None, _) => {
             let failure = Failure::usage(format!("group `{group}` has {} members", ids.len()));

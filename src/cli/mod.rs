@@ -46,27 +46,27 @@ pub const EXIT_BUG: u8 = 70;
 /// `build.rs` finds the commit.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("METAQ_COMMIT"), ")");
 
-/// A message broker for RocketMQ's clients, and a command line for its clusters
+/// A RocketMQ-compatible message broker and its command line
 ///
-/// The first five minutes:
+/// Quick start:
 ///
 ///   metaq up                                    start it, data in ./metaq-data
-///   metaq send Orders 'a book' -k order-1       from another terminal
-///   metaq tail Orders --follow                  see messages as they come
-///   metaq tail Orders -g billing --from begin   consume them as a group
-///   metaq group lag billing                     see how many wait for it
-///   metaq topic list                            and `cluster health`, `dlq list`
-///   metaq bench produce                         see how fast it is
-///   metaq audit run --topic T --history DIR     see that it loses nothing
+///   metaq send Orders 'a book' -k order-1       send, from another terminal
+///   metaq tail Orders --follow                  print messages as they arrive
+///   metaq tail Orders -g billing --from begin   consume as a group
+///   metaq group lag billing                     show the group's lag
+///   metaq topic list                            also `cluster health`, `dlq list`
+///   metaq bench produce                         measure throughput
+///   metaq audit run --topic T --history DIR     check that no message is lost
 ///
-/// Commands find the cluster by -n HOST:PORT, else NAMESRV_ADDR, else
-/// 127.0.0.1:9876; --cluster NAME chooses one of several there. Whatever shows
-/// something takes --json; whatever destroys something asks, and takes --yes.
+/// Commands find the NameServers through -n HOST:PORT, then NAMESRV_ADDR, then
+/// 127.0.0.1:9876. --cluster NAME selects one of several clusters. Commands that
+/// print data take --json. Destructive commands ask first, unless given --yes.
 ///
-/// Exit codes: 0 done, 1 refused or not found, 2 wrong command line, 3 unreachable
-/// or timed out, 70 a bug.
+/// Exit codes: 0 success, 1 refused or not found, 2 usage error, 3 unreachable or
+/// timed out, 70 internal error.
 ///
-/// Any RocketMQ client (4.x or 5.x, remoting protocol) works with it, too:
+/// RocketMQ clients (4.x or 5.x, remoting protocol) connect with
 /// NAMESRV_ADDR=127.0.0.1:9876
 #[derive(Debug, Parser)]
 #[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
@@ -77,7 +77,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start a NameServer and a broker in one process: all that a first try or a test needs
+    /// Start a NameServer and a broker in one process, for development and tests
     #[command(verbatim_doc_comment)]
     Up(Given<UpArgs>),
     /// Start a NameServer
@@ -87,23 +87,23 @@ enum Command {
     Broker(BrokerArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
-    /// Topics: list, show, create, update, delete, stats
+    /// Topics: list, show, create, update, delete, order, stats
     Topic(topic::TopicArgs),
-    /// Consumer groups: list, show, lag, reset, clone, delete
+    /// Consumer groups: list, show, lag, create, update, producers, reset, clone, delete
     Group(group::GroupArgs),
-    /// Single messages: show, find, resend
+    /// Single messages: show, find, trace, resend, recall
     Message(message::MessageArgs),
-    /// Dead letters: list, show, redrive
+    /// Dead-letter queues: list, show, redrive
     Dlq(dlq::DlqArgs),
-    /// Transactions that are not decided: list, show, commit, rollback
+    /// Unresolved transactions: list, show, commit, rollback
     Txn(txn::TxnArgs),
     /// Offsets: search
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, health, stats
+    /// Brokers and NameServers: list, health, config, stats, forget
     Cluster(cluster::ClusterCommands),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
-    /// Look into a store's files
+    /// Inspect a store's files: check, parked
     Store(store_check::StoreArgs),
     Mqadmin(mqadmin::MqadminArgs),
     Completions(generate::CompletionsArgs),
@@ -113,20 +113,21 @@ enum Command {
 /// Arguments of `metaq up`.
 #[derive(Debug, Args)]
 pub struct UpArgs {
-    /// Folder for all data; made if missing, kept over restarts
+    /// Data directory; created if missing and kept across restarts
     #[arg(long, value_name = "DIR", default_value = "./metaq-data")]
     pub data: PathBuf,
-    /// Where the NameServer listens; else 127.0.0.1:9876 if the broker is on loopback, else 0.0.0.0:9876
+    /// NameServer listen address (default: 127.0.0.1:9876 if the broker is on loopback, otherwise 0.0.0.0:9876)
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:9876", hide_default_value = true)]
     pub nameserver: String,
-    /// Where the broker listens; its host is also the address told to clients. Old clients use the port two below too
+    /// Broker listen address, whose host is also advertised to clients. The VIP channel of old clients uses this port -
+    /// 2
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:10911")]
     pub broker: String,
-    /// Slaves of the broker, in the same process: listening 10, 20, … ports above it, data in slave-1, slave-2, … of the
-    /// folder
+    /// Slaves to start in the same process. Slave N listens on the broker's port + 10 × N and keeps its data in
+    /// `slave-N` in the data directory
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u16).range(0..=9))]
     pub slaves: u16,
-    /// Any key of RocketMQ's broker.conf, as often as needed
+    /// Set a broker.conf key; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 }
@@ -137,13 +138,13 @@ pub struct NameserverArgs {
     /// Settings file with RocketMQ's namesrv.conf keys
     #[arg(short = 'c', long = "config", value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Where to listen; else `bindAddress` and `listenPort` of the settings, 0.0.0.0:9876
+    /// Listen address (default: `bindAddress` and `listenPort`, which default to 0.0.0.0:9876)
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
-    /// Folder that holds its `namesrv` folder; else ./metaq-data if that has its files, else the home folder
+    /// Parent of the `namesrv` data directory (default: ./metaq-data if it has NameServer files, otherwise $HOME)
     #[arg(long, value_name = "DIR", default_value = "./metaq-data", hide_default_value = true)]
     pub data: PathBuf,
-    /// Any key of namesrv.conf, as often as needed
+    /// Set a namesrv.conf key; repeatable, overrides the file
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Print all settings with their values and exit
@@ -155,25 +156,25 @@ pub struct NameserverArgs {
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct BrokerArgs {
-    /// What to do with brokers that run; without it one is started
+    /// Administer running brokers; without a subcommand, start a broker
     #[command(subcommand)]
     pub command: Option<promote::BrokerCommand>,
     /// Settings file with RocketMQ's broker.conf keys
     #[arg(short = 'c', long = "config", value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// NameServers, separated by `;`; else `namesrvAddr` of the settings, else NAMESRV_ADDR
+    /// NameServer addresses, separated by `;` (default: `namesrvAddr`, then NAMESRV_ADDR)
     #[arg(short = 'n', long = "namesrv", value_name = "HOST:PORT")]
     pub nameservers: Option<String>,
-    /// Folder for its store; else `storePathRootDir` of the settings, else ./store if that holds a store, else $HOME/store
+    /// Store directory (default: `storePathRootDir`, then ./store if it holds a store, then $HOME/store)
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// Where to listen; else `bindAddress` and `listenPort` of the settings, 0.0.0.0:10911
+    /// Listen address (default: `bindAddress` and `listenPort`, which default to 0.0.0.0:10911)
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: Option<String>,
-    /// 0 makes it the master of its brokerName, any other a slave: short for brokerId and brokerRole
+    /// 0 for the master of this brokerName, any other id for a slave; sets brokerId and brokerRole
     #[arg(long, value_name = "ID")]
     pub broker_id: Option<u64>,
-    /// Any key of broker.conf, as often as needed; wins over the file
+    /// Set a broker.conf key; repeatable, overrides the file
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Print all settings with their values and exit

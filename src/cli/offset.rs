@@ -17,7 +17,7 @@ pub struct OffsetArgs {
 
 #[derive(Debug, Subcommand)]
 enum OffsetCommand {
-    /// Find the offset of a time in each queue of a topic
+    /// Find the offset at a given time in each queue of a topic
     Search(SearchArgs),
 }
 
@@ -26,9 +26,9 @@ enum OffsetCommand {
 pub struct SearchArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     pub topic: String,
-    /// When: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30` or milliseconds since 1970
+    /// Time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30` or milliseconds since 1970
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub time: When,
     #[command(flatten)]
@@ -53,7 +53,7 @@ pub async fn search(cluster: Cluster, args: SearchArgs) -> Result<ExitCode> {
         ("end", "END"),
         ("since", "MESSAGES SINCE"),
     ];
-    let mut listing = Listing::new(&columns, "the topic has no queues that can be read");
+    let mut listing = Listing::new(&columns, "the topic has no readable queue");
     for queue in cluster.admin.queues(&args.topic).await? {
         let (min, max) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
         let offset = cluster.admin.search_offset(&queue, time).await?;

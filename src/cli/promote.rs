@@ -17,22 +17,22 @@ use crate::store::epoch::Lineage;
 
 #[derive(Debug, Subcommand)]
 pub enum BrokerCommand {
-    /// Make a slave the master of its broker name, now that the master is gone
+    /// Promote a slave to master after its master has failed
     ///
-    /// Without --id it is the slave with the newest log. The other slaves follow it by themselves; the old
-    /// master must come back as a slave (metaq broker --broker-id).
+    /// Without --id, the slave with the newest log is promoted. The other slaves follow it automatically. Restart the
+    /// old master as a slave (`metaq broker --broker-id ID`).
     Promote(PromoteArgs),
 }
 
 /// Arguments of `metaq broker promote`.
 #[derive(Debug, Args)]
 pub struct PromoteArgs {
-    /// The broker's name
+    /// Broker name (brokerName)
     pub broker: String,
-    /// The slave's id; else the one with the newest log
+    /// The slave's brokerId (default: the slave with the newest log)
     #[arg(long, value_name = "ID")]
     pub id: Option<i64>,
-    /// Although the master answers, or another slave is away or has a newer log: messages may be lost
+    /// Promote even if the master responds, or another slave is unreachable or has a newer log. Messages may be lost
     #[arg(long)]
     pub force: bool,
     #[command(flatten)]
@@ -80,17 +80,17 @@ async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<ExitCode> {
     let master = data.broker_addrs.get(&0);
     if let Some(address) = master {
         if cluster.admin.replication(address).await.is_ok() && !args.force {
-            let failure = Failure::refused(format!("the master of {} answers at {address}", args.broker));
-            return Err(failure.hint("stop it first: two masters take messages of which each loses some").into());
+            let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));
+            return Err(failure.hint("stop it first: with two masters, acknowledged messages can be lost").into());
         }
     }
     let slaves = slaves(&cluster, data).await;
     let mut chosen = choose(&slaves, &args)?.clone();
-    let columns = [("broker", "BROKER"), ("id", "ID"), ("address", "ADDRESS"), ("logEnd", ""), ("log", "LOG ENDS AT")];
+    let columns = [("broker", "BROKER"), ("id", "ID"), ("address", "ADDRESS"), ("logEnd", ""), ("log", "LOG END")];
     let mut changes = Listing::new(&columns, "nothing");
     let (id, end) = (Cell::Number(chosen.id), Cell::Number(chosen.end()));
     changes.push(vec![Cell::text(&args.broker), id, Cell::text(&chosen.address), end, Cell::text(size(chosen.end()))]);
-    let what = format!("make slave {} at {} the master of {}", chosen.id, chosen.address, args.broker);
+    let what = format!("promote slave {} at {} to master of {}", chosen.id, chosen.address, args.broker);
     if !confirmed(&cluster.screen, &Plan { what, changes }, args.confirm, &args.list)? {
         return Ok(ExitCode::SUCCESS);
     }
@@ -110,11 +110,11 @@ async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<ExitCode> {
         let newest = choose(&self::slaves(&cluster, data).await, &args)?.clone();
         if newest.id == chosen.id || tries == TRIES {
             let Error::Refused { remark, .. } = refused else { return Err(refused.into()) };
-            let hint = "start the slaves that are away; `--force` goes on without what only they have";
+            let hint = "start the unreachable slaves; `--force` promotes anyway and loses messages that only they have";
             let failure = Failure::refused(&remark);
             return Err(if remark.starts_with("AskOthers") { failure.hint(hint) } else { failure }.into());
         }
-        tell!("slave {} was not promoted, and slave {} has more of the log now: {refused}", chosen.id, newest.id);
+        tell!("slave {} was not promoted, and slave {} now has a newer log: {refused}", chosen.id, newest.id);
         (chosen, tries) = (newest, tries + 1);
     }
 }
@@ -123,7 +123,9 @@ async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<ExitCode> {
 async fn tell_promise(cluster: &Cluster, address: &str) {
     match cluster.admin.replication(address).await.ok().and_then(|state| state.nodes_needed) {
         Some(1) => tell!("it is an ASYNC_MASTER: sends wait for no slave"),
-        Some(nodes) => tell!("it is a SYNC_MASTER: sends succeed while {nodes} nodes are in sync, itself included"),
+        Some(nodes) => {
+            tell!("it is a SYNC_MASTER: sends succeed while {nodes} replicas are in sync, including the master")
+        }
         None => {}
     }
 }
@@ -134,7 +136,7 @@ async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
     for (id, address) in data.broker_addrs.iter().filter(|(id, _)| **id > 0) {
         match cluster.admin.replication(address).await {
             Ok(state) => slaves.push(Slave { id: *id, address: address.clone(), log: Lineage::of(&state) }),
-            Err(error) => tell!("warning: slave {id} at {address} does not answer: {error}"),
+            Err(error) => tell!("warning: slave {id} at {address} does not respond: {error}"),
         }
     }
     slaves
@@ -144,15 +146,19 @@ async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
 fn choose<'a>(slaves: &'a [Slave], args: &PromoteArgs) -> Result<&'a Slave> {
     let Some(newest) = slaves.iter().max_by(|one, other| one.log.compare(&other.log).then(other.id.cmp(&one.id)))
     else {
-        return Err(Failure::refused(format!("no slave of {} answers", args.broker)).into());
+        return Err(Failure::refused(format!("no slave of {} responds", args.broker)).into());
     };
     let Some(id) = args.id else { return Ok(newest) };
     let Some(chosen) = slaves.iter().find(|slave| slave.id == id) else {
-        return Err(Failure::refused(format!("no slave {id} of {} answers", args.broker)).into());
+        return Err(
+            Failure::refused(format!("slave {id} of {} is not registered or does not respond", args.broker)).into()
+        );
     };
     if chosen.log.compare(&newest.log).is_lt() && !args.force {
         let failure = Failure::refused(format!("slave {} has a newer log than slave {id}", newest.id));
-        return Err(failure.hint("promote that one, or lose what this one does not have with `--force`").into());
+        return Err(failure
+            .hint("promote that slave, or use `--force` and lose the messages that this one lacks")
+            .into());
     }
     Ok(chosen)
 }

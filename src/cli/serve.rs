@@ -60,7 +60,7 @@ pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
         say!("nameserver  {}", nameserver.address());
         let (broker, slaves) = (&members[0], &members[1..]);
         if !until_in_sync(&env, broker, slaves.len()).await {
-            tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows how far they are");
+            tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows their lag");
         }
         print_broker(broker);
         settings::announce_store(&root, is_new);
@@ -277,7 +277,7 @@ async fn serve_until_stopped(members: &[BrokerHandle], stop: impl Future<Output 
             Ok(ExitCode::SUCCESS)
         }
         Either::Right(((why, ..), _)) => {
-            tell!("error: the broker stops: {why}");
+            tell!("error: the broker is stopping: {why}");
             Ok(ExitCode::from(EXIT_BUG))
         }
     }
@@ -297,7 +297,7 @@ fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     start_logging("info");
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
-        tracing::warn!(%error, "the number of files that may be open at once stays as it is");
+        tracing::warn!(%error, "cannot raise the open file limit");
     }
     // One thread for sessions and log writer is the fastest on few cores: an actor message to another thread costs
     // more than the work it asks for. Syncs run on tokio's blocking threads.
@@ -310,8 +310,8 @@ fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
 
 fn resolve(address: &str) -> Result<SocketAddr> {
     let mut addresses = address.to_socket_addrs().map_err(|error| match error.kind() {
-        std::io::ErrorKind::InvalidInput => UsageError(format!("`{address}` is no HOST:PORT")),
-        _ => UsageError(format!("`{address}` is no HOST:PORT that can be found: {error}")),
+        std::io::ErrorKind::InvalidInput => UsageError(format!("`{address}` is not HOST:PORT")),
+        _ => UsageError(format!("`{address}` cannot be resolved: {error}")),
     })?;
     addresses.next().with_context(|| format!("`{address}` has no address"))
 }
@@ -319,7 +319,7 @@ fn resolve(address: &str) -> Result<SocketAddr> {
 /// The address that `bindAddress` and `listenPort` name. Of a host name's addresses IPv4 goes first, as in Java.
 fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
     let found = (host.trim_matches(['[', ']']), port).to_socket_addrs().ok();
-    let unknown = || format!("bindAddress `{host}` is no IP address, and no host name that can be found");
+    let unknown = || format!("bindAddress `{host}` is neither an IP address nor a resolvable host name");
     found.and_then(|all| all.min_by_key(SocketAddr::is_ipv6)).with_context(unknown)
 }
 

@@ -27,27 +27,27 @@ pub struct StoreArgs {
 
 #[derive(Debug, Subcommand)]
 enum StoreCommand {
-    /// Check every record, queue entry and index entry of a stopped broker's store; exit code 1 if one is damaged
+    /// Verify every record, queue entry and index entry of a stopped broker's store; exit code 1 on corruption
     ///
-    /// Nothing is changed. Each finding is one of three:
+    /// The store is not modified. There are three kinds of finding:
     ///
-    ///   damage            bytes are not what a broker wrote, or point to nothing
-    ///   repaired at start what derives from the log is missing; the next start has it
-    ///   note              worth knowing, nothing is wrong
+    ///   corruption         bytes differ from what a broker wrote, or point nowhere
+    ///   repaired at start  data derived from the log is missing and will be rebuilt
+    ///   note               for information only
     ///
-    /// In a store that was not closed a torn end of the log is no damage: the next
-    /// start ends the log before it. In one that was closed whole records were there,
-    /// so it is damage; the start ends the log there all the same.
+    /// After an unclean shutdown, a torn write at the end of the log is not
+    /// corruption: recovery truncates it. After a clean shutdown it is corruption,
+    /// because complete records were there. The next start truncates it in both cases.
     ///
-    /// With damage, copy the folder first. Then, if it is
+    /// If there is corruption, back up the directory first. Then, if it is in
     ///
-    ///   in commitlog      start the broker: it keeps every message that it can read
-    ///   in consumequeue   move `queueTable` and `queueTable.bak` away and start the
-    ///                     broker: it compares every entry with the log
-    ///   in index          move the folder away and start the broker: it makes another
+    ///   commitlog      start the broker: it keeps every readable message
+    ///   consumequeue   move `queueTable` and `queueTable.bak` away and start the
+    ///                  broker: it checks every entry against the log
+    ///   index          move `index` away and start the broker: it rebuilds the index
     ///
-    /// A folder with data of Apache RocketMQ that metaq cannot serve is REFUSED, also
-    /// with exit code 1. Whatever else keeps a broker from starting it says itself.
+    /// Apache RocketMQ data that metaq cannot serve is reported as REFUSED, also with
+    /// exit code 1. The broker reports any other obstacle itself when it starts.
     #[command(verbatim_doc_comment)]
     Check(CheckArgs),
     Parked(store_parked::ParkedArgs),
@@ -55,22 +55,22 @@ enum StoreCommand {
 
 #[derive(Debug, Args)]
 struct CheckArgs {
-    /// The broker's data folder (storePathRootDir), with `commitlog` and `consumequeue` in it
+    /// The broker's store directory (storePathRootDir), which contains `commitlog` and `consumequeue`
     #[arg(value_name = "DIR", required_unless_present = "config")]
     directory: Option<PathBuf>,
-    /// The broker's broker.conf: its folders, delay levels and checksums count unless they are given here
+    /// Read paths, delay levels and checksum settings from this broker.conf; other arguments override it
     #[arg(short, long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Folder of the commit log, if it lies elsewhere (storePathCommitLog)
+    /// Commit log directory, if it is not in the store (storePathCommitLog)
     #[arg(long, value_name = "DIR")]
     commit_log: Option<PathBuf>,
     /// The broker's delay levels (messageDelayLevel), if they were changed
     #[arg(long, value_name = "LEVELS")]
     delay_levels: Option<String>,
-    /// Each record has to end with its own checksum (enabledAppendPropCRC)
+    /// Require a property checksum at the end of each record (enabledAppendPropCRC)
     #[arg(long)]
     property_crc: bool,
-    /// Findings of each kind that are listed; all are counted
+    /// Maximum number of findings to list per kind; all are counted
     #[arg(long, value_name = "N", default_value_t = 100)]
     max: usize,
     /// Print the result as JSON
@@ -143,7 +143,7 @@ fn lock(disk: &dyn Disk, directory: &Path) -> Result<Option<Box<dyn crate::env::
 }
 
 fn print(report: &CheckReport, directory: &Path) {
-    let closed = if report.closed { "cleanly closed" } else { "not closed: the next start recovers it" };
+    let closed = if report.closed { "cleanly closed" } else { "not closed cleanly: the next start recovers it" };
     say!("store     {}, {closed}", directory.display());
     say!(
         "log       {}, {}, bytes {} to {}",
@@ -171,26 +171,31 @@ fn print(report: &CheckReport, directory: &Path) {
         repairs => format!(", {repairs} to be repaired at the next start"),
     };
     match report.count(Severity::Damage) {
-        0 => say!("ok        no damage{repairs}"),
+        0 => say!("ok        no corruption{repairs}"),
         delays if delays == report.other_delays => {
-            say!("UNSURE    {} with other delay levels, no other damage{repairs}", count(delays, "entry", "entries"));
+            say!(
+                "UNSURE    {} with other delay levels, no other corruption{repairs}",
+                count(delays, "entry", "entries")
+            );
         }
         damages => {
-            say!("DAMAGED   {}{repairs}", count(damages, "damage", "damages"));
+            say!("CORRUPT   {}{repairs}", count(damages, "finding", "findings"));
             WHAT_NOW.lines().for_each(|line| tell!("{line}"));
         }
     }
     if report.other_delays > 0 {
-        tell!("hint: give the broker's messageDelayLevel by --delay-levels LEVELS, or its settings by -c broker.conf");
+        tell!(
+            "hint: pass the broker's messageDelayLevel with --delay-levels LEVELS, or its settings with -c broker.conf"
+        );
     }
 }
 
 const WHAT_NOW: &str = "\
-hint: copy the folder before anything else
-hint: in commitlog: start the broker; it keeps every message that it can read and says what is lost
-hint: in consumequeue: move `queueTable` and `queueTable.bak` away and start the broker; it puts every entry right
-hint: in index: move the folder away and start the broker; it builds the index again from the log
-hint: `metaq store check --help` says what the findings mean";
+hint: back up the store directory first
+hint: in commitlog: start the broker; it keeps every readable message and logs what is lost
+hint: in consumequeue: move `queueTable` and `queueTable.bak` away and start the broker; it repairs every entry
+hint: in index: move the `index` directory away and start the broker; it rebuilds the index from the log
+hint: `metaq store check --help` explains the findings";
 
 const SEVERITIES: [Severity; 3] = [Severity::Note, Severity::Repairable, Severity::Damage];
 

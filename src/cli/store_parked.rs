@@ -13,16 +13,16 @@ use crate::env::real;
 use crate::proto::message::record::{iterate, BodyCrc};
 use crate::store::parked;
 
-/// Show the messages that a broker cut off its log because its master lacked them
+/// Show quarantined messages, which a broker truncated from its log because its master did not have them
 ///
-/// They lie in the folder `parked` of its store until you remove them. Their
-/// producers may have been told that they are stored, or have sent them again.
+/// They stay in the store's `parked` directory until you delete them. Their
+/// producers may have received SEND_OK, or may have sent them again.
 ///
 ///   metaq store parked ./metaq-data --json
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct ParkedArgs {
-    /// The broker's data folder (storePathRootDir); the broker may be running
+    /// The broker's store directory (storePathRootDir); the broker may be running
     #[arg(value_name = "DIR")]
     directory: PathBuf,
     #[command(flatten)]
@@ -32,14 +32,14 @@ pub struct ParkedArgs {
 /// Runs `metaq store parked`.
 pub fn run(args: &ParkedArgs) -> Result<ExitCode> {
     let env = real::env();
-    ensure!(env.disk.exists(&args.directory.join("config")), "{} is no broker's store", args.directory.display());
-    let mut listing = message_columns("nothing is parked");
+    ensure!(env.disk.exists(&args.directory.join("config")), "{} is not a broker's store", args.directory.display());
+    let mut listing = message_columns("no quarantined messages");
     for path in parked::files(&*env.disk, &args.directory)? {
         let bytes = parked::read(&*env.disk, &path).with_context(|| format!("cannot read {}", path.display()))?;
         for record in iterate(&bytes, BodyCrc::Verify) {
             match record {
                 Ok(record) => listing.push(message_row(&Received::of_record("parked", &record))),
-                Err(error) => tell!("warning: the rest of {} is left out: {error}", path.display()),
+                Err(error) => tell!("warning: skipped the rest of {}: {error}", path.display()),
             }
         }
     }

@@ -14,7 +14,7 @@ use crate::proto::message::system::TRACE_TOPIC;
 
 const COLUMNS: [(&str, &str); 11] = [
     ("at", "TIME"),
-    ("what", "WHAT"),
+    ("what", "EVENT"),
     ("group", "GROUP"),
     ("client", "CLIENT"),
     ("tookMs", "MS"),
@@ -26,18 +26,18 @@ const COLUMNS: [(&str, &str); 11] = [
     ("keys", ""),
 ];
 
-/// Show who sent a message and who consumed it, as their clients noted it
+/// Show the message trace: which clients sent and consumed a message
 ///
-/// Only clients that were told to write traces do (Java: `enableMsgTrace`), and
-/// only brokers with `traceTopicEnable=true` have the topic for them.
+/// Clients must have tracing enabled (Java: `enableMsgTrace`), and brokers need
+/// `traceTopicEnable=true`.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct TraceMessage {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Its producer's id, the id of its place, or one of its keys
+    /// Unique message id (msgId), offset message id (offsetMsgId), or a key
     pub id: String,
-    /// Where clients write traces
+    /// Topic that clients write traces to
     #[arg(long, value_name = "TOPIC", default_value = TRACE_TOPIC)]
     pub trace_topic: String,
     #[command(flatten)]
@@ -48,13 +48,13 @@ pub struct TraceMessage {
 pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<ExitCode> {
     if cluster.admin.route(&args.trace_topic).await.is_err() {
         let failure = Failure::refused(format!("there is no trace topic `{}`", args.trace_topic));
-        return Err(failure.hint("brokers have it if `traceTopicEnable=true` stands in their broker.conf").into());
+        return Err(failure.hint("set `traceTopicEnable=true` in broker.conf to create it").into());
     }
     let traces = cluster.admin.traces(&args.trace_topic, &args.id).await?;
     if traces.is_empty() {
-        let failure = Failure::refused(format!("no client noted anything about `{}`", args.id));
+        let failure = Failure::refused(format!("no trace found for `{}`", args.id));
         return Err(failure
-            .hint("clients write traces when told to, and a moment after; the id is the producer's")
+            .hint("clients need tracing enabled and write traces with a short delay; search by msgId")
             .into());
     }
     cluster.screen.list(&listing(&traces), &args.list)?;

@@ -60,9 +60,9 @@ const BROKER: &[Refused] = &[
     unless("aclEnable", OFF, "access control"),
     unless("authenticationEnabled", OFF, "access control"),
     unless("authorizationEnabled", OFF, "access control"),
-    unless("enableRegisterProducer", ON, "switch against new producers"),
-    unless("enableCreateSysGroup", ON, "switch against new system groups"),
-    unless("allowRecallWhenBrokerNotWriteable", ON, "switch against recalls on a read-only broker"),
+    unless("enableRegisterProducer", ON, "switch to reject new producers"),
+    unless("enableCreateSysGroup", ON, "switch to reject new system groups"),
+    unless("allowRecallWhenBrokerNotWriteable", ON, "switch to reject recalls on a read-only broker"),
     // Roles and replication.
     unless("enableControllerMode", OFF, "controller mode"),
     unless("enableDLegerCommitLog", OFF, "DLedger replication"),

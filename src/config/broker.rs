@@ -63,223 +63,229 @@ settings! {
     BrokerConfig;
 
     // Who it is and where it listens.
-    /// The file these settings came from, where those that a request changes are written to; by default
-    /// `config/broker.properties` in the store.
+    /// File that run-time changes are saved to: the `-c` file. If empty, `config/broker.properties` in the store.
     broker_config_path: String = String::new();
-    /// The cluster.
+    /// Name of the cluster.
     broker_cluster_name: String = "DefaultCluster".to_owned();
-    /// The group of master and slaves; by default the host's name, filled in at start.
+    /// Name shared by a master and its slaves. If empty, the host name; `metaq up` uses `broker-a`.
     broker_name: String = String::new();
-    /// 0 is the master.
+    /// 0 for the master, above 0 for a slave.
     broker_id: u64 = 0;
-    /// The role.
+    /// `ASYNC_MASTER`, `SYNC_MASTER` (a send waits for slaves) or `SLAVE`. A running master can switch between the
+    /// first two without a restart.
     broker_role: BrokerRole = BrokerRole::AsyncMaster;
-    /// The address told to clients; by default the machine's own, filled in at start.
+    /// Address advertised to clients. If empty, the listen address, or one of the machine's addresses if that is a
+    /// wildcard.
     #[serde(rename = "brokerIP1")]
     broker_ip1: String = String::new();
-    /// The address told to slaves; by default `brokerIP1`.
+    /// Address advertised to slaves. If empty, `brokerIP1`.
     #[serde(rename = "brokerIP2")]
     broker_ip2: String = String::new();
-    /// The port for clients; old ones use the port two below.
+    /// Port for clients. The VIP channel of old clients uses this port - 2.
     listen_port: u16 = 10911;
-    /// The port for slaves; 0 is `listenPort` + 1.
+    /// Port for replication. 0 means `listenPort` + 1.
     ha_listen_port: u16 = 0;
-    /// NameServers, `host:port` joined by `;`; by default the environment's NAMESRV_ADDR.
+    /// NameServer addresses as `host:port`, separated by `;`. If empty, the environment variable `NAMESRV_ADDR`.
     namesrv_addr: String = String::new();
-    /// Permission bits of the whole broker: 4 read, 2 write.
+    /// Permission of the whole broker: 4 read, 2 write, 6 both.
     broker_permission: i32 = 6;
-    /// How often it registers, 10 s to 60 s.
+    /// Interval between registrations with the NameServers, in ms. Clamped to between 10 s and 60 s.
     register_name_server_period: u64 = 30_000;
-    /// How long it waits for a NameServer.
+    /// Timeout of a registration with a NameServer, in ms.
     #[serde(rename = "registerBrokerTimeoutMills")]
     register_broker_timeout_ms: u64 = 24_000;
-    /// Register with a zlib body.
+    /// Compress registrations with zlib.
     compressed_register: bool = false;
-    /// Seconds without traffic until a connection is closed; 0: never.
+    /// Close a connection after this many seconds without traffic. 0 means never.
     server_channel_max_idle_time_seconds: u64 = 120;
-    /// The region stamped on messages.
+    /// Region id reported for messages (`MSG_REGION`).
     region_id: String = "DefaultRegion".to_owned();
-    /// Tell clients to trace.
+    /// Allow clients that have tracing enabled to write message traces (`TRACE_ON`).
     trace_on: bool = true;
 
     // Topics and groups.
-    /// Create topics on the first send.
+    /// Create a topic on the first send to it.
     auto_create_topic_enable: bool = true;
-    /// Create groups on the first heartbeat, pull or hand-back.
+    /// Create a consumer group on its first heartbeat, pull or send-back.
     auto_create_subscription_group: bool = true;
-    /// Queues of `TBW102`.
+    /// Queues of `TBW102`, the template for automatically created topics.
     default_topic_queue_nums: i32 = 8;
-    /// The topic named like the cluster can be used.
+    /// Allow reads and writes on the system topic named after the cluster.
     cluster_topic_enable: bool = true;
-    /// The topic named like the broker can be used.
+    /// Allow reads and writes on the system topic named after the broker.
     broker_topic_enable: bool = true;
-    /// Make the topic for traces.
+    /// Create the topic for message traces.
     trace_topic_enable: bool = false;
-    /// The topic for traces.
+    /// Name of the topic for message traces.
     msg_trace_topic_name: String = "RMQ_SYS_TRACE_TOPIC".to_owned();
-    /// Refuse to create topics with names of system topics.
+    /// Refuse to create or update a topic that has a system topic's name.
     #[serde(rename = "validateSystemTopicWhenUpdateTopic")]
     validate_system_topic: bool = true;
-    /// Queues of the revive topic.
+    /// Queues of the revive topic, a system topic of RocketMQ's POP consumption.
     revive_queue_num: i32 = 8;
 
     // Sending.
-    /// Most bytes of a message body.
+    /// Maximum size of a message body, in bytes; at most 16 MiB.
     max_message_size: u32 = 4 * 1024 * 1024;
-    /// The delay levels.
+    /// Durations of the delay levels, from level 1 up. Consumer retries use them too.
     message_delay_level: String = crate::proto::message::delay_levels::DEFAULT.to_owned();
-    /// Take no sends before this time, ms since 1970.
+    /// Refuse sends before this time, in ms since 1970.
     #[serde(rename = "startAcceptSendRequestTimeStamp")]
     start_accept_send_request_timestamp: i64 = 0;
-    /// How long a send waits for its sync.
+    /// How long a send waits for fsync under `SYNC_FLUSH`, in ms.
     sync_flush_timeout: u64 = 5_000;
-    /// How long a send waits for slaves.
+    /// How long a send waits for slaves on a `SYNC_MASTER`, in ms.
     slave_timeout: u64 = 3_000;
-    /// Copies a send waits for at a SYNC_MASTER, the master's included; 0 is 2.
+    /// Replicas that must have a message before a `SYNC_MASTER` acknowledges it, including the master. 0 means 2.
     in_sync_replicas: u32 = 0;
-    /// With fewer nodes in sync, the master included, a SYNC_MASTER takes nothing.
+    /// A `SYNC_MASTER` refuses sends while fewer replicas are in sync, including the master.
     min_in_sync_replicas: u32 = 1;
 
     // Replication.
-    /// Where a slave finds its master's log, `host:port`; by default NameServers tell.
+    /// The master's replication address as `host:port`, for a slave. If empty, the slave gets it from the NameServers.
     ha_master_address: String = String::new();
-    /// Most bytes of the log in a frame to a slave. RocketMQ's 32 KiB cost a slave eight times as many reads.
+    /// Maximum bytes of commit log in one replication frame.
     ha_transfer_batch_size: u32 = 256 * 1024;
-    /// Send a slave no more of the log than `maxHaTransferByteInSecond`.
+    /// Throttle replication to `maxHaTransferByteInSecond`.
     ha_flow_control_enable: bool = false;
-    /// Bytes of the log that a slave gets in a second.
+    /// Maximum bytes per second replicated to one slave, if `haFlowControlEnable` is set.
     max_ha_transfer_byte_in_second: u64 = 100 << 20;
-    /// A slave that lacks more bytes than this is not in sync.
+    /// A slave that lags by more than this many bytes is not in sync.
     ha_max_gap_not_in_sync: u64 = 256 << 20;
 
     // Messages with a time of their own.
-    /// Take messages that say when they are to be delivered. Those taken before are delivered anyway.
+    /// Accept scheduled messages with an arbitrary delivery time. Messages already accepted are delivered either way.
     timer_wheel_enable: bool = true;
-    /// How far ahead that may be, in seconds.
+    /// Maximum delay of a scheduled message, in seconds.
     timer_max_delay_sec: u64 = 259_200;
-    /// Let producers take such messages back.
+    /// Allow producers to recall scheduled messages.
     recall_message_enable: bool = false;
 
     // Consuming.
-    /// Let pulls wait for messages.
+    /// Hold an empty pull until a message arrives or the client's timeout ends (long polling).
     long_polling_enable: bool = true;
-    /// How long a pull waits without long polling.
+    /// How long an empty pull is held if long polling is off, in ms.
     #[serde(rename = "shortPollingTimeMills")]
     short_polling_time_ms: u64 = 1_000;
-    /// Serve LITE_PULL_MESSAGE.
+    /// Serve lite pull consumers (`LITE_PULL_MESSAGE`).
     lite_pull_message_enable: bool = true;
-    /// Leave consumers that pull on their own account out of groups.
+    /// Do not register pull consumers (`CONSUME_ACTIVELY`) as group members.
     reject_pull_consumer_enable: bool = false;
-    /// Evaluate SQL92 filters.
+    /// Allow SQL92 filters.
     enable_property_filter: bool = false;
-    /// Folder of the filters in WebAssembly that SQL92 subscriptions may call; empty: there are none. Our own key.
+    /// Directory of the WebAssembly filter modules that SQL92 subscriptions may call. If empty, there are none. metaq
+    /// only.
     filter_modules_dir: String = String::new();
-    /// Serve pulls on a slave while its master is there; without one a slave always serves them.
+    /// Let a slave serve pulls while its master is up. A slave without a master always serves them.
     slave_read_enable: bool = false;
-    /// Correct offsets that a slave does not have, like a master; else the group keeps them until it has.
+    /// Let a slave correct a pull offset outside its queue, as a master does. If off, the consumer keeps its offset.
     offset_check_in_slave: bool = false;
-    /// Carry out offset resets at the next pull, without asking the clients.
+    /// Apply an offset reset on the broker at the next pull, instead of sending it to the consumers.
     use_server_side_reset_offset: bool = true;
-    /// Keep the replies of request-reply as messages too.
+    /// Also store the replies of request-reply calls as messages.
     store_reply_message_enable: bool = true;
-    /// Tell members at once when a group changes, else every 15 s.
+    /// Notify consumers immediately when their group changes. If off, notify them every 15 s.
     real_time_notify_consumer_change: bool = true;
-    /// How long a subscription seen only in pulls is remembered.
+    /// How long to keep a subscription that is known only from pulls, in ms.
     subscription_expired_timeout: u64 = 600_000;
-    /// Most messages of a pull from memory.
+    /// Maximum messages per pull from the recent part of the log (see `accessMessageInMemoryMaxRatio`).
     max_transfer_count_on_message_in_memory: u32 = 32;
-    /// Most bytes of a pull from memory.
+    /// Maximum bytes per pull from the recent part of the log.
     max_transfer_bytes_on_message_in_memory: u32 = 256 * 1024;
-    /// Most messages of a pull from disk. RocketMQ's 8 would make a backlog slower than its head.
+    /// Maximum messages per pull from the older part of the log.
     max_transfer_count_on_message_in_disk: u32 = 32;
-    /// Most bytes of a pull from disk; RocketMQ's are 64 KiB.
+    /// Maximum bytes per pull from the older part of the log.
     max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024;
-    /// Percent of the machine's memory that count as "in memory".
+    /// Size of the recent part of the log, which is assumed to be in the page cache, in percent of the machine's
+    /// memory.
     access_message_in_memory_max_ratio: u32 = 40;
-    /// How often consumer offsets are written.
+    /// Interval between writes of the consumer offsets to disk, in ms.
     flush_consumer_offset_interval: u64 = 5_000;
-    /// How often delay progress is written.
+    /// Interval between writes of the delay levels' offsets to disk, in ms.
     flush_delay_offset_interval: u64 = 10_000;
-    /// Commits per step of the offsets' data version.
+    /// Offset commits per increment of the consumer offsets' data version.
     consumer_offset_update_version_step: u64 = 500;
-    /// Deliveries per step of the delay progress's data version.
+    /// Deliveries per increment of the delay offsets' data version.
     delay_offset_update_version_step: u64 = 200;
 
     // Transactions.
-    /// Refuse half messages.
+    /// Refuse transactional (half) messages.
     reject_transaction_message: bool = false;
-    /// The age of a half message from which on its producer is asked, unless the message says another one.
+    /// Age of a half message at its first back-check, in ms, unless the message sets its own.
     transaction_time_out: u64 = 6_000;
-    /// How often a producer is asked about one message until that is given up.
+    /// Back-checks of one transaction before the broker gives up on it.
     transaction_check_max: u32 = 15;
-    /// How often producers are asked.
+    /// Interval between back-checks, in ms.
     transaction_check_interval: u64 = 30_000;
 
     // The store.
-    /// Where everything is. Unless it is named, `metaq broker` uses `$HOME/store`, or `./store` if that holds a store.
+    /// Store directory. If it is not set, `metaq broker` uses `./store` if that holds a store, otherwise `$HOME/store`.
     store_path_root_dir: String = "store".to_owned();
-    /// Where the commit log is; by default `commitlog` in the root.
+    /// Commit log directory. If empty, `commitlog` in the store.
     store_path_commit_log: String = String::new();
-    /// Bytes of a commit-log file.
+    /// Size of a commit log segment, in bytes.
     mapped_file_size_commit_log: u64 = 1 << 30;
-    /// Bytes of a consume-queue file: a multiple of 20.
+    /// Size of a consume queue file, in bytes; a multiple of 20.
     mapped_file_size_consume_queue: u64 = 6_000_000;
-    /// When a message counts as stored.
+    /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache.
     flush_disk_type: FlushDiskType = FlushDiskType::AsyncFlush;
-    /// How often the log is synced under ASYNC_FLUSH.
+    /// Interval between fsyncs of the commit log under `ASYNC_FLUSH`, in ms.
     flush_interval_commit_log: u64 = 500;
-    /// Hours of the day in which expired files are deleted, joined by `;`.
+    /// Hours of the day at which expired segments are deleted, separated by `;`.
     delete_when: String = "04".to_owned();
-    /// Hours a file is kept after its last write.
+    /// Retention: hours that a segment is kept after its last write.
     file_reserved_time: u64 = 72;
-    /// Percent of the disk from which on expired files are deleted at any hour.
+    /// Disk usage in percent above which expired segments are deleted at any hour.
     disk_max_used_space_ratio: u32 = 75;
-    /// Percent from which on files are deleted, expired or not.
+    /// Disk usage in percent above which the oldest segments are deleted before they expire.
     disk_space_clean_forcibly_ratio: u32 = 85;
-    /// Percent from which on sends are refused.
+    /// Disk usage in percent above which sends are refused.
     disk_space_warning_level_ratio: u32 = 90;
-    /// Delete files that have not expired when the disk runs full.
+    /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
     clean_file_forcibly_enable: bool = true;
-    /// How often the store looks for files to delete.
+    /// Interval between retention checks, in ms.
     clean_resource_interval: u64 = 10_000;
-    /// Keep an index of keys.
+    /// Index messages by key.
     message_index_enable: bool = true;
-    /// Slots of an index file.
+    /// Hash slots per index file.
     max_hash_slot_num: u32 = 5_000_000;
-    /// Entries of an index file.
+    /// Entries per index file.
     max_index_num: u32 = 20_000_000;
 
     // Bounds that RocketMQ has no key for.
-    /// Most bytes of one connection's sends in flight, and as many of its other requests.
+    /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. metaq
+    /// only.
     in_flight_bytes_per_session: usize = 64 << 20;
-    /// Most bytes of all sends in flight, and as many of large frames that are coming in.
+    /// Maximum bytes of sends in flight on all connections. Incomplete incoming frames have a limit of the same size.
+    /// metaq only.
     in_flight_bytes_per_broker: usize = 512 << 20;
-    /// Most bytes of all other requests in flight.
+    /// Maximum bytes of requests other than sends in flight on all connections. metaq only.
     in_flight_request_bytes_per_broker: usize = 128 << 20;
-    /// Most connections.
+    /// Maximum number of client connections. metaq only.
     sessions_max: usize = 50_000;
-    /// Most waiting pulls.
+    /// Maximum number of pending long polls. metaq only.
     parked_pulls_max: usize = 100_000;
-    /// Most topics.
+    /// Maximum number of topics. metaq only.
     topics_max: usize = 100_000;
-    /// Most subscription groups.
+    /// Maximum number of consumer groups. metaq only.
     groups_max: usize = 100_000;
-    /// Most registrations of producers and consumers.
+    /// Maximum number of producer and consumer registrations. metaq only.
     clients_max: usize = 500_000;
-    /// Most queue locks.
+    /// Maximum number of queue locks. metaq only.
     locks_max: usize = 1_000_000;
-    /// Most queues of groups with an offset.
+    /// Maximum number of consumer offsets, one per group and queue. metaq only.
     offsets_max: usize = 2_000_000;
-    /// Most half messages whose producers have not decided.
+    /// Maximum number of unresolved transactions. metaq only.
     half_messages_max: usize = 1_000_000;
 
     // De-duplication, off unless a window is given here or by a topic's attribute `deduplication.window`.
-    /// For how many ms a send is known by its UNIQ_KEY, in topics that do not say so themselves; 0: not at all.
+    /// How long duplicate sends are detected by `UNIQ_KEY`, in ms, in topics without the attribute
+    /// `deduplication.window`. 0 turns it off. metaq only.
     deduplication_window_ms: u64 = 0;
-    /// Most keys known, of all topics together; the oldest are forgotten first.
+    /// Maximum number of de-duplication keys over all topics. The oldest are evicted first. metaq only.
     deduplication_max_keys: usize = 1_000_000;
 
-    /// Keys no request may change, joined by `;`.
+    /// Keys that cannot be changed at run time, separated by `;`.
     config_black_list: String = "configBlackList;brokerConfigPath".to_owned();
 }
 
@@ -392,13 +398,13 @@ impl BrokerConfig {
             |name: &str| name.len() <= NAME_BYTES_MAX && !name.contains(|c: char| c.is_whitespace() || c.is_control());
         require(
             !self.broker_cluster_name.is_empty() && nameable(&self.broker_cluster_name) && nameable(&self.broker_name),
-            "a cluster's and a broker's name has 1 to 127 bytes and no blanks: both are topics too",
+            "cluster and broker names must be 1 to 127 bytes without white space, because both are also topic names",
         )?;
         require((0..=15).contains(&self.broker_permission), "brokerPermission is 0 to 15: 4 read, 2 write")?;
         DelayLevels::parse(&self.message_delay_level).map_err(|error| error.to_string())?;
         require(
             self.listen_port == 0 || self.listen_port > 2,
-            "listenPort has to be 3 or more, since old clients use the port two below, or 0 for any that is free",
+            "listenPort has to be 3 or more, because the VIP channel uses listenPort - 2, or 0 for any free port",
         )?;
         require((1..=16 << 20).contains(&self.max_message_size), "maxMessageSize has to be 1 to 16777216")?;
         require(self.mapped_file_size_commit_log >= 4096, "mappedFileSizeCommitLog has to be 4096 or more")?;
@@ -407,12 +413,15 @@ impl BrokerConfig {
             queue_file > 0 && queue_file.is_multiple_of(20),
             "mappedFileSizeConsumeQueue has to be a multiple of 20",
         )?;
-        require(self.max_hash_slot_num > 0 && self.max_index_num > 1, "index files need slots and entries")?;
+        require(
+            self.max_hash_slot_num > 0 && self.max_index_num > 1,
+            "maxHashSlotNum has to be 1 or more, and maxIndexNum 2 or more",
+        )?;
         require(
             [self.disk_max_used_space_ratio, self.disk_space_clean_forcibly_ratio, self.disk_space_warning_level_ratio]
                 .iter()
                 .all(|ratio| (1..=100).contains(ratio)),
-            "a ratio of the disk is 1 to 100 percent",
+            "a disk usage ratio has to be 1 to 100 percent",
         )?;
         require(
             (1..=1024).contains(&self.default_topic_queue_nums) && (1..=1024).contains(&self.revive_queue_num),

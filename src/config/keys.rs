@@ -22,7 +22,7 @@ pub enum SetError {
         nearest: Option<String>,
     },
     /// The value does not fit the key's type or range.
-    #[error("`{value}` is no value for `{key}`: {reason}")]
+    #[error("`{value}` is not a valid value for `{key}`: {reason}")]
     BadValue {
         /// The key.
         key: String,
@@ -32,7 +32,7 @@ pub enum SetError {
         reason: String,
     },
     /// The key is Apache RocketMQ's, and its value asks for a feature that metaq lacks.
-    #[error("`{key}={value}` cannot be served: metaq has no {feature}; remove the key to run without it")]
+    #[error("`{key}={value}` is not supported: metaq has no {feature}; remove the key to run without it")]
     NotOffered {
         /// The key.
         key: String,

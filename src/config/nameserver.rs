@@ -12,42 +12,44 @@ use super::values;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct NameServerSettings {
-    /// TCP port.
+    /// Port to listen on.
     pub listen_port: u16,
     /// Address to listen on.
     pub bind_address: String,
-    /// Where the kv config is kept.
+    /// File that stores the KV config, including the queue lists of ordered topics. A relative path starts at the data
+    /// directory.
     pub kv_config_path: PathBuf,
-    /// Where settings changed by request are kept.
+    /// File that run-time changes are saved to; the `-c` file if there is one. A relative path starts at the data
+    /// directory.
     pub config_store_path: PathBuf,
-    /// Milliseconds between two looks for silent brokers.
+    /// Interval between scans for brokers whose heartbeat has expired, in ms.
     pub scan_not_active_broker_interval: u64,
-    /// Put the fixed queue list of ordered topics into routes.
+    /// Include the pinned queue list of an ordered topic in its route.
     pub order_message_enable: bool,
-    /// Send the ordered topics to brokers that register.
+    /// Return the configuration of ordered topics to brokers when they register.
     pub return_order_topic_config_to_broker: bool,
-    /// Show the smallest slave as the master of a group without master, if the group wants it.
+    /// If a broker name has no master and its brokers ask for it, list the slave with the lowest id as the master.
     pub support_acting_master: bool,
-    /// Answer GET_ALL_TOPIC_LIST_FROM_NAMESERVER.
+    /// Serve the list of all topics (`GET_ALL_TOPIC_LIST_FROM_NAMESERVER`).
     pub enable_all_topic_list: bool,
-    /// Answer the other topic lists.
+    /// Serve the other topic lists, such as the topics of one cluster.
     pub enable_topic_list: bool,
-    /// Tell the brokers of a group when its smallest id changes.
+    /// Notify the brokers of a broker name when its lowest registered id changes.
     pub notify_min_broker_id_changed: bool,
-    /// Refuse route questions for `waitSecondsForService` after the start.
+    /// Refuse route queries for `waitSecondsForService` after the start.
     pub need_wait_for_service: bool,
-    /// Seconds until routes are answered with `needWaitForService`.
+    /// How long `needWaitForService` refuses route queries, in seconds.
     pub wait_seconds_for_service: u64,
-    /// Forget topics that a master's registration does not name, whoever sends it. Without it only brokers that state
-    /// that their table is complete (metaq's do) have topics forgotten.
+    /// Delete the routes of topics that are missing from any master's registration. If off, this applies only to
+    /// brokers that mark their topic table as complete, as metaq's do.
     pub delete_topic_with_broker_registration: bool,
-    /// Settings that no request may change, separated by `;`. `rocketmqHome` and this list itself never may.
+    /// Keys that cannot be changed at run time, separated by `;`.
     pub config_black_list: String,
-    /// metaq: most broker processes registered at once.
+    /// Maximum number of registered broker processes. metaq only.
     pub max_brokers: usize,
-    /// metaq: most pairs of topic and broker name.
+    /// Maximum number of route entries, one per topic and broker name. metaq only.
     pub max_route_entries: usize,
-    /// metaq: most namespaces and keys of the kv config together.
+    /// Maximum number of namespaces and keys in the KV config together. metaq only.
     pub max_kv_config_entries: usize,
 }
 

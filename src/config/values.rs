@@ -81,9 +81,9 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
             "an IP address or a host name is expected, without a port"
         }
         "brokerIP1" | "brokerIP2" if ip(value).is_some_and(|ip| ip.is_unspecified()) => {
-            "it is a wildcard, which nobody can connect to"
+            "clients cannot connect to a wildcard address"
         }
-        "deduplicationWindowMs" if number > Some(WEEK_MS) => "the longest window is a week, 604800000",
+        "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
         _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",
         _ if SIZES.contains(&key) && number > Some(i32::MAX as u64) => "it has to be below 2 GiB",
         _ => return Ok(()),

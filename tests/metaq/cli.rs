@@ -120,7 +120,7 @@ fn a_port_that_is_taken_is_named() {
         let refused = Process::start(&[args, if args[0] == "nameserver" { &[] } else { &SMALL }].concat()).ended();
         assert_eq!(refused.code, Some(1), "{args:?}");
         assert!(refused.says(&format!("cannot listen on {address}")), "{refused:?}");
-        assert!(refused.says("hint: stop what listens there, or choose another address"), "{refused:?}");
+        assert!(refused.says("hint: stop the process that uses this address, or choose another one"), "{refused:?}");
     }
 }
 
@@ -200,12 +200,15 @@ fn a_broker_starts_with_a_host_name_and_without_an_idle_limit() {
 #[test]
 fn a_wrong_command_line_is_told_with_code_2() {
     for (args, what) in [
-        (["up", "--set", "listenPort"].as_slice(), "`--set listenPort` is no KEY=VALUE"),
-        (&["up", "--broker", "10911"], "`10911` is no HOST:PORT"),
-        (&["up", "--set", "flushDiskType=SOON"], "`SOON` is no value for `flushDiskType`"),
+        (["up", "--set", "listenPort"].as_slice(), "`--set listenPort` is not KEY=VALUE"),
+        (&["up", "--broker", "10911"], "`10911` is not HOST:PORT"),
+        (&["up", "--set", "flushDiskType=SOON"], "`SOON` is not a valid value for `flushDiskType`"),
         (&["broker", "-p", "--set", "brokerRole=SLAVE"], "a slave needs a brokerId of its own"),
-        (&["broker", "-p", "--set", "listenPort=x"], "`x` is no value for `listenPort`: a whole number is expected"),
-        (&["nameserver", "-p", "--set", "listenPort=70000"], "`70000` is no value for `listenPort`"),
+        (
+            &["broker", "-p", "--set", "listenPort=x"],
+            "`x` is not a valid value for `listenPort`: a whole number is expected",
+        ),
+        (&["nameserver", "-p", "--set", "listenPort=70000"], "`70000` is not a valid value for `listenPort`"),
         (&["uq"], "unrecognized subcommand 'uq'"),
         (&["up", "--dta", "x"], "unexpected argument '--dta'"),
         (&["store", "check"], "<DIR>"),
@@ -227,7 +230,7 @@ fn a_settings_file_that_cannot_be_used_is_named() {
     let files = [
         (directory.path().join("missing.conf"), "cannot be read: No such file"),
         (directory.path().to_owned(), "cannot be read: Is a directory"),
-        (path("value.conf", b"listenPort=x"), "`x` is no value for `listenPort`"),
+        (path("value.conf", b"listenPort=x"), "`x` is not a valid value for `listenPort`"),
         (path("long.conf", &vec![b'#'; (1 << 20) + 1]), "1048577 bytes"),
     ];
     for (file, what) in files {
@@ -247,15 +250,15 @@ fn damage_is_told_with_what_to_do() {
     std::fs::write(log.join("0".repeat(20)), [1; 4096]).unwrap();
     let check = run(&["store", "check", text(directory.path())]);
     assert_eq!(check.code, Some(1));
-    assert!(check.says("DAMAGED   1 damage\n") && check.says("hint: copy the folder"), "{check:?}");
+    assert!(check.says("CORRUPT   1 finding\n") && check.says("hint: back up the store"), "{check:?}");
     assert!(check.says("the next start truncates the log here"), "{check:?}");
 }
 
 #[test]
 fn help_teaches() {
     for (args, what) in [
-        (["--help"].as_slice(), "The first five minutes"),
-        (&["up", "--help"], "kept over restarts"),
+        (["--help"].as_slice(), "Quick start"),
+        (&["up", "--help"], "kept across restarts"),
         (&["nameserver", "--help"], "namesrv.conf"),
         (&["broker", "--help"], "broker.conf"),
         (&["bench", "--help"], "metaq bench produce"),
@@ -273,7 +276,7 @@ fn who_cannot_be_reached_is_told_with_code_3() {
     let free = TcpListener::bind(ANY).unwrap().local_addr().unwrap().to_string();
     let unreachable = run(&["bench", "produce", "-n", &free]);
     assert_eq!(unreachable.code, Some(3), "{unreachable:?}");
-    assert!(unreachable.says(&format!("NameServer {free} does not answer")), "{unreachable:?}");
+    assert!(unreachable.says(&format!("NameServer {free} does not respond")), "{unreachable:?}");
 }
 
 #[test]

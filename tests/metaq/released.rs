@@ -69,7 +69,7 @@ async fn opens_whole(version: u32, ending: &str) {
     check_stores(&stores);
     assert!(run(&["store", "parked", data]).says("only on the old master"));
     let audit = run(&["audit", &format!("{data}/history")]);
-    assert!(audit.code == Some(0) && audit.says("promises held"), "{audit:?}");
+    assert!(audit.code == Some(0) && audit.says("guarantees held"), "{audit:?}");
 }
 
 fn unpack(fixture: &str) -> TempDir {

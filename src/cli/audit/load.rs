@@ -54,7 +54,7 @@ impl Load {
     pub fn story(&self) -> String {
         let failed = self.failed.load(Ordering::Relaxed);
         let last = self.last_failure.lock().expect("no holder panics").clone();
-        let last = last.map_or_else(String::new, |error| format!(", the last one so: {error}"));
+        let last = last.map_or_else(String::new, |error| format!(", last error: {error}"));
         format!("{} messages acknowledged, {failed} sends failed{last}", self.stored.load(Ordering::Relaxed))
     }
 

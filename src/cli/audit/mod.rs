@@ -12,20 +12,20 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
-/// Prove that no promise was broken, from what clients did and saw
+/// Check recorded client histories for lost, duplicated or reordered messages
 ///
-/// Clients that record (`Client::record` of the library, or `metaq audit run`)
-/// keep a history file each. This puts histories together and asks every checker
-/// whose promise holds: that what was acknowledged is kept, that groups get
-/// everything, that offsets are dense, and so on. Checkers that were not asked are
-/// named with the reason.
+/// A recording client (`Client::record` in the library, or `metaq audit run`)
+/// writes one history file. This command merges the histories and runs each
+/// checker whose guarantee applies: acknowledged messages are kept, groups receive
+/// every message, offsets have no gaps, and more. Skipped checkers are listed with
+/// the reason.
 ///
-///   metaq audit run --topic T --seconds 60 --history DIR    make load, then judge
-///   metaq audit DIR                                         judge again
+///   metaq audit run --topic T --seconds 60 --history DIR    run load, then check
+///   metaq audit DIR                                         check again
 ///   metaq audit one.history other.history --json
 ///
-/// The clocks of the processes have to agree: those of one machine do. Exit code 1
-/// if a promise was broken.
+/// The clocks of the recording processes must agree, as they do on one machine.
+/// The exit code is 1 if a guarantee was violated.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment, args_conflicts_with_subcommands = true, arg_required_else_help = true)]
 pub struct AuditArgs {
@@ -37,10 +37,10 @@ pub struct AuditArgs {
 
 #[derive(Debug, Subcommand)]
 enum AuditCommand {
-    /// Send and consume messages, record it, read the topic to its end, and judge
+    /// Produce and consume messages, record the history, read the topic back, and check it
     ///
-    /// Whatever happens to brokers, machines and the network meanwhile is the test. The topic should be used by nothing
-    /// else; messages of others are passed over. A run with nothing to send and nobody to consume only reads and judges.
+    /// Inject faults into brokers, machines or the network while this runs. Use a dedicated topic; messages of other
+    /// producers are ignored. With `--producers 0 --consumers 0` the command only reads the topic and checks.
     Run(run::RunArgs),
 }
 

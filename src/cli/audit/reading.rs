@@ -73,7 +73,7 @@ pub async fn read_topic(
     if !cluster.until(limit, known).await {
         return Err(match missing.first() {
             Some((broker, queue)) if !queues.is_empty() => Failure::unreachable(format!(
-                "queue {queue} of {broker} has taken messages of topic `{topic}` and is in no route"
+                "queue {queue} of {broker} accepted messages of topic `{topic}` but is missing from the route"
             )),
             _ => cluster.no_topic(topic).await,
         }

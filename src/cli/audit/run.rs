@@ -28,46 +28,46 @@ const GRACE: Duration = Duration::from_secs(5);
 pub struct RunArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Topic; made if it is not there
+    /// Topic; created if missing
     #[arg(long, value_name = "TOPIC")]
     topic: String,
-    /// Folder for the history; made if missing. All histories in it are judged together
+    /// Directory for the history, created if missing. All histories in it are checked together
     #[arg(long, value_name = "DIR")]
     history: PathBuf,
-    /// Producers, each of which sends one message after the other
+    /// Number of producers; each has one send in flight
     #[arg(long, value_name = "N", default_value_t = 4)]
     producers: usize,
-    /// Consumers, all of one group
+    /// Number of consumers, all in one group
     #[arg(long, value_name = "N", default_value_t = 2)]
     consumers: usize,
     /// How long to send
     #[arg(long, value_name = "DURATION", default_value_t = 10.0, value_parser = seconds_f64)]
     seconds: f64,
-    /// Messages a second of each producer at most
+    /// Maximum messages per second for each producer
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
-    /// Bytes of a body at most; each has between 1 and so many
+    /// Maximum body size; each body has a random size from 1 byte up to this
     #[arg(long, value_name = "BYTES", default_value_t = 512)]
     size: usize,
-    /// Queues that the topic gets on each broker if it is made
+    /// Queues per broker if the topic is created
     #[arg(long, value_name = "N", default_value_t = 4)]
     queues: i32,
-    /// The consumers' group
+    /// Consumer group
     #[arg(long, value_name = "GROUP", default_value = "metaq_audit")]
     group: String,
     /// Consume each queue in order
     #[arg(long)]
     orderly: bool,
-    /// Of 1,000 messages so many fail at first and are handed back; not in order
+    /// Fail the first delivery of N in 1,000 messages and send them back for retry; not with `--orderly`
     #[arg(long, value_name = "N", default_value_t = 0, conflicts_with = "orderly")]
     fail: u32,
-    /// How often a producer tries again by itself; then a message may be stored twice, and that is not judged
+    /// Producer retries per send. Retries can store a message twice, so duplicates are then not checked
     #[arg(long, value_name = "N", default_value_t = 0)]
     retries: u32,
-    /// How long the group may take to come to the end after the last message
+    /// How long to wait for the group's lag to reach 0 after the last send
     #[arg(long, value_name = "DURATION", default_value_t = 60.0, value_parser = seconds_f64)]
     settle: f64,
-    /// Only record: somebody else reads and judges
+    /// Only record the history; check it later with `metaq audit DIR`
     #[arg(long)]
     record_only: bool,
     #[command(flatten)]
@@ -84,7 +84,7 @@ pub fn run(args: RunArgs) -> Result<ExitCode> {
 async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
     let (sending, settling) = (Duration::from_secs_f64(args.seconds), Duration::from_secs_f64(args.settle));
     let env = &cluster.env;
-    env.disk.create_dir_all(&args.history).context("the folder for the history cannot be made")?;
+    env.disk.create_dir_all(&args.history).context("cannot create the history directory")?;
     let name = format!("run-{}-{:04x}", std::process::id(), env.rng.next_u64() as u16);
     let recorder = Recorder::create(env, args.history.join(format!("{name}.{EXTENSION}")))?;
     let works = args.producers + args.consumers > 0;
@@ -116,7 +116,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         let client = client()?;
         consumers.push((consume(&client, &load).await?, client));
     }
-    tell!("{name}: {} producers and {} consumers at work", args.producers, args.consumers);
+    tell!("{name}: started {} producers and {} consumers", args.producers, args.consumers);
     let producers =
         (0..args.producers).map(|_| Ok(produce(client()?, Arc::clone(&load)))).collect::<Result<Vec<_>>>()?;
     let ended = Box::pin(async {
@@ -130,7 +130,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
     tell!("{}", load.story());
 
     if args.consumers > 0 && !settle(&cluster, &load, settling).await {
-        tell!("warning: the group has not come to the end after {} s", args.settle);
+        tell!("warning: the group still has lag after {} s", args.settle);
     }
     for (consumer, client) in consumers {
         consumer.stop(GRACE).await;
@@ -144,7 +144,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
     let used = queues_used(&read_all(env, std::slice::from_ref(&args.history))?, &args.topic);
     let read = read_topic(&cluster, &args.topic, &used, &recorder, settling).await;
     recorder.close()?;
-    tell!("{} messages lie in {}", read?, args.topic);
+    tell!("read {} messages back from {}", read?, args.topic);
     verdict(env, &[args.history], args.terms, args.json)
 }
 

@@ -20,7 +20,7 @@ use crate::env::{real, Env, OpenMode};
 /// Which histories.
 #[derive(Debug, Args)]
 pub struct FilesArgs {
-    /// History files, or folders of them
+    /// History files, or directories that contain them
     #[arg(value_name = "FILE|DIR", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -32,10 +32,10 @@ pub struct FilesArgs {
 /// What histories do not say of themselves.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct TermsArgs {
-    /// A machine lost its power under ASYNC_FLUSH: acknowledged messages may be gone
+    /// Allow the loss of acknowledged messages, as after a power failure under ASYNC_FLUSH
     #[arg(long)]
     may_lose: bool,
-    /// Groups need not have come to the end of their queues
+    /// Do not require groups to have consumed every message
     #[arg(long)]
     unfinished: bool,
 }
@@ -52,7 +52,7 @@ pub fn run(args: &FilesArgs) -> Result<ExitCode> {
 pub fn verdict(env: &Env, paths: &[PathBuf], terms: TermsArgs, json: JsonArg) -> Result<ExitCode> {
     let histories = read_all(env, paths)?;
     for history in histories.iter().filter(|history| history.cut_bytes > 0) {
-        tell!("warning: the last {} bytes of {} are no whole block", history.cut_bytes, history.name);
+        tell!("warning: the last {} bytes of {} are an incomplete block", history.cut_bytes, history.name);
     }
     let merged = merge(&histories);
     let judged = judge(&merged, Terms { may_lose: terms.may_lose, unfinished: terms.unfinished });
@@ -86,8 +86,8 @@ fn all_files(env: &Env, paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
         files.extend(histories.filter(|file| file.extension().is_some_and(|extension| extension == EXTENSION)));
     }
     if files.is_empty() {
-        let hint = "`metaq audit run --history DIR` makes some";
-        return Err(Failure::refused("there are no histories").hint(hint).into());
+        let hint = "`metaq audit run --history DIR` records one";
+        return Err(Failure::refused("no history files found").hint(hint).into());
     }
     Ok(files)
 }
@@ -121,19 +121,19 @@ impl Counts {
 fn print(merged: &Merged, judged: &[Judged]) {
     let Counts { events, messages } = Counts::of(merged);
     for process in &merged.processes {
-        let end = if process.complete { "" } else { ", ends early: what came after is not known" };
+        let end = if process.complete { "" } else { ", truncated: later events are unknown" };
         say!("{}: {} events{end}", process.name, process.events);
     }
-    say!("{messages} messages, {events} events, {} messages of others", merged.foreign);
+    say!("{messages} messages, {events} events, {} messages from other producers", merged.foreign);
     say!("");
     for Judged { promise, outcome } in judged {
         match outcome {
             Outcome::Held => say!("  held       {promise}"),
-            Outcome::NotAsked(reason) => say!("  not asked  {promise}: {reason}"),
+            Outcome::NotAsked(reason) => say!("  skipped    {promise}: {reason}"),
             Outcome::Broken(violation) => {
                 say!("  BROKEN     {promise}");
                 say!("             {}", violation.finding);
-                say!("             what matters (seconds, who, what):");
+                say!("             relevant events (seconds, client, event):");
                 for line in matters(merged, violation) {
                     say!("    {line}");
                 }
@@ -144,8 +144,8 @@ fn print(merged: &Merged, judged: &[Judged]) {
     let held = judged.iter().filter(|judged| judged.outcome == Outcome::Held).count();
     say!("");
     match broken {
-        0 => say!("ok: {held} promises held"),
-        broken => say!("BROKEN: {broken} of {} promises", broken + held),
+        0 => say!("ok: {held} guarantees held"),
+        broken => say!("BROKEN: {broken} of {} guarantees", broken + held),
     }
 }
 

@@ -29,22 +29,22 @@ const PART_LIMIT: Duration = Duration::from_secs(3600);
 /// Arguments of `metaq bench backlog`.
 #[derive(Debug, Args)]
 pub struct BacklogArgs {
-    /// Messages that wait
+    /// Size of the backlog, in messages
     #[arg(long, value_name = "N", default_value_t = 10_000_000)]
     messages: u64,
-    /// Bytes of a message's body; a record takes about 170 more
+    /// Message body size; a stored record adds about 170 bytes
     #[arg(long, value_name = "BYTES", default_value_t = 20)]
     size: usize,
-    /// Rounds of a comparison, each of 1.5 s with either broker; 0 only makes the backlog
+    /// Comparison rounds, each 1.5 s per broker; 0 only builds the backlog
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
-    /// Keep the backlog in this folder, and use what is there already
+    /// Keep the backlog in this directory, and reuse existing data
     #[arg(long, value_name = "DIR")]
     folder: Option<PathBuf>,
-    /// Folder for what is not kept; the system's temporary one by default
+    /// Directory for temporary data (default: the system's temporary directory)
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Any key of broker.conf for the brokers, as often as needed
+    /// Set a broker.conf key for brokers that the benchmark starts; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
     /// Print the result as JSON
@@ -69,7 +69,7 @@ pub fn run(bench: &Bench, args: BacklogArgs) -> Result<ExitCode> {
     };
     let mut value = serde_json::Map::new();
     let broker = PrivateBroker::start_in(&ground, &folder, &[])?;
-    tell!("ready with what the folder holds after {:.0} ms", broker.ready_after.as_secs_f64() * 1e3);
+    tell!("broker ready with the existing data after {:.0} ms", broker.ready_after.as_secs_f64() * 1e3);
     let parts = fill(bench, &broker, &args)?;
     value.insert("filling".to_owned(), parts.iter().map(Part::to_json).collect());
     if args.rounds > 0 {

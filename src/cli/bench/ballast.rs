@@ -34,13 +34,13 @@ impl Ballast {
     pub fn new(ground: &Ground) -> Result<Ballast> {
         let disk = Arc::clone(&ground.env.disk);
         let path = ground.folder("ballast");
-        let file = disk.open(&path, OpenMode::Truncate).with_context(|| format!("cannot make {}", path.display()))?;
+        let file = disk.open(&path, OpenMode::Truncate).with_context(|| format!("cannot create {}", path.display()))?;
         Ok(Ballast { disk, path, file })
     }
 
     /// Fills the memory that is free. Takes a second for some gigabytes; on a fresh virtual machine half a minute.
     pub fn fill(&self) -> Result<()> {
-        let free = process::free_memory().context("the machine does not say how much memory is free")?;
+        let free = process::free_memory().context("cannot read the amount of free memory")?;
         let from = self.file.len().with_context(|| self.failed())?;
         let to = from + free.saturating_sub(MARGIN).min(MAX) / PIECE as u64 * PIECE as u64;
         self.file.set_len(to).with_context(|| self.failed())?;

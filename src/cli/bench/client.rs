@@ -209,8 +209,9 @@ fn take_frames(link: (usize, &mut Link), bytes: &[u8], load: &mut dyn Load, now:
     while let Some(frame) = frame::next(&bytes[used..])? {
         used += frame.len;
         let answer = (frame.serialization == Serialization::Json).then(|| Answer::parse(frame.header, frame.body));
-        let Some(answer) = answer.flatten() else { bail!("the server sent something that is no answer") };
-        let since = *link.slots.get(answer.slot as usize).context("the server answered what was not asked")?;
+        let Some(answer) = answer.flatten() else { bail!("the server sent a frame that is not a response") };
+        let since =
+            *link.slots.get(answer.slot as usize).context("the server sent a response to an unknown request")?;
         link.free.push(answer.slot);
         load.answered((number, &mut *link), &answer, since, now)?;
     }

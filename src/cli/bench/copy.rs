@@ -135,7 +135,7 @@ impl Source {
         let mut done = [0];
         loop {
             match socket.read(&mut done)? {
-                Some(0) => bail!("the sink has gone"),
+                Some(0) => bail!("the sink closed the connection"),
                 Some(_) => return Ok(self.clock.monotonic() - began),
                 None => poller.wait(Some(LIMIT), &mut tokens)?,
             }

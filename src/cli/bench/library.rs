@@ -83,8 +83,8 @@ pub fn measure(bench: &Bench, target: &Target, nameservers: &str, size: usize, e
 
 /// For people.
 pub fn print(rows: &[Row]) {
-    tell!("note: CPU time of the client's process in ns a message; sends of 64 at once, pulls of {RECORDS}");
-    say!("{:<16} {:>12} {:>12} {:>12} {:>12}", "WORK", "MSG/S", "LIBRARY", "BARE LOOP", "OVER IT");
+    tell!("note: client CPU time in ns per message; 64 sends in flight, pulls of {RECORDS}");
+    say!("{:<16} {:>12} {:>12} {:>12} {:>12}", "WORK", "MSG/S", "LIBRARY", "BARE LOOP", "OVERHEAD");
     rows.iter().for_each(Row::print);
 }
 

@@ -62,7 +62,7 @@ impl DataFolder {
 
     fn make(ground: &Ground, path: PathBuf, keep: bool) -> Result<Arc<DataFolder>> {
         let disk = Arc::clone(&ground.env.disk);
-        disk.create_dir_all(&path).with_context(|| format!("cannot make {}", path.display()))?;
+        disk.create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
         Ok(Arc::new(DataFolder { path, disk, keep }))
     }
 }
@@ -90,7 +90,7 @@ impl Running {
         arguments: &[String],
         is_ready: impl Fn(&str) -> Option<T>,
     ) -> Result<(Running, T)> {
-        let program = std::env::current_exe().context("this program's own file is not known")?;
+        let program = std::env::current_exe().context("cannot find this program's executable")?;
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).env("METAQ_LOG", "error");
         let child = process::spawn(&mut command).context("cannot start a server")?;
@@ -167,7 +167,7 @@ impl PrivateBroker {
 
     /// Has it read its files from the disk again.
     pub fn evict(&self) -> Result<()> {
-        process::evict(&self.running.folder.path).context("cannot take the broker's files out of memory")
+        process::evict(&self.running.folder.path).context("cannot evict the broker's files from the page cache")
     }
 
     /// Stops it and starts it again.
@@ -296,5 +296,5 @@ fn free_address() -> Result<SocketAddr> {
             return Ok(address);
         }
     }
-    bail!("this machine has no two free ports side by side")
+    bail!("cannot find two adjacent free ports")
 }

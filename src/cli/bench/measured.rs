@@ -59,7 +59,7 @@ impl Measured {
     pub fn shortfall(&self, rate: f64) -> Option<String> {
         (self.rate() < 0.95 * rate).then(|| {
             let (got, asked) = (grouped(self.rate() as u64), grouped(rate as u64));
-            format!("{got} of {asked} messages per second (--rate): each waits for the one before to be delivered")
+            format!("{got} of {asked} messages per second (--rate): each send waits until the previous message is delivered")
         })
     }
 
@@ -84,10 +84,10 @@ impl Measured {
             span(self.latency.max() as f64 / 1e3),
         );
         for (code, (count, remark)) in &self.errors {
-            say!("{name:<10} {count} answers with code {code}: {remark}");
+            say!("{name:<10} {count} responses with code {code}: {remark}");
         }
         if self.client_bound() {
-            tell!("note: the bench used its CPU to the full; the server could do more");
+            tell!("note: the benchmark client was CPU-bound; the server may be faster");
         }
     }
 

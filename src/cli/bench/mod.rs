@@ -47,15 +47,15 @@ use crate::cli::console::{say, tell};
 use crate::cli::show::seconds_f64;
 use crate::env::real::{self, process};
 
-/// Measure how fast a broker is
+/// Measure a broker's throughput and latency
 ///
-/// A broker that runs already is found through its NameServer; `--start` starts
-/// one for the run, on free ports and with its data in a folder that is removed
-/// afterwards. Latencies at a `--rate` count from the time a request was due.
+/// The benchmark finds a running broker through its NameServer. `--start` starts a
+/// temporary broker on free ports instead and deletes its data afterwards. With
+/// `--rate`, latency is measured from the time each request was due.
 ///
 ///   metaq bench produce --connections 64 --in-flight 1
 ///   metaq bench produce --start --rate 50000 --connections 8
-///   metaq bench ceiling         everything beside what the machine gives at most
+///   metaq bench ceiling         compare with this machine's upper bound
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct BenchArgs {
@@ -71,55 +71,55 @@ enum BenchCommand {
         common: Common,
         #[command(flatten)]
         sends: SendArgs,
-        /// Run the ceiling probe in turn with the broker and compare
+        /// Alternate between the broker and the ceiling probe, a minimal server, and compare them
         #[arg(long)]
         against_ceiling: bool,
     },
-    /// Pull messages that are there, again and again
+    /// Pull the topic's existing messages repeatedly
     Consume {
         #[command(flatten)]
         common: Common,
         #[command(flatten)]
         pulls: PullArgs,
-        /// Run the ceiling probe in turn with the broker and compare
+        /// Alternate between the broker and the ceiling probe, a minimal server, and compare them
         #[arg(long)]
         against_ceiling: bool,
     },
-    /// Send messages and pull them at once
+    /// Send and pull messages concurrently
     Mixed {
         #[command(flatten)]
         common: Common,
         #[command(flatten)]
         sends: SendArgs,
     },
-    /// Send one message at a time to a pull that waits for it
+    /// Measure end-to-end latency: send one message at a time to a long-polling consumer
     Roundtrip {
         #[command(flatten)]
         common: Common,
-        /// Messages per second; fewer if one takes longer to be delivered
+        /// Target messages per second; each send waits until the previous message is delivered
         #[arg(long, default_value_t = 1000.0, value_name = "N")]
         rate: f64,
     },
-    /// Send transactions: half message and commit, of a cluster that runs
+    /// Send transactions (half message, then commit) to a running cluster
     Transactions(transactions::TransactionsArgs),
-    /// Fill a private broker with very many messages; measure it beside one with few, and its restart
+    /// Build a large backlog on a temporary broker, compare it with a nearly empty broker, and time its restart
     Backlog(backlog::BacklogArgs),
-    /// Make very many topics on a private broker; measure sends to all beside sends to one, memory, and its restart
+    /// Create many topics on a temporary broker; measure sends across them, memory use and restart time
     Queues(queues::QueuesArgs),
-    /// Measure what the client library costs: CPU time a message, beside a loop that does as little as can be
+    /// Measure the client library's CPU time per message, compared with a minimal client loop
     Client {
         #[command(flatten)]
         common: Common,
     },
-    /// Measure everything on private servers, beside the probe: what this machine gives a server without features
+    /// Compare temporary brokers with the ceiling probe, a minimal server that shows this machine's upper bound
     Ceiling {
         #[command(flatten)]
         common: Common,
-        /// Only what holds this in its name: send, batch, pull, lone, open, sync, roundtrip, idle
+        /// Run only cases whose name contains this: send, batch, pull, lone, open, sync, roundtrip, idle
         #[arg(long, value_name = "NAME")]
         only: Option<String>,
     },
-    /// Measure replication on private servers, beside a plain copy over TCP and the loopback's round trip
+    /// Measure replication on temporary brokers, compared with a plain TCP copy and the loopback round trip
     Replication(replication::ReplicationArgs),
     #[command(hide = true)]
     ProbeServer(probe::ProbeArgs),
@@ -129,7 +129,7 @@ enum BenchCommand {
 
 #[derive(Debug, Args)]
 struct Common {
-    /// NameServers, separated by `;`
+    /// NameServer addresses, separated by `;`
     #[arg(
         short = 'n',
         long = "namesrv",
@@ -138,34 +138,34 @@ struct Common {
         default_value = "127.0.0.1:9876"
     )]
     nameservers: String,
-    /// Topic; made by the first message if it is not there
+    /// Topic; created by the first message if missing
     #[arg(long, default_value = "metaq_bench")]
     topic: String,
-    /// Bytes of a message's body
+    /// Message body size
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
-    /// How long to measure; rounds of a comparison are 1.5 s
+    /// How long to measure (a comparison round defaults to 1.5 s)
     #[arg(long, value_name = "DURATION", value_parser = seconds_f64)]
     seconds: Option<f64>,
-    /// Messages after which it ends earlier
+    /// Stop early after this many messages
     #[arg(long, value_name = "N")]
     messages: Option<u64>,
-    /// Seconds before it, without being counted
+    /// Warm-up time, which is not measured
     #[arg(long, value_name = "DURATION", default_value_t = 0.3, value_parser = seconds_f64)]
     warmup: f64,
-    /// Rounds of a comparison
+    /// Comparison rounds
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
     /// Start a NameServer and a broker for the run
     #[arg(long)]
     start: bool,
-    /// Any key of broker.conf for brokers that are started, as often as needed
+    /// Set a broker.conf key for brokers that the benchmark starts; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
-    /// Folder for the data of servers that are started; the system's temporary one by default
+    /// Directory for temporary data (default: the system's temporary directory)
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Run servers that are started on the first CPU and the bench on the last
+    /// Pin started servers to the first CPU and the benchmark to the last
     #[arg(long)]
     pin: bool,
     /// Print the result as JSON
@@ -175,32 +175,32 @@ struct Common {
 
 #[derive(Debug, Args)]
 struct SendArgs {
-    /// Connections
+    /// Number of connections
     #[arg(long, value_name = "N", default_value_t = 1)]
     connections: usize,
-    /// Requests of each connection that wait for answers
+    /// Requests in flight per connection
     #[arg(long, value_name = "N", default_value_t = 64)]
     in_flight: usize,
-    /// Messages of one request
+    /// Messages per request
     #[arg(long, value_name = "N", default_value_t = 1)]
     batch: u32,
-    /// Messages per second, whether the broker keeps up or not; as many as it takes by default
+    /// Send at this fixed rate per second, even if the broker falls behind (default: as fast as it responds)
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
 }
 
 #[derive(Debug, Args)]
 struct PullArgs {
-    /// Connections; they take turns in the groups
+    /// Number of connections, assigned to the groups round-robin
     #[arg(long, value_name = "N", default_value_t = 1)]
     connections: usize,
-    /// Pulls of each connection that wait for answers
+    /// Pulls in flight per connection
     #[arg(long, value_name = "N", default_value_t = 4)]
     in_flight: usize,
-    /// Groups that each read everything
+    /// Number of consumer groups; each reads all messages
     #[arg(long, value_name = "N", default_value_t = 1)]
     groups: usize,
-    /// Messages of one pull
+    /// Messages per pull
     #[arg(long, value_name = "N", default_value_t = 32)]
     batch: u32,
 }

@@ -30,25 +30,25 @@ const PART_LIMIT: Duration = Duration::from_secs(3600);
 /// Arguments of `metaq bench queues`.
 #[derive(Debug, Args)]
 pub struct QueuesArgs {
-    /// Queues of the broker
+    /// Total number of queues
     #[arg(long, value_name = "N", default_value_t = 50_000)]
     queues: usize,
-    /// Queues of each topic
+    /// Queues per topic
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=10))]
     per_topic: u32,
-    /// Requests that make topics and wait for their answers at once; 1 makes one after the other
+    /// Topic creation requests in flight
     #[arg(long, value_name = "N", default_value_t = 1)]
     in_flight: usize,
-    /// Bytes of a message's body
+    /// Message body size
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
-    /// Rounds of a comparison, each of 1.5 s
+    /// Comparison rounds, each 1.5 s
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
-    /// Folder for the broker's data; the system's temporary one by default
+    /// Directory for temporary data (default: the system's temporary directory)
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Any key of broker.conf for the broker, as often as needed
+    /// Set a broker.conf key for brokers that the benchmark starts; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
     /// Print the result as JSON
@@ -71,7 +71,7 @@ impl Holds {
 
     fn print(self, name: &str, queues: usize, before: Holds) {
         let each = self.memory.saturating_sub(before.memory) / queues.max(1) as u64;
-        say!("{name:<24} {:.1} MB anonymous, {each} B a queue  {} open files", self.memory as f64 / 1e6, self.files);
+        say!("{name:<24} {:.1} MB anonymous, {each} B per queue  {} open files", self.memory as f64 / 1e6, self.files);
     }
 
     fn to_json(self) -> Value {
@@ -144,7 +144,7 @@ fn create(bench: &Bench, target: &Target, topics: &[String], args: &QueuesArgs) 
         let mut load = Creation { topics: part, queues: args.per_topic, next: 0, measured: Measured::default() };
         load.measured.elapsed = bench.run(target, args.in_flight.max(1), &mut load, PART_LIMIT)?;
         let measured = load.measured;
-        ensure!(measured.errors.is_empty(), "a topic was not made: {:?}", measured.errors);
+        ensure!(measured.errors.is_empty(), "cannot create a topic: {:?}", measured.errors);
         let made = parts.len() * part.len() + part.len();
         tell!("{made:>6} topics  {:>7}/s  p50 {}", grouped(measured.rate() as u64), span(measured.micros(0.5)));
         parts.push(json!({ "topics": part.len(), "perSecond": measured.rate(), "p50Micros": measured.micros(0.5) }));

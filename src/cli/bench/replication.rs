@@ -33,20 +33,20 @@ const EXTENT: Extent =
 /// Arguments of `metaq bench replication`.
 #[derive(Debug, Args)]
 pub struct ReplicationArgs {
-    /// How much log is copied, in MiB; twice as much disk is needed. Below a tenth of the machine's memory a plain copy
-    /// never reaches the disk, while a slave's does
+    /// Size of the log to replicate; needs twice as much disk. Below a tenth of the machine's memory, the plain copy
+    /// stays in the page cache while the slave writes to disk
     #[arg(long, default_value_t = 10_240, value_name = "MIB")]
     log: u64,
-    /// Bytes of a message's body
+    /// Message body size
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
-    /// Rounds
+    /// Comparison rounds
     #[arg(long, value_name = "N", default_value_t = 3)]
     rounds: usize,
-    /// Any key of broker.conf, as often as needed
+    /// Set a broker.conf key for brokers that the benchmark starts; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
-    /// Folder for the data; the system's temporary one by default
+    /// Directory for temporary data (default: the system's temporary directory)
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Print the result as JSON
@@ -103,7 +103,7 @@ impl Run<'_> {
             let copied = self.copied(&master, end)?;
             let rate = copied.bytes as f64 / 1e6 / copied.took.as_secs_f64();
             cpu = copied.cpu.map(|cpu| cpu.as_secs_f64() * 1e9 / copied.bytes as f64);
-            tell!("round {round}: {:.0} MB/s plainly, {rate:.0} by a slave", plain[round - 1]);
+            tell!("round {round}: {:.0} MB/s plain copy, {rate:.0} MB/s replication", plain[round - 1]);
             ratios.push(rate / plain[round - 1]);
             replicated.push(rate);
         }
@@ -112,7 +112,7 @@ impl Run<'_> {
         if !self.args.json {
             say!("plain copy     {plain:>8.0} MB/s");
             say!("a fresh slave  {replicated:>8.0} MB/s  ({ratio:.2} of it)  10 GiB in {ten:.1} s");
-            say!("CPU            {:>8.2} ns a byte at the slave, {:.2} at its master", cpu[0], cpu[1]);
+            say!("CPU            {:>8.2} ns per byte at the slave, {:.2} at its master", cpu[0], cpu[1]);
         }
         Ok(json!({
             "logBytes": end,
@@ -168,7 +168,7 @@ impl Run<'_> {
     fn number(&self, address: SocketAddr, key: &str) -> Result<u64> {
         let answer = call(&self.bench.clock, address, &Command::request(request::GET_BROKER_RUNTIME_INFO))?;
         let table = from_slice::<KvTable>(&answer.body)?.table;
-        let number = table.get(key).with_context(|| format!("the broker does not tell its {key}"))?;
+        let number = table.get(key).with_context(|| format!("the broker does not report its {key}"))?;
         Ok(number.parse()?)
     }
 
@@ -202,7 +202,7 @@ impl Run<'_> {
             for (target, micros) in targets.iter().zip(&mut micros) {
                 let measured = self.bench.produce(target, one, EXTENT)?;
                 if let Some((code, (_, remark))) = measured.errors.first_key_value() {
-                    bail!("a send was answered with {code}: {remark}");
+                    bail!("a send failed with code {code}: {remark}");
                 }
                 micros.push(measured.micros(0.5));
             }
@@ -211,7 +211,7 @@ impl Run<'_> {
         }
         let ([echo, alone, waiting], ratio) = (micros.map(|mut micros| median(&mut micros)), median(&mut ratios));
         if !self.args.json {
-            say!("loopback       {:>8} there and back", span(echo));
+            say!("loopback       {:>8} round trip", span(echo));
             say!(
                 "a lone send    {:>8} alone, {} with a slave: {ratio:.2} round trips more",
                 span(alone),

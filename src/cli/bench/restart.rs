@@ -50,7 +50,7 @@ impl Restart {
     pub fn print(&self) {
         let [stop, after_stop, after_crash] =
             [self.stop, self.after_stop, self.after_crash].map(|time| span(time.as_secs_f64() * 1e6));
-        say!("{:<24} stop {stop}  ready after it {after_stop}  ready after a crash {after_crash}", "restart");
+        say!("{:<24} stop {stop}  ready after a clean stop {after_stop}  ready after a crash {after_crash}", "restart");
         say!("{:<24} {:.1} MB anonymous", "after the start", self.memory as f64 / 1e6);
     }
 

@@ -48,7 +48,7 @@ impl Target {
                 make_topic(clock, &default, topic)?;
                 route(clock, nameservers, topic)?.unwrap_or(default)
             }
-            None => bail!("topic `{topic}` not found; `metaq bench produce` makes it and sends to it"),
+            None => bail!("topic `{topic}` not found; `metaq bench produce` creates it and sends to it"),
         };
         let data = route.broker_datas.first().context("the route names no broker")?;
         let queues = route.queue_datas.iter().find(|queues| queues.broker_name == data.broker_name);
@@ -93,11 +93,13 @@ fn route(clock: &Arc<dyn Clock>, nameservers: &str, topic: &str) -> Result<Optio
                 return body::from_slice(&answer.body).map(Some).context("the route cannot be read");
             }
             Ok(answer) if answer.code == response::TOPIC_NOT_EXIST => return Ok(None),
-            Ok(answer) => bail!("{nameserver} answers {}: {}", answer.code, answer.remark.unwrap_or_default()),
-            Err(error) => failure = Some(error.context(format!("NameServer {nameserver} does not answer"))),
+            Ok(answer) => {
+                bail!("{nameserver} responded with code {}: {}", answer.code, answer.remark.unwrap_or_default())
+            }
+            Err(error) => failure = Some(error.context(format!("NameServer {nameserver} does not respond"))),
         }
     }
-    Err(failure.unwrap_or_else(|| anyhow::anyhow!("no NameServer is named; use -n HOST:PORT")))
+    Err(failure.unwrap_or_else(|| anyhow::anyhow!("no NameServer address given; use -n HOST:PORT")))
 }
 
 /// Sends a first message: the broker makes the topic.
@@ -108,14 +110,14 @@ fn make_topic(clock: &Arc<dyn Clock>, route: &TopicRouteData, topic: &str) -> Re
     Template::send(topic, &data.broker_name, 16, 1).write(&mut frame, Numbers::default());
     let answer = exchange(clock, address, &frame)?;
     if answer.code != response::SUCCESS {
-        bail!("topic `{topic}` was not made: code {}, {}", answer.code, answer.remark.unwrap_or_default());
+        bail!("cannot create topic `{topic}`: code {}, {}", answer.code, answer.remark.unwrap_or_default());
     }
     Ok(())
 }
 
 /// The first address of `host:port`.
 pub fn resolve(address: &str) -> Result<SocketAddr> {
-    let mut addresses = address.to_socket_addrs().with_context(|| format!("`{address}` is no HOST:PORT"))?;
+    let mut addresses = address.to_socket_addrs().with_context(|| format!("`{address}` is not HOST:PORT"))?;
     addresses.next().with_context(|| format!("`{address}` has no address"))
 }
 
@@ -146,7 +148,7 @@ fn exchange(clock: &Arc<dyn Clock>, address: SocketAddr, request: &[u8]) -> Resu
             return Ok(Command::decode(&frame)?);
         }
         let left = end.saturating_sub(clock.monotonic());
-        anyhow::ensure!(!left.is_zero() && !process::interrupted(), "{address} did not answer in time");
+        anyhow::ensure!(!left.is_zero() && !process::interrupted(), "{address} did not respond in time");
         poller.wait(Some(left), &mut tokens)?;
     }
 }

@@ -20,13 +20,13 @@ use crate::client::{LocalTransaction, Message, TransactionProducer};
 pub struct TransactionsArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Topic; made by the first message if it is not there
+    /// Topic; created by the first message if missing
     #[arg(long, default_value = "metaq_bench")]
     topic: String,
-    /// Bytes of a message's body
+    /// Message body size
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
-    /// Transactions that are under way at once
+    /// Transactions in flight
     #[arg(long, value_name = "N", default_value_t = 64)]
     in_flight: usize,
     /// How long to measure
@@ -73,7 +73,7 @@ async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {
         say!("{}", json!({ "transactions": measured.to_json() }));
     } else {
         measured.print("transactions");
-        tell!("note: each is a half message and its commit, both answered; the client is on one thread too");
+        tell!("note: each transaction is a half message and a commit, both acknowledged; the client uses one thread");
     }
     Ok(ExitCode::SUCCESS)
 }

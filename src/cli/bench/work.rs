@@ -140,7 +140,7 @@ impl Bench {
     /// Measures the way from a send to its delivery, `rate` times a second.
     pub fn roundtrip(&self, target: &Target, size: usize, rate: f64, extent: Extent) -> Result<Delivered> {
         if size < size_of::<u64>() {
-            bail!("a body of a roundtrip needs {} bytes at least", size_of::<u64>());
+            bail!("`bench roundtrip` needs a body of at least {} bytes", size_of::<u64>());
         }
         let mut client = Client::connect(&self.clock, target.address, 2, 4)?;
         let send = Template::send(&target.topic, &target.broker, size, 1);

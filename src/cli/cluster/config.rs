@@ -14,9 +14,9 @@ use crate::cli::show::{Cell, ListArgs, Listing};
 pub struct ConfigArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which broker: the address of a master or slave, or a name, which means its master while it has one
+    /// Address of a master or slave, or a broker name, which selects the master if there is one
     pub broker: String,
-    /// Only keys that contain this
+    /// Show only keys that contain this text
     #[arg(short = 'k', long, value_name = "TEXT")]
     pub key: Option<String>,
     #[command(flatten)]
@@ -35,7 +35,7 @@ pub async fn config(cluster: Cluster, args: ConfigArgs) -> Result<ExitCode> {
     let mut settings: Vec<(&str, &str)> = text.lines().filter_map(|line| line.split_once('=')).collect();
     settings.sort_unstable();
     let wanted = args.key.unwrap_or_default().to_lowercase();
-    let mut listing = Listing::new(&[("key", "KEY"), ("value", "VALUE")], "no such settings");
+    let mut listing = Listing::new(&[("key", "KEY"), ("value", "VALUE")], "no matching settings");
     for (key, value) in settings.into_iter().filter(|(key, _)| key.to_lowercase().contains(&wanted)) {
         listing.push(vec![Cell::text(key), Cell::text(value)]);
     }

@@ -23,21 +23,21 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Unrouted brokers that are asked at a time: a dead host takes a whole timeout.
 const PROBES_MAX: usize = 32;
 
-/// Check that NameServers and brokers are well; exit code 1 if one is not
+/// Check the health of NameServers and brokers; exit code 1 if a check fails
 ///
-///   metaq cluster health --watch --exit-when-healthy    wait for one that starts
+///   metaq cluster health --watch --exit-when-healthy    wait until it is up
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct HealthArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Look again and again, and print what changes
+    /// Check every second and print changes
     #[arg(long)]
     pub watch: bool,
-    /// With `--watch`, end as soon as all is well
+    /// With `--watch`, exit as soon as the cluster is healthy
     #[arg(long, requires = "watch")]
     pub exit_when_healthy: bool,
-    /// With `--watch`, end after so long
+    /// With `--watch`, exit after this time
     #[arg(long, value_name = "DURATION", value_parser = seconds, requires = "watch")]
     pub timeout: Option<Duration>,
     /// Fail if fewer broker processes are registered, masters and slaves together
@@ -83,7 +83,7 @@ fn verdict(args: &HealthArgs, healthy: bool) -> ExitCode {
 }
 
 async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
-    let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "WHAT")];
+    let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "DETAILS")];
     let mut listing = Listing::new(&columns, "");
     let mut healthy = true;
     let mut put = |kind: &str, name: Cell, address: &str, state: State, what: String| {
@@ -103,10 +103,12 @@ async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
                 let agrees = *first.get_or_insert_with(|| info.clone()) == info;
                 let brokers = info.broker_addr_table.len();
                 match (brokers, agrees) {
-                    (0, _) => (State::Failed, "knows no broker".to_owned()),
-                    (_, false) => (State::Warning, format!("knows {brokers} brokers, but not the same as others")),
-                    (1, true) => (State::Ok, "knows 1 broker".to_owned()),
-                    (_, true) => (State::Ok, format!("knows {brokers} brokers")),
+                    (0, _) => (State::Failed, "no broker is registered".to_owned()),
+                    (_, false) => {
+                        (State::Warning, format!("{brokers} brokers registered; differs from other NameServers"))
+                    }
+                    (1, true) => (State::Ok, "1 broker registered".to_owned()),
+                    (_, true) => (State::Ok, format!("{brokers} brokers registered")),
                 }
             }
         };

@@ -29,11 +29,11 @@ pub struct ClusterCommands {
 
 #[derive(Debug, Subcommand)]
 enum ClusterCommand {
-    /// List brokers: where they are and how they are
+    /// List brokers with their role, address and replication state
     List(BrokersArgs),
     Health(HealthArgs),
     Config(ConfigArgs),
-    /// Show what brokers take and give, and how full they are
+    /// Show each broker's throughput, log size and disk usage
     Stats(BrokersArgs),
     Forget(ForgetArgs),
 }
@@ -267,7 +267,7 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
         ("diskShare", "DISK"),
         ("diskRatio", ""),
         ("indexBehindBytes", "INDEX BEHIND"),
-        ("waitingPulls", "WAITING PULLS"),
+        ("waitingPulls", "LONG POLLS"),
         ("oldest", "OLDEST"),
     ];
     let mut listing = Listing::new(&columns, "no broker is registered");

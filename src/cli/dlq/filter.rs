@@ -12,25 +12,25 @@ use crate::env::Millis;
 /// Filters of dead letters; all have to fit.
 #[derive(Clone, Debug, Default, Args)]
 pub struct FilterArgs {
-    /// Only those that died at this time or later: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
+    /// Only messages dead-lettered at or after this time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub from: Option<When>,
-    /// Only those that died before this time
+    /// Only messages dead-lettered before this time
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub to: Option<When>,
-    /// Only those that were sent to this topic
+    /// Only messages originally sent to this topic
     #[arg(long)]
     pub topic: Option<String>,
-    /// Only those with this key
+    /// Only messages with this key
     #[arg(short = 'k', long)]
     pub key: Option<String>,
-    /// Only those with this tag
+    /// Only messages with this tag
     #[arg(short = 't', long)]
     pub tag: Option<String>,
-    /// Only the one with this id
+    /// Only the message with this msgId or offsetMsgId
     #[arg(long)]
     pub id: Option<String>,
-    /// Only those that say this somewhere
+    /// Only messages whose body contains this text
     #[arg(long, value_name = "TEXT")]
     pub contains: Option<String>,
 }

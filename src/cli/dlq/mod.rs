@@ -50,11 +50,11 @@ struct ListDeadLetters {
 struct ShowDeadLetters {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     group: String,
     #[command(flatten)]
     filter: FilterArgs,
-    /// At most so many
+    /// Maximum number of messages
     #[arg(long, value_name = "N", default_value_t = 100)]
     max: usize,
     #[command(flatten)]
@@ -89,13 +89,13 @@ async fn queues(cluster: &Cluster, group: &str) -> Result<Vec<DeadQueue>> {
     if let Err(Error::NoRoute { .. }) = cluster.admin.route(&topic).await {
         cluster.admin.brokers().await?;
         let failure = Failure::refused(format!("group `{group}` has no dead letters"));
-        return Err(failure.hint(format!("{} shows who has some", cluster.command("dlq list"))).into());
+        return Err(failure.hint(format!("{} lists groups with dead letters", cluster.command("dlq list"))).into());
     }
     let readable = cluster.admin.queues(&topic).await?;
     if readable.is_empty() {
         let update = cluster.command(&words!("topic update {} --perm rw", topic));
-        let failure = Failure::refused(format!("the dead letters of group `{group}` may not be read"));
-        return Err(failure.hint(format!("old brokers make them so; {update} allows it")).into());
+        let failure = Failure::refused(format!("the dead-letter topic of group `{group}` is not readable"));
+        return Err(failure.hint(format!("old brokers create it write-only; {update} allows reads")).into());
     }
     let mut queues = Vec::new();
     for queue in readable {
@@ -144,7 +144,7 @@ async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<ExitCode> {
     })
     .await?;
     let mut listing = list_of(found.iter().map(AsRef::as_ref), &args.list);
-    listing.empty = "no such dead letters";
+    listing.empty = "no matching dead letters";
     // Where they failed is what tells them apart.
     listing.columns[0].title = "TOPIC";
     cluster.screen.list(&listing, &args.list)?;
@@ -152,7 +152,7 @@ async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<ExitCode> {
         if found.len() == args.max {
             super::console::tell!("note: there may be more; `--max N` shows them");
         }
-        cluster.hint("have the group consume them again with", &words!("dlq redrive {} --dry-run", args.group));
+        cluster.hint("redeliver them to the group with", &words!("dlq redrive {} --dry-run", args.group));
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -23,15 +23,16 @@ use crate::proto::remoting::frame::MAX_FRAME_LEN;
 /// The most dead letters that a plan lists.
 const LISTED_MAX: usize = 20;
 
-/// Have a group consume its dead letters again
+/// Redeliver a group's dead letters
 ///
-/// They are sent to the group's retry topic, so nobody else gets them, with the
-/// retries of new messages. A redrive marks how far it came, and the next one goes
-/// on from there. With filters or `--again` it neither heeds nor moves that mark:
-/// run twice, it sends twice. The dead letters stay until retention takes them.
+/// The messages go to the group's retry topic with their retry count reset, so no
+/// other group receives them. A redrive saves its position, and the next one
+/// resumes there. With a filter or `--again` the position is neither used nor
+/// saved, so running the command twice sends twice. Dead letters stay in the DLQ
+/// until retention deletes them.
 ///
-/// While a group consumes in order, brokers put what is sent to its retry topic
-/// back among the dead letters: stop its members first, or use `--to-topic`.
+/// While a group consumes in order, brokers move messages sent to its retry topic
+/// back to the DLQ. Stop its consumers first, or use `--to-topic`.
 ///
 ///   metaq dlq redrive billing --dry-run
 ///   metaq dlq redrive billing --topic Orders --from 2h --yes
@@ -41,17 +42,17 @@ const LISTED_MAX: usize = 20;
 pub struct RedriveArgs {
     #[command(flatten)]
     pub(super) cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     group: String,
     #[command(flatten)]
     filter: FilterArgs,
-    /// Also those that were redriven before
+    /// Include messages that were already redriven
     #[arg(long)]
     again: bool,
     /// Send them as new messages to this topic instead
     #[arg(long, value_name = "TOPIC")]
     to_topic: Option<String>,
-    /// At most so many
+    /// Maximum number of messages
     #[arg(long, value_name = "N")]
     max: Option<NonZeroUsize>,
     #[command(flatten)]
@@ -87,7 +88,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     if found == 0 {
         tell!("there is nothing to redrive");
         if from_mark && queues.iter().any(|queue| queue.redriven > 0) {
-            tell!("hint: `--again` takes those that were redriven before");
+            tell!("hint: `--again` includes messages that were already redriven");
         }
         return Ok(ExitCode::SUCCESS);
     }
@@ -105,7 +106,7 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     let outcome = scan(&cluster, &queues, &filter, async |message| {
         let message = message.unpacked();
         if let Some(error) = &message.body_error {
-            tell!("warning: {} is left out: {error}", message.message_id());
+            tell!("warning: skipped {}: {error}", message.message_id());
             left += 1;
         } else {
             send(&producer, &args, &message).await.with_context(|| format!("at {}", message.message_id()))?;
@@ -140,7 +141,7 @@ async fn send(producer: &Producer, args: &RedriveArgs, message: &Received) -> Re
         }
     };
     let durability = producer.send(copy).await?.durability;
-    anyhow::ensure!(durability == Durability::AsAsked, "the broker's disk or slave did not confirm it: see `metaq cluster health`, then redrive again; it may come twice");
+    anyhow::ensure!(durability == Durability::AsAsked, "the broker did not confirm the flush or replication: see `metaq cluster health`, then redrive again; the message may be delivered twice");
     Ok(())
 }
 

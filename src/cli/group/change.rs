@@ -17,11 +17,11 @@ use crate::proto::message::system::is_system_group;
 pub struct CreateGroup {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Its name: letters, digits, `_`, `-`, `%`, `|`
+    /// Name: letters, digits, `_`, `-`, `%` and `|`
     pub group: String,
     #[command(flatten)]
     pub settings: GroupSettings,
-    /// If it is there already, change it to be so
+    /// Overwrite the settings if the group already exists
     #[arg(long)]
     pub replace: bool,
 }
@@ -31,7 +31,7 @@ pub struct CreateGroup {
 pub struct UpdateGroup {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     pub group: String,
     #[command(flatten)]
     pub settings: GroupSettings,
@@ -40,31 +40,31 @@ pub struct UpdateGroup {
 /// What can be said of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct GroupSettings {
-    /// How often a message that failed comes again before it goes to the dead letters
+    /// Redeliveries of a failed message before it goes to the dead-letter queue (retryMaxTimes)
     #[arg(short = 'r', long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     pub retries: Option<i32>,
-    /// Queues of its retry topic; with 0 a message that fails is dropped
+    /// Queues of the retry topic (retryQueueNums); with 0, failed messages are dropped
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..=1024))]
     pub retry_queues: Option<i32>,
-    /// Whether it may consume
+    /// Allow the group to consume (consumeEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub consume: Option<bool>,
-    /// Whether it may consume by broadcast
+    /// Allow broadcast consumption (consumeBroadcastEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub broadcast: Option<bool>,
-    /// Whether it may begin at a queue's first message
+    /// Allow the group to start at a queue's minimum offset (consumeFromMinEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub from_min: Option<bool>,
-    /// Whether it consumes in order (only POP consumers heed it)
+    /// Consume in order (consumeMessageOrderly); affects only POP consumers
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub orderly: Option<bool>,
-    /// Whether members are told when another comes or goes
+    /// Notify consumers when one joins or leaves, which triggers a rebalance (notifyConsumerIdsChangedEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub notify: Option<bool>,
-    /// The broker to read from, by its id: 0 is the master
+    /// Id of the broker to pull from (brokerId); 0 is the master
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i64).range(0..))]
     pub read_from: Option<i64>,
-    /// The broker to read from while it is far behind, by its id
+    /// Id of the broker to pull from while the group lags far behind (whichBrokerWhenConsumeSlowly)
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i64).range(0..))]
     pub read_slowly_from: Option<i64>,
 }
@@ -91,14 +91,14 @@ impl GroupSettings {
 pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<ExitCode> {
     refuse_system_group(&args.group)?;
     if !args.replace && !cluster.admin.group_configs(&args.group).await?.is_empty() {
-        let failure = Failure::refused(format!("group `{}` is there already", args.group));
+        let failure = Failure::refused(format!("group `{}` already exists", args.group));
         let update = cluster.command(&words!("group update {}", args.group));
         return Err(failure.hint(format!("{update} changes it")).into());
     }
     let mut config = SubscriptionGroupConfig::new(&args.group);
     args.settings.apply(&mut config);
     cluster.admin.put_group(&config).await?;
-    tell!("made group {}{}", args.group, cluster.place());
+    tell!("created group {}{}", args.group, cluster.place());
     cluster.hint("see its settings with", &words!("group show {}", args.group));
     Ok(ExitCode::SUCCESS)
 }
@@ -107,8 +107,10 @@ pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<ExitCode> {
 pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<ExitCode> {
     refuse_system_group(&args.group)?;
     if args.settings == GroupSettings::default() {
-        let failure = Failure::usage("nothing is to be changed");
-        return Err(failure.hint("name `--retries N` or `--consume false`; `--help` lists all").into());
+        let failure = Failure::usage("no change was requested");
+        return Err(failure
+            .hint("pass an option such as `--retries N` or `--consume false`; `--help` lists all")
+            .into());
     }
     let configs = cluster.admin.group_configs(&args.group).await?;
     if configs.is_empty() {
@@ -124,14 +126,14 @@ pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<ExitCode> {
     if changed == 0 {
         return Err(Failure::unreachable(format!("no broker of group `{}` has a master", args.group)).into());
     }
-    tell!("changed group {} on {}", args.group, count(changed, "broker"));
+    tell!("updated group {} on {}", args.group, count(changed, "broker"));
     Ok(ExitCode::SUCCESS)
 }
 
 /// Refuses to touch groups of RocketMQ itself.
 pub fn refuse_system_group(group: &str) -> Result<()> {
     if is_system_group(group) {
-        return Err(Failure::refused(format!("`{group}` is a group of RocketMQ itself")).into());
+        return Err(Failure::refused(format!("`{group}` is a system group")).into());
     }
     Ok(())
 }

@@ -33,19 +33,19 @@ pub struct GroupArgs {
 
 #[derive(Debug, Subcommand)]
 enum GroupCommand {
-    /// List consumer groups with their members and how many messages wait for them
+    /// List consumer groups with their member count and lag
     List(ListGroups),
     /// Show a group: settings, members, subscriptions
     Show(ShowGroup),
     Lag(LagArgs),
-    /// Make a group on every broker; without it, one is made when its first consumer comes
+    /// Create a group on every broker. By default brokers also create a group when its first consumer connects
     Create(CreateGroup),
-    /// Change a group's settings on every broker; what is not named stays
+    /// Change a group's settings on every broker; omitted options keep their values
     Update(UpdateGroup),
-    /// Show who sends as a producer group
+    /// List the connected clients of a producer group
     Producers(ProducersArgs),
     Reset(ResetArgs),
-    /// Give a group the offsets of another; neither should run
+    /// Copy one group's consumer offsets to another; stop both groups first
     Clone(CloneArgs),
     /// Delete a group's settings and offsets
     Delete(DeleteGroup),
@@ -56,7 +56,7 @@ enum GroupCommand {
 pub struct ListGroups {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Also those of RocketMQ itself
+    /// Include system groups
     #[arg(short = 'a', long)]
     pub all: bool,
     #[command(flatten)]
@@ -68,33 +68,33 @@ pub struct ListGroups {
 pub struct ShowGroup {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     pub group: String,
     #[command(flatten)]
     pub json: JsonArg,
 }
 
-/// Show how many messages wait for a group, queue by queue
+/// Show a group's lag in each queue
 ///
-///   metaq group lag billing --watch                     whether it catches up
-///   metaq group lag billing --watch --exit-when-done    wait until it has
+///   metaq group lag billing --watch                     see if it catches up
+///   metaq group lag billing --watch --exit-when-done    wait until the lag is 0
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct LagArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     pub group: String,
-    /// Only in this topic
+    /// Only this topic
     #[arg(long)]
     pub topic: Option<String>,
-    /// Look every second, and print a line for all queues together
+    /// Print the total lag every second
     #[arg(long)]
     pub watch: bool,
-    /// With `--watch`, end as soon as nothing waits any more
+    /// With `--watch`, exit as soon as the lag is 0
     #[arg(long, requires = "watch")]
     pub exit_when_done: bool,
-    /// With `--watch`, end after so long
+    /// With `--watch`, exit after this time
     #[arg(long, value_name = "DURATION", requires = "watch", value_parser = seconds)]
     pub timeout: Option<Duration>,
     #[command(flatten)]
@@ -106,9 +106,9 @@ pub struct LagArgs {
 pub struct ProducersArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Producer group
     pub group: String,
-    /// A topic that it sends to
+    /// A topic that the group sends to
     pub topic: String,
     #[command(flatten)]
     pub list: ListArgs,
@@ -119,11 +119,11 @@ pub struct ProducersArgs {
 pub struct CloneArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Whose offsets
+    /// Source group
     pub from: String,
-    /// Who gets them
+    /// Destination group
     pub to: String,
-    /// Only of this topic
+    /// Only this topic
     #[arg(long)]
     pub topic: Option<String>,
     #[command(flatten)]
@@ -137,12 +137,12 @@ pub struct CloneArgs {
 pub struct DeleteGroup {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     pub group: String,
-    /// Keep its offsets, for a group that comes back under this name
+    /// Keep the consumer offsets for a later group of this name
     #[arg(long)]
     pub keep_offsets: bool,
-    /// Also delete its retry topic and its dead letters
+    /// Also delete the group's retry topic and dead-letter topic
     #[arg(long, conflicts_with = "only_broker")]
     pub with_topics: bool,
     #[command(flatten)]
@@ -190,8 +190,8 @@ pub async fn list(cluster: Cluster, args: ListGroups) -> Result<ExitCode> {
         ("perSecond", "PER SECOND"),
         ("lag", "LAG"),
     ];
-    let mut listing = Listing::new(&columns, "no groups; one is made when its first consumer comes");
-    let mut progress = Progress::new(&cluster.env.clock, "asking brokers", Some(groups.len() as u64));
+    let mut listing = Listing::new(&columns, "no groups; a group is created when its first consumer connects");
+    let mut progress = Progress::new(&cluster.env.clock, "querying brokers", Some(groups.len() as u64));
     for (done, group) in groups.iter().enumerate() {
         progress.at(done as u64);
         let members = cluster.admin.consumers(group).await?;
@@ -221,7 +221,7 @@ fn model(members: &ConsumerConnection) -> &'static str {
 /// The members of a group as a list.
 pub fn members_list<'a>(members: impl IntoIterator<Item = &'a Connection>) -> Listing {
     let columns = [("id", "CLIENT"), ("address", "ADDRESS"), ("language", "LANGUAGE"), ("version", "VERSION")];
-    let mut listing = Listing::new(&columns, "nobody is connected");
+    let mut listing = Listing::new(&columns, "no clients are connected");
     for member in members {
         listing.push(vec![
             Cell::text(&member.client_id),
@@ -255,27 +255,29 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<ExitCode> {
         .fact("perSecond", "per second", Cell::Rate(lag.consume_tps))
         .fact("topics", "topics", Cell::texts(topics))
         .fact("model", "model", members.as_ref().map_or(Cell::None, |members| Cell::text(model(members))))
-        .fact("consumeEnabled", "may consume", set(|set| Cell::Flag(set.consume_enable)))
-        .fact("broadcastEnabled", "may broadcast", set(|set| Cell::Flag(set.consume_broadcast_enable)))
-        .fact("fromMinEnabled", "may begin at first", set(|set| Cell::Flag(set.consume_from_min_enable)))
+        .fact("consumeEnabled", "consume enabled", set(|set| Cell::Flag(set.consume_enable)))
+        .fact("broadcastEnabled", "broadcast enabled", set(|set| Cell::Flag(set.consume_broadcast_enable)))
+        .fact("fromMinEnabled", "consume from min offset", set(|set| Cell::Flag(set.consume_from_min_enable)))
         .fact("orderly", "orderly", set(|set| Cell::Flag(set.consume_message_orderly)))
-        .fact("notifies", "members are told", set(|set| Cell::Flag(set.notify_consumer_ids_changed_enable)))
-        .fact("readFrom", "reads from", set(|set| Cell::Number(set.broker_id)))
-        .fact("readSlowlyFrom", "far behind from", set(|set| Cell::Number(set.which_broker_when_consume_slowly)))
-        .fact("retriesMax", "retries", set(|set| Cell::Number(i64::from(set.retry_max_times))))
+        .fact("notifies", "notify on member change", set(|set| Cell::Flag(set.notify_consumer_ids_changed_enable)))
+        .fact("readFrom", "pull from broker id", set(|set| Cell::Number(set.broker_id)))
+        .fact("readSlowlyFrom", "broker id when lagging", set(|set| Cell::Number(set.which_broker_when_consume_slowly)))
+        .fact("retriesMax", "max retries", set(|set| Cell::Number(i64::from(set.retry_max_times))))
         .fact("retryQueues", "retry queues", set(|set| Cell::Number(i64::from(set.retry_queue_nums))))
         .list("members", "members", members_list(members.iter().flat_map(|members| &members.connection_set)))
         .list("subscriptions", "subscriptions", subscriptions);
     let all_alike = differing.rows.is_empty();
     if args.json.json || !all_alike {
-        details = details.list("differing", "members that subscribe to different things", differing);
+        details = details.list("differing", "members with inconsistent subscriptions", differing);
     }
     cluster.screen.details(&details, args.json);
     if !all_alike {
-        tell!("warning: members of a group have to subscribe to the same; as it is, messages may come to none of them");
+        tell!(
+            "warning: the members of this group have inconsistent subscriptions; some messages may never be delivered"
+        );
     }
     if !args.json.json && lag.total() > 0 {
-        cluster.hint("see where messages wait with", &words!("group lag {}", args.group));
+        cluster.hint("see the lag of each queue with", &words!("group lag {}", args.group));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -311,7 +313,7 @@ pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<ExitCode> {
     cluster.screen.list(&lag_list(&cluster, &lag, &expired), &args.list)?;
     if !args.list.json.json && args.list.format.is_none() {
         let (total, tps) = (lag.total(), lag.consume_tps);
-        tell!("{} {}, {tps:.1}/s are consumed", count(total, "message"), if total == 1 { "waits" } else { "wait" });
+        tell!("total lag: {}, consuming {tps:.1}/s", count(total, "message"));
         tell_expired(&expired);
     }
     Ok(ExitCode::SUCCESS)
@@ -373,7 +375,7 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<ExitCode> {
         Some(topic) => vec![topic.clone()],
         None => cluster.admin.topics_of_group(&args.from).await?.into_iter().collect(),
     };
-    let columns = [("topic", "TOPIC"), ("broker", "BROKER"), ("queue", "QUEUE"), ("now", "NOW"), ("then", "THEN")];
+    let columns = [("topic", "TOPIC"), ("broker", "BROKER"), ("queue", "QUEUE"), ("now", "CURRENT"), ("then", "NEW")];
     let mut changes = Listing::new(&columns, "nothing");
     for topic in &topics {
         cluster.route(topic).await?;
@@ -389,7 +391,7 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<ExitCode> {
             ]);
         }
     }
-    let what = format!("give group {} the offsets of group {}{}", args.to, args.from, cluster.place());
+    let what = format!("copy the offsets of group {} to group {}{}", args.from, args.to, cluster.place());
     let plan = Plan { what, changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         if topics.is_empty() {
@@ -399,7 +401,7 @@ pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<ExitCode> {
         for topic in &topics {
             cluster.admin.clone_offsets(&args.from, &args.to, Some(topic)).await?;
         }
-        tell!("group {} goes on where group {} is", args.to, args.from);
+        tell!("copied the offsets of group {} to group {}", args.from, args.to);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -428,7 +430,7 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<ExitCode> {
     let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
     let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
     let offsets = if args.keep_offsets { "" } else { " with its offsets" };
-    let connected = if members_count > 0 { format!("; members are connected: {members_count}") } else { String::new() };
+    let connected = if members_count > 0 { format!("; connected members: {members_count}") } else { String::new() };
     let plan =
         Plan { what: format!("delete group {}{offsets}{also}{}{connected}", args.group, cluster.place()), changes };
     if confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
@@ -438,7 +440,7 @@ pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<ExitCode> {
         }
         tell!("deleted group {}{also}{}", args.group, cluster.place());
         if members_count > 0 {
-            tell!("note: members are still connected and may bring it back; stop them first");
+            tell!("note: members are still connected and may recreate the group; stop them first");
         }
     }
     Ok(ExitCode::SUCCESS)

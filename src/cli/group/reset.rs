@@ -14,9 +14,9 @@ use crate::cli::show::{confirmed, count, Cell, ConfirmArgs, ListArgs, Listing, P
 use crate::cli::tail::{ends, named, From, Place};
 use crate::client::ResetTo;
 
-/// Move a group in a topic: consume again, or skip
+/// Reset a group's consumer offsets in a topic, to replay or skip messages
 ///
-/// Members that run go on at the new place at once.
+/// Running consumers continue from the new offsets immediately.
 ///
 ///   metaq group reset billing Orders --to begin --dry-run
 ///   metaq group reset billing Orders --to 2h --yes
@@ -25,17 +25,17 @@ use crate::client::ResetTo;
 pub struct ResetArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which group
+    /// Consumer group
     pub group: String,
-    /// In which topic
+    /// Topic name
     pub topic: String,
-    /// Where to: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
+    /// Target position: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
     #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
     pub to: From,
-    /// Only in this queue: `BROKER/NUMBER` or, of all brokers, `NUMBER`
+    /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
     #[arg(long, value_name = "QUEUE")]
     pub queue: Option<String>,
-    /// Skip nothing: leave each queue alone in which the group has not reached that place
+    /// Never skip messages: leave a queue unchanged if the target is ahead of the consumer offset
     #[arg(long)]
     pub rewind_only: bool,
     #[command(flatten)]
@@ -62,7 +62,7 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         Place::Offset(_) => None,
     };
     if wholes.is_empty() && of_topic.is_none() {
-        let failure = Failure::refused(format!("topic `{}` has no queue that can be read", args.topic));
+        let failure = Failure::refused(format!("topic `{}` has no readable queue", args.topic));
         return Err(failure.hint(cluster.command(&words!("topic show {}", args.topic)) + " shows why").into());
     }
     let columns = [
@@ -70,9 +70,9 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         ("queue", "QUEUE"),
         ("begin", "BEGIN"),
         ("end", "END"),
-        ("now", "NOW"),
-        ("then", "THEN"),
-        ("again", "AGAIN"),
+        ("now", "CURRENT"),
+        ("then", "NEW"),
+        ("again", "REWIND"),
     ];
     let mut changes = Listing::new(&columns, "nothing");
     let (mut targets, mut repeated, mut skipped) = (Vec::new(), 0, 0);
@@ -97,7 +97,7 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         targets.push((whole.queue, then));
     }
     if args.rewind_only && targets.is_empty() {
-        tell!("nothing was changed: group {} is not past that place in any queue", args.group);
+        tell!("nothing was changed: group {} is not past that position in any queue", args.group);
         cluster.screen.list(&changes, &args.list)?;
         return Ok(ExitCode::SUCCESS);
     }
@@ -105,10 +105,10 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
         (&args.group, format!("topic {}{}", args.topic, cluster.place()), place.described(&cluster));
     let (again, skip) = (count(repeated, "message"), count(skipped, "message"));
     let what = match (repeated, skipped) {
-        (0, 0) => format!("move group {group} in {topic} to {to}"),
-        (_, 0) => format!("have group {group} consume {again} of {topic} again, from {to}"),
-        (0, _) => format!("have group {group} skip {skip} of {topic}, up to {to}"),
-        _ => format!("have group {group} consume {again} of {topic} again and skip {skip}, to go on at {to}"),
+        (0, 0) => format!("reset group {group} in {topic} to {to}"),
+        (_, 0) => format!("make group {group} replay {again} of {topic}, from {to}"),
+        (0, _) => format!("make group {group} skip {skip} of {topic}, up to {to}"),
+        _ => format!("make group {group} replay {again} of {topic} and skip {skip}, to resume at {to}"),
     };
     let plan = Plan { what, changes };
     if !confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
@@ -130,7 +130,7 @@ pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<ExitCode> {
     if args.confirm.yes {
         cluster.screen.list(&plan.changes, &args.list)?;
     }
-    tell!("group {group} was moved in {topic} to {to}");
-    cluster.hint("see how far it is with", &words!("group lag {}", args.group));
+    tell!("group {group} was reset in {topic} to {to}");
+    cluster.hint("see its lag with", &words!("group lag {}", args.group));
     Ok(ExitCode::SUCCESS)
 }

@@ -110,16 +110,15 @@ pub async fn watch(cluster: &Cluster, args: &LagArgs) -> Result<ExitCode> {
             if !args.exit_when_done {
                 return Ok(ExitCode::SUCCESS);
             }
-            let waits = if total == 1 { "still waits" } else { "still wait" };
             let failure = Failure::unreachable(match gone {
                 Some(broker) => {
-                    format!("broker {broker} is gone, and messages may wait there for group {}", args.group)
+                    format!("broker {broker} is down, so the lag of group {} on it is unknown", args.group)
                 }
                 None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
-                None => format!("{} {waits} for group {}", count(total, "message"), args.group),
+                None => format!("group {} still has a lag of {}", args.group, count(total, "message")),
             });
             let show = cluster.command(&words!("group show {}", args.group));
-            return Err(failure.hint(format!("{show} says who consumes")).into());
+            return Err(failure.hint(format!("{show} lists its consumers")).into());
         }
         clock.sleep(PAUSE).await;
     }

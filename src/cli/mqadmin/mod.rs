@@ -16,11 +16,12 @@ use super::console::tell;
 use super::fail::Failure;
 use super::show::TIME_DIGITS_MIN;
 
-/// RocketMQ's `mqadmin`: its names and short options for what both have
+/// Run a command with the name and options of RocketMQ's `mqadmin`
 ///
-/// Nothing is asked before it is done, as there. `-c` chooses the cluster and `-b`
-/// the broker. Where the NameServers know several clusters, a command that changes
-/// topics or groups needs one of the two. A numeric time is milliseconds.
+/// Like `mqadmin`, it never asks for confirmation. `-c` selects the cluster and
+/// `-b` the broker. If the NameServers know several clusters, a command that
+/// changes topics or groups needs one of the two. A numeric time is milliseconds
+/// since 1970.
 ///
 ///   metaq mqadmin topicList -n 127.0.0.1:9876
 ///   metaq mqadmin updateTopic -c DefaultCluster -t Orders -r 8 -w 8
@@ -28,7 +29,7 @@ use super::show::TIME_DIGITS_MIN;
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct MqadminArgs {
-    /// NameServers, separated by `;`
+    /// NameServer addresses, separated by `;`
     #[arg(short = 'n', long = "namesrvAddr", value_name = "HOST:PORT", global = true)]
     nameservers: Option<String>,
     #[command(subcommand)]
@@ -38,65 +39,65 @@ pub struct MqadminArgs {
 #[derive(Debug, Subcommand)]
 #[command(rename_all = "camelCase")]
 enum Mqadmin {
-    /// As `topic list --all`
+    /// Runs `topic list --all`
     TopicList(Listed),
-    /// As `topic show`
+    /// Runs `topic show`
     TopicRoute(OfTopic),
-    /// As `topic show`
+    /// Runs `topic show`
     TopicStatus(OfTopic),
-    /// As `topic create --replace`
+    /// Runs `topic create --replace`
     UpdateTopic(UpdateTopic),
-    /// As `topic order`
+    /// Runs `topic order`
     UpdateOrderConf(UpdateOrderConf),
-    /// As `topic update --perm`
+    /// Runs `topic update --perm`
     UpdateTopicPerm(UpdateTopic),
-    /// As `topic delete --yes --keep-order`
+    /// Runs `topic delete --yes --keep-order`
     DeleteTopic(OfTopic),
-    /// As `topic stats`
+    /// Runs `topic stats`
     StatsAll(StatsAll),
-    /// As `cluster list`, with -m `cluster stats`
+    /// Runs `cluster list`, with -m `cluster stats`
     ClusterList(ClusterList),
-    /// As `cluster stats`
+    /// Runs `cluster stats`
     BrokerStatus(Listed),
-    /// As `group lag`, without -g `group list`
+    /// Runs `group lag`, without -g `group list`
     ConsumerProgress(ConsumerProgress),
-    /// As `group create --replace`
+    /// Runs `group create --replace`
     UpdateSubGroup(UpdateSubGroup),
-    /// As `group producers`
+    /// Runs `group producers`
     ProducerConnection(ProducerConnection),
-    /// As `cluster config`
+    /// Runs `cluster config`
     GetBrokerConfig(OfBroker),
-    /// As `group show`
+    /// Runs `group show`
     ConsumerConnection(OfGroup),
-    /// As `group show`
+    /// Runs `group show`
     ConsumerStatus(OfGroup),
-    /// As `group show`
+    /// Runs `group show`
     GetConsumerConfig(OfGroup),
-    /// As `group delete --yes`, with -c also `--with-topics`
+    /// Runs `group delete --yes`, with -c also `--with-topics`
     DeleteSubGroup(DeleteSubGroup),
-    /// As `group reset --yes`
+    /// Runs `group reset --yes`
     ResetOffsetByTime(ResetOffsetByTime),
-    /// As `group reset --to end --yes`
+    /// Runs `group reset --to end --yes`
     SkipAccumulatedMessage(ResetToEnd),
-    /// As `group clone --yes`
+    /// Runs `group clone --yes`
     CloneGroupOffset(CloneGroupOffset),
-    /// As `message show`, with -s or -g and -d `message resend`
+    /// Runs `message show`, with -s or -g and -d `message resend`
     QueryMsgById(QueryMsg),
-    /// As `message show --topic`, with -g and -d `message resend`
+    /// Runs `message show --topic`, with -g and -d `message resend`
     QueryMsgByUniqueKey(QueryMsg),
-    /// As `message trace`
+    /// Runs `message trace`
     QueryMsgTraceById(QueryMsgTrace),
-    /// As `message find`
+    /// Runs `message find`
     QueryMsgByKey(QueryMsgByKey),
-    /// As `tail --queue --from --max 1`
+    /// Runs `tail --queue --from --max 1`
     QueryMsgByOffset(QueryMsgByOffset),
-    /// As `send`
+    /// Runs `send`
     SendMessage(SendMessage),
-    /// As `tail --from --to`
+    /// Runs `tail --from --to`
     PrintMsg(PrintMsg),
-    /// As `tail --queue --from --to`
+    /// Runs `tail --queue --from --to`
     PrintMsgByQueue(PrintMsgByQueue),
-    /// As `tail --queue --from --max`
+    /// Runs `tail --queue --from --max`
     ConsumeMessage(ConsumeMessage),
 }
 

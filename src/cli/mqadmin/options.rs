@@ -165,7 +165,7 @@ pub struct DeleteSubGroup {
 
 #[derive(Debug, Args)]
 pub struct ResetOffsetByTime {
-    /// Only this cluster. Alone it is the old `--cplus`, which changes nothing: brokers know their clients' language
+    /// Only this cluster. Without a value it is the old `--cplus` flag, which has no effect
     #[arg(short = 'c', long = "cluster", alias = "cplus", num_args = 0..=1)]
     pub cluster: Option<Option<String>>,
     #[arg(short = 'g', long = "group")]
@@ -175,7 +175,7 @@ pub struct ResetOffsetByTime {
     /// `now`, `currentTimeMillis`, milliseconds, or `2026-11-30#12:30:05:123`
     #[arg(short = 's', long = "timestamp", allow_hyphen_values = true)]
     pub time: String,
-    /// With `false` no message is skipped
+    /// With `false`, never skip messages
     #[arg(short = 'f', long = "force", num_args = 0..=1, default_missing_value = "true")]
     pub force: Option<String>,
     #[arg(short = 'b', long = "broker")]
@@ -195,7 +195,7 @@ pub struct ResetToEnd {
     pub group: String,
     #[arg(short = 't', long = "topic")]
     pub topic: String,
-    /// With `false` no message is skipped
+    /// With `false`, never skip messages
     #[arg(short = 'f', long = "force", num_args = 0..=1, default_missing_value = "true")]
     pub force: Option<String>,
 }

@@ -57,7 +57,7 @@ fn text_of(raw: &[u8], number: u64) -> Result<&[u8], Failure> {
         return Err(failure.hint(r"convert them with `tr '\r' '\n'`").hint(AS_IT_IS));
     }
     if ended.is_none() && raw.len() as u64 == LINE_MAX {
-        return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the limit of a message")));
+        return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the maximum message size")));
     }
     // Files that were joined with `cat` have one each.
     Ok(text.strip_prefix(UTF_8_BOM).unwrap_or(text))
@@ -69,7 +69,7 @@ pub async fn read_file(cluster: &Cluster, path: &Path) -> Result<Vec<u8>> {
     if path == Path::new("-") {
         let mut input = tokio::io::stdin().take(BODY_MAX as u64 + 1);
         if input.read_to_end(&mut bytes).await.context("standard input cannot be read")? > BODY_MAX {
-            let what = format!("standard input has more than {BODY_MAX} bytes, the limit of a message");
+            let what = format!("standard input has more than {BODY_MAX} bytes, the maximum message size");
             return Err(Failure::usage(what).into());
         }
         return Ok(bytes);
@@ -82,7 +82,7 @@ pub async fn read_file(cluster: &Cluster, path: &Path) -> Result<Vec<u8>> {
         return Err(failure.hint("`-f -` reads a pipe from standard input").into());
     }
     if size > BODY_MAX as u64 {
-        let what = format!("{} has {size} bytes, more than {BODY_MAX}, the limit of a message", path.display());
+        let what = format!("{} has {size} bytes, more than {BODY_MAX}, the maximum message size", path.display());
         return Err(Failure::usage(what).into());
     }
     bytes.resize(size as usize, 0);

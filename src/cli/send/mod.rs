@@ -30,68 +30,69 @@ const LISTED_MAX: u64 = 10;
 
 /// Send messages
 ///
-/// With bodies on the command line, each is a message. Without, each line of
-/// standard input is one, without its LF or CRLF and a byte order mark; empty
-/// lines are left out. With `-f` the whole file is one, byte for byte.
+/// Each BODY argument is one message. Without arguments, each line of standard
+/// input is one message: line ends and a byte order mark are removed, and empty
+/// lines are skipped. With `-f`, the whole file is one message, byte for byte.
 ///
 ///   metaq send Orders 'a book' 'a pen' --tag paid
-///   metaq send Orders -k order-17 --ordered 'a book'    by key: in order
+///   metaq send Orders -k order-17 --ordered 'a book'    ordered by key
 ///   metaq send Orders --delay 10s 'a reminder'
 ///   metaq send Orders --at 18:30 'time to go'
 ///   metaq send Orders < lines.txt
 ///   seq 5 | sed 's/^/order-&:/' | metaq send Orders --split :
 ///
-/// A topic that is not there is made by the first message, where brokers allow it.
+/// The first message creates a missing topic if brokers have
+/// `autoCreateTopicEnable=true`.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct SendArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Where to
+    /// Topic name
     pub topic: String,
-    /// What to say; without it, one message a line from standard input
+    /// Message bodies (default: one message per line of standard input)
     #[arg(value_name = "BODY")]
     pub bodies: Vec<String>,
     /// Send this file as one message; `-` is standard input
     #[arg(short = 'f', long, value_name = "FILE", conflicts_with = "bodies")]
     pub file: Option<PathBuf>,
-    /// Tag, by which subscriptions can choose
+    /// Tag that subscriptions can filter by
     #[arg(short = 't', long)]
     pub tag: Option<String>,
-    /// Key, by which messages can be found; as often as needed. A space separates keys
+    /// Key for `metaq message find`; repeatable. A space separates keys
     #[arg(short = 'k', long = "key", value_name = "KEY")]
     pub keys: Vec<String>,
-    /// Property of your own, as often as needed
+    /// User property; repeatable
     #[arg(short = 'p', long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
-    /// Deliver later: after a time (`10s`, `5m`, `36h`), or by the number of one of the broker's delays. A time that is
-    /// one of those goes as that level, which a broker's crash may repeat; any other time, and `--at`, comes once
+    /// Delay delivery by a duration (`10s`, `5m`, `36h`) or a delay level number. A duration equal to a default level
+    /// is sent as that level, which a broker crash can deliver twice. Any other duration, and `--at`, is delivered once
     #[arg(long, value_name = "DELAY")]
     pub delay: Option<String>,
     /// Deliver at a time: `18:30`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
     #[arg(long, value_name = "TIME", conflicts_with = "delay", value_parser = delivery_time)]
     pub at: Option<When>,
-    /// Send in order to the queue of the (first) key
+    /// Choose the queue by the first key, which keeps messages with the same key in order
     #[arg(long)]
     pub ordered: bool,
-    /// Send to this queue: `BROKER/NUMBER` or, of the first broker, `NUMBER`
+    /// Send to this queue: `BROKER/NUMBER`, or `NUMBER` on the first broker
     #[arg(long, value_name = "QUEUE", conflicts_with = "ordered")]
     pub queue: Option<String>,
-    /// What stands before this in a line is its key
+    /// Split each input line at this separator into key and body
     #[arg(long, value_name = "SEPARATOR", conflicts_with_all = ["bodies", "file"])]
     pub split: Option<String>,
-    /// How long a send may take with all its attempts
+    /// Timeout of one send, including retries
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = seconds)]
     pub timeout: Duration,
-    /// How bodies of 4096 bytes and more are compressed
+    /// Compression of bodies of 4096 bytes or more
     #[arg(long, value_name = "HOW", default_value = "zlib")]
     pub compress: Compress,
     #[command(flatten)]
     pub json: JsonArg,
-    /// Print nothing about messages that were sent
+    /// Do not print send results
     #[arg(short = 'q', long)]
     pub quiet: bool,
-    /// Write a trace of each send, for `metaq message trace`
+    /// Write a message trace of each send, for `metaq message trace`
     #[arg(long)]
     pub trace: bool,
 }
@@ -113,7 +114,7 @@ pub enum Compress {
     Lz4,
     /// Small; Java clients from 4.9.4 on read it
     Zstd,
-    /// Send them as they are
+    /// No compression
     None,
 }
 
@@ -161,12 +162,12 @@ async fn send(cluster: Cluster, args: SendArgs) -> Result<ExitCode> {
     drop(told);
     if let Err(error) = outcome {
         if sent > 0 {
-            tell!("note: at least {} went before this", count(sent as i64, "message"));
+            tell!("note: at least {} had been sent before this error", count(sent as i64, "message"));
         }
         return Err(explained(&cluster, &args.topic, error).await);
     }
     if sent == 0 {
-        return Err(Failure::usage("there was nothing to send").hint("empty lines are left out").into());
+        return Err(Failure::usage("there was nothing to send").hint("empty lines are skipped").into());
     }
     if sent > LISTED_MAX && !args.quiet && !args.json.json {
         tell!("sent {} to {}", count(sent as i64, "message"), args.topic);
@@ -185,7 +186,7 @@ fn template(args: &SendArgs) -> Result<Message> {
     }
     for property in &args.properties {
         let Some((name, value)) = property.split_once('=').filter(|(name, _)| !name.is_empty()) else {
-            return Err(Failure::usage(format!("`--property {property}` is no NAME=VALUE")).into());
+            return Err(Failure::usage(format!("`--property {property}` is not NAME=VALUE")).into());
         };
         message = message.property(name, value);
     }
@@ -206,17 +207,17 @@ fn delayed(message: Message, text: &str) -> Result<Message> {
     if let Ok(level @ 1..) = text.parse::<u8>() {
         if i64::from(level) > levels.max() as i64 {
             tell!(
-                "warning: {level} is taken for a level, and brokers usually have {}; `{level}s` are seconds",
+                "warning: {level} is read as a delay level, and brokers have {} by default; write `{level}s` for seconds",
                 levels.max()
             );
         } else if let Some(delay) = levels.delay_ms(level.into()) {
-            tell!("note: {level} is a delay level, by default {}; `--delay {level}s` counts seconds", span(delay));
+            tell!("note: {level} is a delay level, by default {}; write `--delay {level}s` for seconds", span(delay));
         }
         return Ok(message.delay_level(level));
     }
     let Some(delay) = duration_of(text).and_then(|delay| u64::try_from(delay).ok()) else {
-        let failure = Failure::usage(format!("`{text}` is no time to wait"));
-        return Err(failure.hint("it is like `10s`, `5m` or `36h`, or the number of a broker's delay").into());
+        let failure = Failure::usage(format!("`{text}` is not a valid delay"));
+        return Err(failure.hint("write a duration such as `10s`, `5m` or `36h`, or a delay level number").into());
     };
     let level = (1..=levels.max()).find(|level| levels.delay_ms(*level).is_some_and(|ms| ms as u64 == delay));
     Ok(match level.and_then(|level| u8::try_from(level).ok()) {
@@ -359,12 +360,12 @@ async fn explained(cluster: &Cluster, topic: &str, error: anyhow::Error) -> anyh
         return match cluster.admin.route(topic).await {
             Ok(route) if !route.broker_datas.iter().any(|broker| broker.broker_addrs.contains_key(&0)) => {
                 let failure = Failure::unreachable(format!("no broker of topic `{topic}` has a master"));
-                failure.hint(format!("{} says what to do", cluster.command("cluster health"))).into()
+                failure.hint(format!("{} shows what to do", cluster.command("cluster health"))).into()
             }
             Ok(_) => {
                 let update = cluster.command(&words!("topic update {} --perm rw", topic));
-                let failure = Failure::refused(format!("topic `{topic}` may not be written to"));
-                failure.hint(format!("{update} allows it")).into()
+                let failure = Failure::refused(format!("topic `{topic}` is not writable"));
+                failure.hint(format!("{update} changes the permission")).into()
             }
             Err(_) => cluster.no_topic(topic).await.into(),
         };

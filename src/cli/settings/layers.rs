@@ -54,7 +54,7 @@ impl Layers {
         let mut layers = Layers::default();
         for pair in pairs {
             if pair.split_once('=').is_none_or(|(key, _)| key.trim().is_empty()) {
-                return Err(UsageError(format!("`--set {pair}` is no KEY=VALUE")));
+                return Err(UsageError(format!("`--set {pair}` is not KEY=VALUE")));
             }
             let entry = |(key, value)| Entry { key, value, origin: Origin::Set };
             layers.entries.extend(properties::parse(pair).into_iter().map(entry));
@@ -92,7 +92,7 @@ impl Layers {
         if !added.entries.is_empty() {
             let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
             let (path, keys) = (overrides.path().display(), keys.join(", "));
-            tell!("warning: {path} overrides the settings file for {keys}; delete a line there to let the settings file decide");
+            tell!("warning: {path} overrides the settings file for {keys}; delete a key there to use the settings file's value");
         }
         self.extend(added);
         Ok(())

@@ -19,7 +19,11 @@ pub(super) fn default_store() -> Result<PathBuf> {
     }
     let resolved = |path: &Path| real::env().disk.resolve(path).ok();
     if let Some(other) = apache.ok().filter(|other| holds_store(other, "") && resolved(other) != resolved(&local)) {
-        tell!("warning: using the store {}; {} holds another one, --data chooses", local.display(), other.display());
+        tell!(
+            "warning: using the store {}; {} holds another one; select one with --data",
+            local.display(),
+            other.display()
+        );
     }
     Ok(local)
 }
@@ -58,5 +62,5 @@ fn has_entries(folder: &Path) -> bool {
 
 fn home() -> Result<PathBuf> {
     let home = std::env::home_dir().filter(|home| home.is_absolute());
-    home.context("there is no home folder to keep data in: set HOME, or name a folder with --data")
+    home.context("there is no home directory for the data: set HOME, or pass --data")
 }

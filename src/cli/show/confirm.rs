@@ -12,7 +12,7 @@ use crate::cli::fail::Failure;
 /// Options of every command that destroys or moves something.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct ConfirmArgs {
-    /// Do it without asking
+    /// Do not ask for confirmation
     #[arg(long, short = 'y')]
     pub yes: bool,
     /// Only show what would change
@@ -42,14 +42,17 @@ pub fn confirmed(screen: &Screen, plan: &Plan, args: ConfirmArgs, list: &ListArg
         return Ok(true);
     }
     if !io::stdin().is_terminal() {
-        let failure = Failure::usage(format!("this would {}; nobody is there to be asked", plan.what));
-        return Err(failure.hint("`--dry-run` shows what would change, `--yes` does it").into());
+        let failure = Failure::usage(format!(
+            "this would {}; cannot ask for confirmation because standard input is not a terminal",
+            plan.what
+        ));
+        return Err(failure.hint("`--dry-run` shows what would change, `--yes` confirms").into());
     }
     for line in plan.changes.lines(screen.zone, false) {
         tell!("{line}");
     }
     let mut out = io::stderr();
-    let _ = write!(out, "This will {}. Go on? [y/N] ", bounded_line(&plan.what)).and_then(|()| out.flush());
+    let _ = write!(out, "This will {}. Continue? [y/N] ", bounded_line(&plan.what)).and_then(|()| out.flush());
     let mut answer = String::new();
     io::stdin().lock().read_line(&mut answer)?;
     if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {

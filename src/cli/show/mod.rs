@@ -30,7 +30,7 @@ use super::fail::Failure;
 pub struct ListArgs {
     #[command(flatten)]
     pub json: JsonArg,
-    /// Print a line like this for each: `{name}` stands for a column, `\t` and `\n` are understood
+    /// Print each row with this template: `{name}` is a JSON key of the row; `\t` and `\n` are escapes
     #[arg(long, value_name = "TEMPLATE", conflicts_with = "json")]
     pub format: Option<String>,
 }
@@ -38,7 +38,7 @@ pub struct ListArgs {
 /// How one thing is to be printed.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct JsonArg {
-    /// Print JSON for programs; times are milliseconds since 1970
+    /// Print JSON; times are milliseconds since 1970
     #[arg(long)]
     pub json: bool,
 }
@@ -125,5 +125,7 @@ fn bold(text: &str, styled: bool) -> String {
 /// The error of a name in a template that stands for nothing.
 fn unknown_field(name: &str, known: &[&str]) -> anyhow::Error {
     let known: Vec<_> = known.iter().map(|name| format!("{{{name}}}")).collect();
-    Failure::usage(format!("`{{{name}}}` stands for nothing here")).hint(format!("there is {}", known.join(" "))).into()
+    Failure::usage(format!("`{{{name}}}` is not a known field"))
+        .hint(format!("available fields: {}", known.join(" ")))
+        .into()
 }

@@ -92,6 +92,6 @@ mod tests {
         assert_eq!(String::from_utf8(line).unwrap(), "A\t{B} \\");
         assert!(Template::parse("{a").is_err());
         let error = template.check(["a", "c"].into_iter()).unwrap_err();
-        assert_eq!(error.to_string(), "`{b}` stands for nothing here");
+        assert_eq!(error.to_string(), "`{b}` is not a known field");
     }
 }

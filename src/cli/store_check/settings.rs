@@ -24,7 +24,7 @@ impl StoreSettings {
 
     pub(super) fn root(&self) -> Result<PathBuf> {
         let root = self.value("storePathRootDir").map(PathBuf::from);
-        root.context("the settings file has no storePathRootDir: name the store's folder, by default $HOME/store")
+        root.context("the settings file has no storePathRootDir: pass the store directory, by default $HOME/store")
     }
 
     pub(super) fn commit_log(&self) -> Option<PathBuf> {

@@ -73,16 +73,19 @@ pub async fn consume(
         let (has_share, positions) = (consumer.has_share().await, consumer.positions());
         if has_share && has_all(cluster, &args.topic, &positions).await? && consumer.positions() == positions {
             if positions.is_empty() {
-                tell!("note: nothing was read, because other members of the group have all queues");
+                tell!("note: nothing was read, because all queues are assigned to other members of the group");
             }
             return Ok(Printed::Fine);
         }
         if positions.len() > queues {
             (queues, idle_since) = (positions.len(), cluster.env.clock.monotonic());
         } else if !has_share && idle >= SHARE_LIMIT {
-            let failure = Failure::unreachable(format!("this member was not given its queues of `{}`", args.topic));
+            let failure = Failure::unreachable(format!(
+                "the rebalance did not assign this consumer its queues of `{}`",
+                args.topic
+            ));
             return Err(failure
-                .hint(format!("{} shows which brokers answer", cluster.command("cluster health")))
+                .hint(format!("{} shows which brokers respond", cluster.command("cluster health")))
                 .into());
         }
     }

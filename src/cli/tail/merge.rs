@@ -55,8 +55,8 @@ impl Merge {
             idle = if now == progress { idle + 1 } else { 0 };
             progress = now;
             if idle > IDLE_MAX {
-                let failure = Failure::unreachable("messages that should be there do not come");
-                return Err(failure.hint("`metaq cluster health` shows which brokers answer").into());
+                let failure = Failure::unreachable("timed out waiting for messages that the brokers report as stored");
+                return Err(failure.hint("`metaq cluster health` shows which brokers respond").into());
             }
             for (queue, waiting) in &mut self.queues {
                 let pause = !waiting.messages.is_empty();

@@ -29,11 +29,10 @@ use crate::proto::filter::{ExpressionType, Filter, FilterError};
 /// Messages shown of a topic if it is not said where to begin.
 const LAST: u64 = 10;
 
-/// Show the messages of a topic
+/// Print the messages of a topic
 ///
-/// Without `--group` nothing is changed: the messages are only looked at. The last
-/// ten are shown, or those since `--from`; with `--follow` also all that come from
-/// then on.
+/// By default this prints the last ten messages, or all since `--from`, and
+/// commits no offsets. With `--follow` it then waits for new messages.
 ///
 ///   metaq tail Orders --follow
 ///   metaq tail Orders --from begin --tag 'paid || shipped'
@@ -41,25 +40,25 @@ const LAST: u64 = 10;
 ///   metaq tail Orders --from 10m --format '{stored} {key} {body}'
 ///   metaq tail Orders --from begin --json | jq .body
 ///
-/// With `--group` it consumes as a member of that group: its queues are shared
-/// with other members, and offsets are committed.
+/// With `--group` it joins that consumer group: it takes part in the rebalance and
+/// commits offsets.
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct TailArgs {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     topic: String,
-    /// Where to begin: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
+    /// Start position: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
     #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
     from: Option<From>,
-    /// Where to end: as `--from`, this place excluded
+    /// End position, exclusive; same forms as `--from`
     #[arg(long, value_name = "PLACE", allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
     to: Option<From>,
     /// Show the last N messages
     #[arg(short = 'l', long, value_name = "N", conflicts_with_all = ["from", "group"])]
     last: Option<u64>,
-    /// End after N messages
+    /// Exit after N messages
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     max: Option<u64>,
     /// Wait for more messages until Ctrl-C
@@ -68,11 +67,11 @@ pub struct TailArgs {
     /// Only messages with one of these tags: `a || b`
     #[arg(short = 't', long, value_name = "TAGS", default_value = "*")]
     tag: String,
-    /// Only messages whose properties fit an SQL92 expression: `price > 10 AND region IN ('eu', 'us')`; or that a
-    /// filter module wants: `wasm:NAME ARGUMENT`
+    /// Only messages that match an SQL92 expression, such as `price > 10 AND region IN ('eu', 'us')`, or a filter
+    /// module: `wasm:NAME ARGUMENT`
     #[arg(long, value_name = "EXPRESSION", conflicts_with = "tag", value_parser = expression)]
     sql: Option<String>,
-    /// Only this queue: `BROKER/NUMBER` or, of all brokers, `NUMBER`
+    /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
     #[arg(long, value_name = "QUEUE", conflicts_with = "group")]
     queue: Option<String>,
     /// Consume as a member of this group
@@ -81,7 +80,8 @@ pub struct TailArgs {
     /// Print a line of JSON for each message
     #[arg(long)]
     json: bool,
-    /// Print a line like this for each message: `{topic} {queue} {offset} {key} {body}`; `\t` and `\n` are understood
+    /// Print each message with this template, such as `{topic} {queue} {offset} {key} {body}`; `\t` and `\n` are
+    /// escapes
     #[arg(long, value_name = "TEMPLATE", conflicts_with = "json")]
     format: Option<String>,
 }
@@ -135,7 +135,7 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
     if waiting == 0 && !args.follow {
         tell!("there are no messages to show");
         let send = words!("send {} 'a first message'", args.topic);
-        cluster.hint("`--from begin` shows all there are, `--follow` waits for more; send one with", &send);
+        cluster.hint("`--from begin` shows all messages, `--follow` waits for more; send one with", &send);
         return Ok(());
     }
     let reader = args.subscribe(cluster.client.reader()).consume_from(ConsumeFrom::First);
@@ -163,8 +163,8 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
         }
     }
     if printer.printed == 0 && !args.follow {
-        let lack = if args.sql.is_some() { "fits the expression" } else { "has such a tag" };
-        tell!("none of the {} there {lack}", count(waiting, "message"));
+        let lack = if args.sql.is_some() { "matches the expression" } else { "matches the tag" };
+        tell!("none of the {} in this range {lack}", count(waiting, "message"));
     }
     if args.follow {
         for message in merge.behind() {
@@ -181,8 +181,9 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
 async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut Printer) -> Result<()> {
     if cluster.is_narrowed() {
         // With another list of queues this member would compute shares that overlap those of the others.
-        let failure = Failure::usage("a group shares the queues of all brokers, so `--group` cannot be narrowed");
-        return Err(failure.hint("leave out `--cluster` and `--broker`, or `--group`").into());
+        let failure =
+            Failure::usage("a group shares the queues of all brokers, so `--group` cannot be limited to some brokers");
+        return Err(failure.hint("omit `--cluster` and `--broker`, or `--group`").into());
     }
     readable(cluster, &args.topic).await?;
     let from = match args.from {
@@ -192,9 +193,9 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
         Some(From::Begin) => ConsumeFrom::First,
         Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
         Some(From::Offset(_)) => {
-            let failure = Failure::usage("a group does not begin at one offset in all its queues");
+            let failure = Failure::usage("`--from OFFSET` cannot be used with `--group`");
             let reset = cluster.command(&words!("group reset {} {} --to PLACE", group, args.topic));
-            return Err(failure.hint(format!("move it with {reset}")).into());
+            return Err(failure.hint(format!("set the group's offsets with {reset}")).into());
         }
     };
     // One at a time: what was polled counts as consumed, so nothing may be polled that is not printed.

@@ -46,7 +46,9 @@ impl FromStr for From {
         match text.strip_prefix("offset:").or(is_short.then_some(text)).map(str::parse) {
             Some(Ok(offset @ 0..)) => Ok(From::Offset(offset)),
             // RocketMQ's tools write -1 for the end, and others count back from it.
-            Some(Ok(_)) => Err("an offset is not negative; write `begin`, `end`, or a time such as `5m` (ago)".into()),
+            Some(Ok(_)) => {
+                Err("an offset cannot be negative; write `begin`, `end`, or a time such as `5m` (ago)".into())
+            }
             _ => text.parse().map(From::Time).map_err(|error: String| format!("{error}, or `begin`, `end`, an offset")),
         }
     }

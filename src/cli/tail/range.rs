@@ -55,7 +55,7 @@ pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue
     if queues.is_empty() {
         let failure = Failure::refused(format!("topic `{topic}` cannot be read"));
         let update = cluster.command(&words!("topic update {} --perm rw", topic));
-        return Err(failure.hint(format!("{update} allows it")).into());
+        return Err(failure.hint(format!("{update} changes the permission")).into());
     }
     Ok(queues)
 }
@@ -103,7 +103,7 @@ mod tests {
         assert_eq!("17m".parse(), Ok(From::Time(When::Ago(17 * 60_000))));
         assert_eq!("1764000000000".parse(), Ok(From::Time(When::At(Millis(1_764_000_000_000)))));
         assert_eq!("offset:17640000000".parse(), Ok(From::Offset(17_640_000_000)));
-        assert!("beginning".parse::<From>().unwrap_err().contains("is no time"));
+        assert!("beginning".parse::<From>().unwrap_err().contains("is not a time"));
         let queue = MessageQueue { topic: "t".into(), broker_name: "a/b".into(), queue_id: 3 };
         assert!(is_queue(&queue, "3") && is_queue(&queue, "a/b/3") && !is_queue(&queue, "b/3"));
     }

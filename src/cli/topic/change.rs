@@ -26,24 +26,24 @@ const ROUTE_LIMIT: Duration = Duration::from_secs(10);
 pub struct CreateTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Its name: letters, digits, `_`, `-`, `%`, `|`
+    /// Name: letters, digits, `_`, `-`, `%` and `|`
     pub topic: String,
-    /// Queues on each broker: as many consumers of a group can share the work
+    /// Queues per broker (partitions, in Kafka). Each queue is read by one consumer of a group at a time
     #[arg(short = 'q', long, default_value_t = 8, value_parser = queue_count())]
     pub queues: i32,
-    /// Queues that are read, if they are not as many as are written
+    /// Read queues per broker (readQueueNums), if different from the write queues
     #[arg(long, value_name = "N", value_parser = queue_count())]
     pub read_queues: Option<i32>,
-    /// What clients may do
+    /// Permission (perm)
     #[arg(long, default_value = "rw")]
     pub perm: Permission,
-    /// Its order counts more than its availability: its queues are fixed, see `metaq topic order`
+    /// Ordered topic: pin its queue list, which favours order over availability (see `metaq topic order`)
     #[arg(short = 'o', long)]
     pub order: bool,
-    /// An attribute; `deduplication.window=600000`, say, knows repeated sends for ten minutes
+    /// Topic attribute; repeatable. For example, `deduplication.window=600000` drops duplicate sends for ten minutes
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
-    /// If it is there already, change it to be so, whatever waits in queues that go
+    /// Overwrite an existing topic's settings, even if removed queues hold unconsumed messages
     #[arg(long)]
     pub replace: bool,
 }
@@ -53,22 +53,22 @@ pub struct CreateTopic {
 pub struct UpdateTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     pub topic: String,
-    /// Queues on each broker. Where messages still wait in queues that go, those are no longer written, and read until
-    /// this is asked for again
+    /// Queues per broker. Removed queues that hold unconsumed messages become read-only; repeat the command once they
+    /// are drained
     #[arg(short = 'q', long, value_parser = queue_count())]
     pub queues: Option<i32>,
-    /// Queues that are read, if they are not as many as are written
+    /// Read queues per broker (readQueueNums), if different from the write queues
     #[arg(long, value_name = "N", value_parser = queue_count())]
     pub read_queues: Option<i32>,
-    /// Give up messages that wait in queues that go
+    /// Remove queues even if they hold unconsumed messages
     #[arg(long)]
     pub force: bool,
-    /// What clients may do
+    /// Permission (perm)
     #[arg(long)]
     pub perm: Option<Permission>,
-    /// An attribute, new or with another value
+    /// Add or change a topic attribute; repeatable
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
 }
@@ -78,9 +78,9 @@ pub struct UpdateTopic {
 pub struct DeleteTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     pub topic: String,
-    /// Keep its fixed queues (see `metaq topic order`) for a later topic of this name
+    /// Keep the pinned queue list (see `metaq topic order`) for a later topic of this name
     #[arg(long)]
     pub keep_order: bool,
     #[command(flatten)]
@@ -95,13 +95,13 @@ pub enum Permission {
     /// Read and write
     #[value(alias = "6")]
     Rw,
-    /// Only read
+    /// Read only
     #[value(alias = "4")]
     R,
-    /// Only write
+    /// Write only
     #[value(alias = "2")]
     W,
-    /// Nothing
+    /// No access
     #[value(alias = "0")]
     None,
 }
@@ -112,7 +112,7 @@ fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
 }
 
 fn attribute(text: &str) -> Result<(String, String), String> {
-    let pair = text.strip_prefix('+').unwrap_or(text).split_once('=').ok_or("it has to be KEY=VALUE")?;
+    let pair = text.strip_prefix('+').unwrap_or(text).split_once('=').ok_or("expected KEY=VALUE")?;
     Ok((pair.0.to_owned(), pair.1.to_owned()))
 }
 
@@ -130,7 +130,7 @@ impl Permission {
 /// `metaq topic create`
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
     if !args.replace && cluster.admin.route(&args.topic).await.is_ok() {
-        let failure = Failure::refused(format!("topic `{}` is there already", args.topic));
+        let failure = Failure::refused(format!("topic `{}` already exists", args.topic));
         let update = cluster.command(&words!("topic update {}", args.topic));
         return Err(failure.hint(format!("{update} changes it")).into());
     }
@@ -145,7 +145,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
     if args.order {
         fix(&cluster, &args.topic, &brokers.into_iter().map(|broker| (broker, args.queues)).collect()).await?;
     }
-    tell!("made topic {}{} with {} on each broker", args.topic, cluster.place(), count(args.queues.into(), "queue"));
+    tell!("created topic {}{} with {} on each broker", args.topic, cluster.place(), count(args.queues.into(), "queue"));
     cluster.hint("send to it with", &words!("send {} 'a first message'", args.topic));
     Ok(ExitCode::SUCCESS)
 }
@@ -154,7 +154,9 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
 pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
     let nothing = args.queues.is_none() && args.read_queues.is_none() && args.perm.is_none();
     if nothing && args.attributes.is_empty() {
-        return Err(Failure::usage("nothing is to be changed").hint("name `--queues N` or `--perm rw`").into());
+        return Err(Failure::usage("no change was requested")
+            .hint("pass an option such as `--queues N` or `--perm rw`")
+            .into());
     }
     cluster.route(&args.topic).await?;
     let mut configs: Vec<_> = cluster.admin.topic_configs(&args.topic).await?.into_iter().collect();
@@ -180,14 +182,14 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
     }
     if changed == 0 {
         let failure = Failure::unreachable(format!("no broker of topic `{}` has a master", args.topic));
-        return Err(failure.hint(cluster.command("cluster health") + " says what to do").into());
+        return Err(failure.hint(cluster.command("cluster health") + " shows what to do").into());
     }
-    tell!("changed topic {} on {}", args.topic, count(changed, "broker"));
+    tell!("updated topic {} on {}", args.topic, count(changed, "broker"));
     if !kept.is_empty() {
-        tell!("note: queues that go are no longer written but still read: {kept}");
+        tell!("note: the removed queues stay readable until they are drained: {kept}");
         let again =
             args.queues.map_or_else(String::new, |queues| words!("topic update {} --queues {}", args.topic, queues));
-        cluster.hint("take them away, once that is consumed, with", &again);
+        cluster.hint("once they are drained, remove them with", &again);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -227,14 +229,14 @@ async fn wait_for_routes(cluster: &Cluster, config: &TopicConfig, brokers: &[Str
         of_brokers.filter(|data| same(data)).count() >= brokers.len()
     });
     if !seen.await {
-        tell!("warning: brokers have it, but the NameServers do not tell of it yet");
+        tell!("warning: the brokers applied the change, but the NameServers' routes do not show it yet");
     }
 }
 
 /// `metaq topic delete`
 pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<ExitCode> {
     if is_system_topic(&args.topic) {
-        return Err(Failure::refused(format!("`{}` is a topic of RocketMQ itself", args.topic)).into());
+        return Err(Failure::refused(format!("`{}` is a system topic", args.topic)).into());
     }
     let route = cluster.route(&args.topic).await?;
     let stats = cluster.admin.topic_stats(&args.topic).await?;
@@ -252,7 +254,7 @@ pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<ExitCode> {
         changes.push(vec![Cell::text(&args.topic), Cell::text(*broker), queues, messages]);
     }
     let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
-    let consumed = if groups.is_empty() { String::new() } else { format!(", which {} consume", groups.join(", ")) };
+    let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };
     let clusters: BTreeSet<_> = route.broker_datas.iter().map(|broker| broker.cluster.as_str()).collect();
     let place = match clusters.len() {
         0 | 1 => cluster.place(),

@@ -31,16 +31,16 @@ pub struct TopicArgs {
 enum TopicCommand {
     /// List topics
     List(ListTopics),
-    /// Show a topic: its queues, what is in them, and who consumes it
+    /// Show a topic's queues, offsets and consumer groups
     Show(ShowTopic),
-    /// Make a topic on every broker
+    /// Create a topic on every broker
     Create(CreateTopic),
-    /// Change a topic's queues or permissions on every broker; what is not named stays
+    /// Change a topic's queues, permission or attributes on every broker; omitted options keep their values
     Update(UpdateTopic),
     /// Delete a topic and its messages
     Delete(DeleteTopic),
     Order(OrderTopic),
-    /// Show how much comes into topics and goes out of them
+    /// Show message counts and throughput per topic
     Stats(StatsTopic),
 }
 
@@ -49,7 +49,7 @@ enum TopicCommand {
 pub struct ListTopics {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Also those of RocketMQ itself, retries and dead letters
+    /// Include system, retry and dead-letter topics
     #[arg(short = 'a', long)]
     pub all: bool,
     #[command(flatten)]
@@ -61,7 +61,7 @@ pub struct ListTopics {
 pub struct ShowTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     pub topic: String,
     #[command(flatten)]
     pub json: JsonArg,
@@ -72,7 +72,7 @@ pub struct ShowTopic {
 pub struct StatsTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic; else all
+    /// Topic name (default: all topics)
     pub topic: Option<String>,
     #[command(flatten)]
     pub list: ListArgs,
@@ -104,7 +104,7 @@ pub async fn list(cluster: Cluster, args: ListTopics) -> Result<ExitCode> {
         }
     }
     let kinds = Kinds::of(&cluster).await?;
-    let empty = if args.all { "no topics" } else { "no topics of applications; `--all` shows RocketMQ's own" };
+    let empty = if args.all { "no topics" } else { "no application topics; `--all` includes system topics" };
     let columns =
         [("topic", "TOPIC"), ("kind", "KIND"), ("brokers", "BROKERS"), ("queues", "QUEUES"), ("perm", "PERM")];
     let mut listing = Listing::new(&columns, empty);
@@ -125,7 +125,7 @@ pub async fn list(cluster: Cluster, args: ListTopics) -> Result<ExitCode> {
     }
     cluster.screen.list(&listing, &args.list)?;
     if listing.rows.is_empty() && !args.list.json.json {
-        cluster.hint("make one with", "topic create TOPIC");
+        cluster.hint("create one with", "topic create TOPIC");
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -264,7 +264,7 @@ pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<ExitCode> {
         ("newest", "NEWEST"),
     ];
     let mut listing = Listing::new(&columns, "no topics");
-    let mut progress = Progress::new(&cluster.env.clock, "asking brokers", Some(topics.len() as u64));
+    let mut progress = Progress::new(&cluster.env.clock, "querying brokers", Some(topics.len() as u64));
     for (done, topic) in topics.iter().enumerate() {
         progress.at(done as u64);
         let table = match cluster.admin.topic_stats(topic).await {

@@ -16,27 +16,27 @@ use crate::cli::show::{Cell, ListArgs, Listing};
 /// How long NameServers may take to show a change.
 const ROUTE_LIMIT: Duration = Duration::from_secs(2);
 
-/// Show or fix the queues of a topic for clients
+/// Show or pin the queue list of an ordered topic (orderConf)
 ///
-/// A topic's keys are spread over its queues. While a broker is away its queues
-/// leave the route, and keys move to others, out of order. Fixed queues stay: what
-/// belongs on a broker that is away is refused until it is back. NameServers need
-/// `orderMessageEnable=true`.
+/// Producers map keys to the queues in a topic's route. When a broker is down, its
+/// queues leave the route and keys move to other queues, which breaks their order.
+/// Pinned queues stay in the route, so sends to a broker that is down fail until
+/// it is back. NameServers need `orderMessageEnable=true`.
 ///
-///   metaq topic order Orders                                      show them
-///   metaq topic order Orders --fix broker-a:8 --fix broker-b:8    only these
-///   metaq topic order Orders --free                               what is there
+///   metaq topic order Orders                                      show the list
+///   metaq topic order Orders --fix broker-a:8 --fix broker-b:8    pin these
+///   metaq topic order Orders --free                               unpin
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct OrderTopic {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// Which topic
+    /// Topic name
     pub topic: String,
-    /// Fix so many queues on a broker; of several, each broker's
+    /// Pin N queues on a broker; repeat for each broker
     #[arg(long, value_name = "BROKER:N", value_delimiter = ';', value_parser = broker_queues, conflicts_with = "free")]
     pub fix: Vec<(String, i32)>,
-    /// Fix none any more
+    /// Unpin the queue list, so that clients use the queues of the live brokers
     #[arg(long)]
     pub free: bool,
     #[command(flatten)]
@@ -44,7 +44,7 @@ pub struct OrderTopic {
 }
 
 fn broker_queues(text: &str) -> Result<(String, i32), String> {
-    let (broker, queues) = text.rsplit_once(':').ok_or("it has to be BROKER:N")?;
+    let (broker, queues) = text.rsplit_once(':').ok_or("expected BROKER:N")?;
     let queues = queues.parse().ok().filter(|queues| (1..=QUEUES_MAX).contains(queues));
     Ok((broker.to_owned(), queues.ok_or_else(|| format!("N has to be 1 to {QUEUES_MAX}"))?))
 }
@@ -56,7 +56,7 @@ fn broker_queues(text: &str) -> Result<(String, i32), String> {
 pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<ExitCode> {
     if args.free {
         cluster.admin.unfix_queues(&args.topic).await?;
-        tell!("the queues of topic {} are those of the brokers that are there", args.topic);
+        tell!("unpinned the queues of topic {}; clients use the queues of the live brokers", args.topic);
         return Ok(ExitCode::SUCCESS);
     }
     if !args.fix.is_empty() {
@@ -64,9 +64,9 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let Some(queues) = cluster.admin.fixed_queues(&args.topic).await? else {
-        let failure = Failure::refused(format!("no queues of topic `{}` are fixed", args.topic));
+        let failure = Failure::refused(format!("topic `{}` has no pinned queues", args.topic));
         let fix = cluster.command(&words!("topic order {} --fix BROKER:N", args.topic));
-        return Err(failure.hint(format!("{fix} fixes them")).into());
+        return Err(failure.hint(format!("{fix} pins them")).into());
     };
     let mut list = Listing::new(&[("broker", "BROKER"), ("queues", "QUEUES")], "none");
     for (broker, queues) in queues {
@@ -83,9 +83,9 @@ pub(super) async fn fix(cluster: &Cluster, topic: &str, queues: &BTreeMap<String
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())
     });
     let total: i64 = queues.values().map(|queues| i64::from(*queues)).sum();
-    tell!("fixed {total} queues of topic {topic}");
+    tell!("pinned {total} queues of topic {topic}");
     if !seen.await {
-        tell!("warning: clients are not told: the NameServers need orderMessageEnable=true");
+        tell!("warning: clients do not see the pinned queues: the NameServers need orderMessageEnable=true");
     }
     Ok(())
 }

@@ -42,18 +42,18 @@ impl Backlog {
 
     /// Why the queues cannot go.
     pub fn refusal(&self) -> Failure {
-        let failure = Failure::refused(format!("in queues that would go {self}"));
-        failure
-            .hint("have them consumed first; `--queues N` alone stops writes and keeps reads; `--force` gives them up")
+        let failure = Failure::refused(format!("the queues to be removed are not drained: {self}"));
+        failure.hint(
+            "consume them first; `--queues N` alone makes those queues read-only; `--force` abandons the messages",
+        )
     }
 }
 
 impl std::fmt::Display for Backlog {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         for (number, (group, messages)) in self.0.iter().enumerate() {
-            let waits = if *messages == 1 { "waits" } else { "wait" };
             let comma = if number > 0 { ", " } else { "" };
-            write!(f, "{comma}{} {waits} for group {group}", count(*messages, "message"))?;
+            write!(f, "{comma}group {group} has {}", count(*messages, "unconsumed message"))?;
         }
         Ok(())
     }

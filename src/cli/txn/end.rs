@@ -22,7 +22,7 @@ const RESUME_LIMIT: Duration = Duration::from_secs(5);
 pub struct EndArgs {
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// The transaction's id: its message's id
+    /// Transaction id, which is the half message's msgId
     id: String,
     #[command(flatten)]
     confirm: ConfirmArgs,
@@ -34,8 +34,8 @@ pub struct EndArgs {
 pub async fn end(cluster: Cluster, args: EndArgs, state: LocalTransaction) -> Result<ExitCode> {
     let mut open = find(&cluster, &args.id).await?;
     let what = match state {
-        LocalTransaction::Commit => "commit it: consumers get the message",
-        _ => "roll it back: nobody ever sees the message",
+        LocalTransaction::Commit => "commit the transaction and deliver its message",
+        _ => "roll back the transaction and discard its message",
     };
     let plan = Plan { what: what.to_owned(), changes: listing_of(std::iter::once(&open)) };
     if !confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
@@ -58,5 +58,5 @@ async fn resume(cluster: &Cluster, given_up: &Open, id: &str) -> Result<Open> {
         open.is_some()
     };
     cluster.until(RESUME_LIMIT, is_open).await;
-    open.ok_or_else(|| Failure::unreachable(format!("`{id}` is not open again yet: try once more")).into())
+    open.ok_or_else(|| Failure::unreachable(format!("`{id}` has not been reopened yet; try again")).into())
 }

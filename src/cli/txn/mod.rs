@@ -26,13 +26,13 @@ pub struct TxnArgs {
 
 #[derive(Debug, Subcommand)]
 enum TxnCommand {
-    /// List transactions that their producers have not decided, and those that brokers gave up
+    /// List unresolved transactions, including those given up after too many back-checks
     List(ListTransactions),
-    /// Show one with its message
+    /// Show a transaction and its half message
     Show(ShowTransaction),
-    /// Commit one in the place of its producer: consumers get the message
+    /// Commit a transaction on behalf of its producer; consumers receive the message
     Commit(EndArgs),
-    /// Roll one back in the place of its producer: nobody sees the message
+    /// Roll back a transaction on behalf of its producer; the message is never delivered
     Rollback(EndArgs),
 }
 
@@ -40,7 +40,7 @@ enum TxnCommand {
 struct ListTransactions {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Only those of this producer group
+    /// Only transactions of this producer group
     #[arg(short = 'g', long)]
     group: Option<String>,
     #[command(flatten)]
@@ -51,7 +51,7 @@ struct ListTransactions {
 struct ShowTransaction {
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// The transaction's id: its message's id
+    /// Transaction id, which is the half message's msgId
     id: String,
     #[command(flatten)]
     json: JsonArg,
@@ -79,10 +79,10 @@ fn listing_of<'a>(transactions: impl Iterator<Item = &'a Open>) -> Listing {
         ("id", "ID"),
         ("topic", "TOPIC"),
         ("broker", "BROKER"),
-        ("asked", "ASKED"),
+        ("asked", "CHECKS"),
         ("sent", "SENT"),
     ];
-    let mut listing = Listing::new(&columns, "every transaction is decided");
+    let mut listing = Listing::new(&columns, "no unresolved transactions");
     for Open { message, state } in transactions {
         let number = |name| message.property(name).and_then(|number| number.parse().ok()).unwrap_or(0);
         listing.push(vec![
@@ -117,7 +117,9 @@ async fn find(cluster: &Cluster, id: &str) -> Result<Open> {
     found.ok_or_else(|| {
         let list = cluster.command("txn list");
         let what = format!("no transaction `{id}` is open or given up");
-        Failure::refused(what).hint(format!("decided ones are not kept; {list} shows the others")).into()
+        Failure::refused(what)
+            .hint(format!("committed and rolled-back transactions are not listed; {list} shows the unresolved ones"))
+            .into()
     })
 }
 
@@ -126,8 +128,8 @@ async fn show(cluster: Cluster, args: ShowTransaction) -> Result<ExitCode> {
     cluster.screen.details(&message_details(&message), args.json);
     if !args.json.json {
         let next = match state {
-            State::Open => "its producer decides, or you with",
-            State::GivenUp => "nobody decides any more but you, with",
+            State::Open => "wait for its producer, or resolve it with",
+            State::GivenUp => "the broker has stopped its back-checks; resolve it with",
         };
         cluster.hint(next, &words!("txn commit {}", args.id));
     }

@@ -104,7 +104,7 @@ impl std::fmt::Display for Update {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut separator = "";
         if !self.at_next_start.is_empty() {
-            write!(f, "from the next start on: {}", self.at_next_start.join(", "))?;
+            write!(f, "restart required for: {}", self.at_next_start.join(", "))?;
             separator = "; ";
         }
         for warning in &self.ignored {
@@ -125,7 +125,7 @@ pub enum UpdateError {
     #[error(transparent)]
     Value(#[from] SetError),
     /// The store that is there would not open.
-    #[error("the store's paths and file sizes cannot be changed by request: its files would not be found again")]
+    #[error("the store's paths and file sizes cannot be changed by request: the broker would not find its files after a restart")]
     Store,
     /// Role and id do not go together.
     #[error("{0}")]
@@ -301,7 +301,7 @@ mod tests {
             ("brokerPermission", "16"),
         ] {
             let error = config.set(key, value).unwrap_err();
-            assert!(error.to_string().starts_with(&format!("`{value}` is no value for `{key}`: ")), "{error}");
+            assert!(error.to_string().starts_with(&format!("`{value}` is not a valid value for `{key}`: ")), "{error}");
         }
         assert_eq!(config, BrokerConfig::default());
     }
@@ -312,7 +312,7 @@ mod tests {
         let update = config.update("brokerPermission=4\nlistenPort=10921\nnoSuchKey=1\n").unwrap();
         assert_eq!(update.now, ["brokerPermission"]);
         assert_eq!(update.at_next_start, ["listenPort"]);
-        assert_eq!(update.to_string(), "from the next start on: listenPort; ignored: unknown setting `noSuchKey`");
+        assert_eq!(update.to_string(), "restart required for: listenPort; ignored: unknown setting `noSuchKey`");
         assert_eq!(update.changes.len(), 2);
         let running = BrokerConfig::default().with_runtime_keys_of(&config);
         assert_eq!((running.broker_permission, running.listen_port), (4, 10911), "the port counts at the next start");

@@ -12,14 +12,15 @@ settings! {
     #[non_exhaustive]
     ExtraConfig;
 
-    /// The address that all three ports are bound to.
+    /// Address that all three ports listen on.
     bind_address: String = "0.0.0.0".to_owned();
 
-    /// Bytes of responses that clients have not read, over all connections. Above it, pulls and queries wait.
+    /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
+    /// wait. metaq only.
     unwritten_bytes_per_broker: usize = 256 << 20;
 
-    /// While memory for responses or frames is short, a connection that moves less than a tenth of its data in this time
-    /// is closed.
+    /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
+    /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000;
 }
 
@@ -28,7 +29,7 @@ impl ExtraConfig {
     pub(crate) fn bind(&mut self, mut address: SocketAddr) -> Result<SocketAddr, String> {
         if address.ip().is_unspecified() {
             let host = &self.bind_address;
-            let ip = values::ip(host).ok_or_else(|| format!("bindAddress `{host}` is no IP address"))?;
+            let ip = values::ip(host).ok_or_else(|| format!("bindAddress `{host}` is not an IP address"))?;
             if !ip.is_unspecified() {
                 address.set_ip(ip);
             }

@@ -39,7 +39,10 @@ fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
     let none = ["--producers", "0", "--consumers", "0", "--seconds", "0"];
     let read = ["audit", "run", "--topic", "Shop", "--history", histories];
     let out = server.done(&[&read[..], &none].concat());
-    assert!(out.contains("1 messages of others") && out.lines().last().unwrap().starts_with("ok: "), "{out}");
+    assert!(
+        out.contains("1 messages from other producers") && out.lines().last().unwrap().starts_with("ok: "),
+        "{out}"
+    );
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 3);
 
     // A topic made anew has none of what was acknowledged.
@@ -48,7 +51,7 @@ fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
     let ran = server.run(&[&read[..], &none].concat());
     assert_eq!(ran.code, Some(1), "{ran:?}");
     assert!(ran.out.contains("BROKEN     acknowledged messages are kept"), "{ran:?}");
-    assert!(ran.out.contains("what matters") && ran.out.contains(" acknowledged   1"), "{ran:?}");
+    assert!(ran.out.contains("relevant events") && ran.out.contains(" acknowledged   1"), "{ran:?}");
     let again = server.run(&["audit", histories, "--json"]);
     let verdict: Value = serde_json::from_str(&again.out).unwrap();
     assert!(again.code == Some(1) && verdict["ok"] == false, "{again:?}");
@@ -61,7 +64,7 @@ fn a_run_proves_that_nothing_is_lost_and_finds_what_is() {
 fn what_is_no_history_is_refused() {
     let (server, directory) = (Server::start(), TempDir::new().unwrap());
     let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
-    server.fails(&["audit", &path("")], 1, &["there are no histories", "hint: "]);
+    server.fails(&["audit", &path("")], 1, &["no history files found", "hint: "]);
     server.fails(&["audit", &path("missing")], 1, &["missing"]);
     std::fs::write(Path::new(&path("x.history")), "no history").unwrap();
     server.fails(&["audit", &path("x.history")], 1, &["not a history file"]);

@@ -31,7 +31,7 @@ fn mqadmins_names_and_options_work() {
     done(&["updateOrderConf", "-t", "Ordered", "-m", "put", "-v", "broker-a:4;broker-b:4"]);
     assert_eq!(server.json(&["topic", "order", "Ordered"])[1], serde_json::json!({"broker": "broker-b", "queues": 4}));
     done(&["updateOrderConf", "-t", "Ordered", "-m", "delete"]);
-    server.fails(&["topic", "order", "Ordered"], 1, &["no queues of topic `Ordered` are fixed"]);
+    server.fails(&["topic", "order", "Ordered"], 1, &["topic `Ordered` has no pinned queues"]);
     assert!(done(&["topicList", "-n", server.nameserver(), "-c"]).contains("Orders"));
     for body in ["one", "-two"] {
         done(&["sendMessage", "-t", "Orders", "-p", body, "-k", "k1", "-c", "tagA"]);
@@ -55,7 +55,7 @@ fn mqadmins_names_and_options_work() {
     server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "2"]);
     assert!(done(&["consumerProgress"]).contains("billing"));
     assert!(done(&["consumerProgress", "-g", "billing", "-t", "Orders"]).contains("COMMITTED"));
-    assert!(done(&["consumerConnection", "-g", "billing"]).contains("nobody is connected"));
+    assert!(done(&["consumerConnection", "-g", "billing"]).contains("no clients are connected"));
     done(&["consumerStatus", "-g", "billing", "-i", "somebody", "-s"]);
     let sent = done(&["sendMessage", "-t", "Orders", "-p", "three", "-b", "broker-a", "-i", "1"]);
     assert!(sent.starts_with("broker-a/1@"), "{sent}");
@@ -67,7 +67,7 @@ fn mqadmins_names_and_options_work() {
     assert!(done(&["brokerStatus", "-c", "DefaultCluster"]).contains("broker-a"));
     assert!(done(&["statsAll", "-a"]).contains("Orders"));
     assert!(done(&["getBrokerConfig", "-b", address]).contains("brokerName"));
-    assert!(done(&["producerConnection", "-g", "pg", "-t", "Orders"]).contains("nobody is connected"));
+    assert!(done(&["producerConnection", "-g", "pg", "-t", "Orders"]).contains("no clients are connected"));
     done(&["updateSubGroup", "-c", "DefaultCluster", "-g", "copy", "-s", "false", "-r", "3", "-q", "2"]);
     let copy = server.json(&["group", "show", "copy"]);
     assert_eq!(
@@ -95,5 +95,5 @@ fn shells_and_manuals_are_served() {
     assert!(run(&["man"]).says(".TH metaq 1"));
     assert_eq!(run(&["man", "--out", text(&directory.path().join("man1"))]).code, Some(0));
     let page = std::fs::read_to_string(directory.path().join("man1/metaq-dlq-redrive.1")).unwrap();
-    assert!(page.contains("consume its dead letters again"), "{page}");
+    assert!(page.contains("The messages go to the group"), "{page}");
 }

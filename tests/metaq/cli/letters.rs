@@ -13,7 +13,7 @@ fn messages_are_found_shown_and_sent_again() {
     server.until(&["message", "find", "Orders", "-k", "order-1"], |ran| ran.out.contains("a book"));
     let found = server.run(&["message", "find", "Orders", "-k", "order-1"]);
     assert!(
-        found.err.contains(&format!("hint: see all of one with `metaq message show {id} --topic Orders`")),
+        found.err.contains(&format!("hint: see a message's details with `metaq message show {id} --topic Orders`")),
         "{found:?}"
     );
     assert_eq!(server.json(&["message", "find", "Orders", "-k", "order-1", "--from", "1h"])[0]["id"], id);
@@ -26,13 +26,13 @@ fn messages_are_found_shown_and_sent_again() {
     }
     server.fails(&["message", "show", "nonsense"], 2, &["add `--topic TOPIC`"]);
     server.fails(&["message", "show", "nonsense", "--topic", "Orders"], 1, &["message `nonsense` not found"]);
-    server.fails(&["message", "resend", offset_id], 2, &["send it as a new message to topic Orders"]);
+    server.fails(&["message", "resend", offset_id], 2, &["send a copy of the message to topic Orders"]);
     let again = server.json(&["message", "resend", offset_id, "--yes"]);
     assert_ne!(again["id"], id);
     let shown = server.done(&["tail", "Orders", "--format", "{body} {key} {tag}"]);
     assert_eq!(shown, "a book order-1 paid\n".repeat(2));
     let nobody = ["message", "resend", offset_id, "--group", "TOOLS_CONSUMER", "--yes"];
-    server.fails(&nobody, 1, &["nobody of group `TOOLS_CONSUMER` is connected"]);
+    server.fails(&nobody, 1, &["group `TOOLS_CONSUMER` has no connected consumer"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,13 +15,13 @@ use crate::client::support::Server as Scripted;
 fn topics_are_made_shown_changed_and_deleted() {
     let server = Server::start();
     let none = server.run(&["topic", "list"]);
-    assert!(none.out.contains("no topics of applications") && none.err.contains("metaq topic create"), "{none:?}");
+    assert!(none.out.contains("no application topics") && none.err.contains("metaq topic create"), "{none:?}");
     assert_eq!(server.json(&["topic", "list"]), serde_json::json!([]));
     let made = server.run(&["topic", "create", "Orders", "--queues", "2"]);
     assert_eq!(made.code, Some(0), "{made:?}");
     assert!(made.err.contains("hint: send to it with `metaq send Orders"), "{made:?}");
-    server.fails(&["topic", "create", "Orders"], 1, &["is there already", "`metaq topic update Orders`"]);
-    server.fails(&["topic", "create", "Orders", "--broker", "broker-a"], 1, &["is there already"]);
+    server.fails(&["topic", "create", "Orders"], 1, &["already exists", "`metaq topic update Orders`"]);
+    server.fails(&["topic", "create", "Orders", "--broker", "broker-a"], 1, &["already exists"]);
     assert_eq!(
         server.done(&["topic", "list"]),
         "TOPIC   KIND    BROKERS  QUEUES  PERM\nOrders  normal        1       2  rw\n"
@@ -38,10 +38,10 @@ fn topics_are_made_shown_changed_and_deleted() {
     assert!(text.contains("messages  3\n") && text.contains("BROKER    QUEUE  BEGIN  END  MESSAGES  NEWEST"), "{text}");
 
     server.done(&["topic", "update", "Orders", "--perm", "r"]);
-    let allow = "hint: `metaq topic update Orders --perm rw` allows it";
-    server.fails(&["send", "Orders", "x"], 1, &["topic `Orders` may not be written to", allow]);
+    let allow = "hint: `metaq topic update Orders --perm rw` changes the permission";
+    server.fails(&["send", "Orders", "x"], 1, &["topic `Orders` is not writable", allow]);
     server.done(&["topic", "update", "Orders", "--perm", "rw", "--queues", "4"]);
-    server.fails(&["topic", "update", "Orders"], 2, &["nothing is to be changed"]);
+    server.fails(&["topic", "update", "Orders"], 2, &["no change was requested"]);
     server.fails(
         &["topic", "update", "Orders", "--perm", "r", "--broker", "broker-x"],
         1,
@@ -52,12 +52,12 @@ fn topics_are_made_shown_changed_and_deleted() {
     assert_eq!(stats[0]["messages"], 4, "{stats}");
     assert!(server.done(&["topic", "stats"]).starts_with("TOPIC   MESSAGES  IN/S"));
 
-    server.fails(&["topic", "delete", "Orders"], 2, &["nobody is there to be asked", "--dry-run", "--yes"]);
+    server.fails(&["topic", "delete", "Orders"], 2, &["standard input is not a terminal", "--dry-run", "--yes"]);
     let dry = server.run(&["topic", "delete", "Orders", "--dry-run"]);
     assert!(dry.out.contains("Orders  broker-a") && dry.err.contains("with 4 messages"), "{dry:?}");
     server.done(&["topic", "delete", "Orders", "--yes"]);
     server.fails(&["topic", "show", "Orders"], 1, &["topic `Orders` not found"]);
-    server.fails(&["topic", "delete", "TBW102", "--yes"], 1, &["is a topic of RocketMQ itself"]);
+    server.fails(&["topic", "delete", "TBW102", "--yes"], 1, &["is a system topic"]);
     server.fails(&["topic", "create", "no blanks"], 1, &["error: "]);
 }
 
@@ -73,7 +73,7 @@ fn reb_8_queues_in_which_messages_wait_are_read_until_they_are_consumed() {
         let shown = &server.json(&["topic", "show", "Orders"])["brokers"][0];
         (shown["read"].as_i64().unwrap(), shown["write"].as_i64().unwrap())
     };
-    let waits = "4 messages wait for group billing";
+    let waits = "group billing has 4 unconsumed messages";
     server.fails(&["topic", "update", "Orders", "--queues", "2", "--read-queues", "2"], 1, &[waits, "--force"]);
     assert_eq!(queues(), (4, 4));
     let told = server.run(&["topic", "update", "Orders", "--queues", "2"]);
@@ -81,7 +81,7 @@ fn reb_8_queues_in_which_messages_wait_are_read_until_they_are_consumed() {
     assert_eq!(queues(), (4, 2));
     server.done(&["tail", "Orders", "-g", "billing", "--max", "8"]);
     let told = server.run(&["topic", "update", "Orders", "--queues", "2"]);
-    assert!(!told.err.contains("wait"), "{told:?}");
+    assert!(!told.err.contains("unconsumed"), "{told:?}");
     assert_eq!(queues(), (2, 2));
 }
 
@@ -119,7 +119,8 @@ fn groups_are_shown_moved_cloned_and_deleted() {
     assert_eq!(server.json(&["group", "lag", "billing"])[0]["lag"], 1);
     let lag = server.run(&["group", "lag", "billing", "--topic", "Orders"]);
     assert!(
-        lag.out.starts_with("TOPIC   BROKER    QUEUE  END  COMMITTED  LAG") && lag.err.contains("1 message waits"),
+        lag.out.starts_with("TOPIC   BROKER    QUEUE  END  COMMITTED  LAG")
+            && lag.err.contains("total lag: 1 message,"),
         "{lag:?}"
     );
     let list = server.json(&["group", "list"]);
@@ -127,7 +128,7 @@ fn groups_are_shown_moved_cloned_and_deleted() {
     assert_eq!((&billing["lag"], &billing["members"], &billing["topics"][0]), (&1.into(), &0.into(), &"Orders".into()));
     assert!(server.done(&["group", "list"]).contains("billing"));
     assert_eq!(server.json(&["group", "show", "billing"])["retriesMax"], 16);
-    assert!(server.done(&["group", "show", "billing"]).contains("nobody is connected"));
+    assert!(server.done(&["group", "show", "billing"]).contains("no clients are connected"));
     server.fails(&["group", "show", "biling"], 1, &["group `biling` not found", "did you mean `billing`?"]);
 
     let dry = server.json(&["group", "reset", "billing", "Orders", "--to", "begin", "--dry-run"]);
@@ -142,7 +143,7 @@ fn groups_are_shown_moved_cloned_and_deleted() {
     server.fails(
         &["group", "reset", "billing", "Orders", "--to", "begin"],
         2,
-        &["have group billing consume 1 message of"],
+        &["make group billing replay 1 message of"],
     );
     server.done(&["group", "clone", "billing", "copy", "--yes"]);
     let found = server.json(&["offset", "search", "Orders", "--time", "1h"]);
@@ -153,7 +154,7 @@ fn groups_are_shown_moved_cloned_and_deleted() {
     assert!(shown["retriesMax"].is_null() && shown["topics"] == serde_json::json!(["Orders"]), "offsets only: {shown}");
     server.done(&["group", "delete", "billing", "--yes"]);
     server.fails(&["group", "lag", "billing"], 1, &["group `billing` not found"]);
-    server.fails(&["group", "delete", "TOOLS_CONSUMER", "--yes"], 1, &["is a group of RocketMQ itself"]);
+    server.fails(&["group", "delete", "TOOLS_CONSUMER", "--yes"], 1, &["is a system group"]);
 }
 
 /// Two members that subscribe to different topics both missed messages, and nothing said so.
@@ -172,7 +173,7 @@ async fn sub_1_members_that_subscribe_to_different_things_are_shown() {
     assert_eq!(server.json(&["group", "show", "billing"])["differing"], serde_json::json!([]));
     let _second = join(&clients[1], "Bills").await;
     let shown = server.run(&["group", "show", "billing"]);
-    assert!(shown.err.contains("members of a group have to subscribe to the same"), "{shown:?}");
+    assert!(shown.err.contains("members of this group have inconsistent subscriptions"), "{shown:?}");
     for (client, topic) in clients.iter().zip(["Orders *", "Bills *"]) {
         let row = |line: &str| line.contains(client.id()) && line.contains(topic);
         assert!(shown.out.lines().any(row), "{shown:?}");
@@ -183,23 +184,23 @@ async fn sub_1_members_that_subscribe_to_different_things_are_shown() {
 fn groups_are_made_and_changed() {
     let server = Server::start();
     let made = server.run(&["group", "create", "billing", "--retries", "3", "--broadcast", "false"]);
-    assert!(made.code == Some(0) && made.err.contains("made group billing"), "{made:?}");
-    server.fails(&["group", "create", "billing"], 1, &["is there already", "group update billing"]);
+    assert!(made.code == Some(0) && made.err.contains("created group billing"), "{made:?}");
+    server.fails(&["group", "create", "billing"], 1, &["already exists", "group update billing"]);
     let settings = || {
         let shown = server.json(&["group", "show", "billing"]);
         ["retriesMax", "broadcastEnabled", "consumeEnabled", "readSlowlyFrom"].map(|name| shown[name].to_string())
     };
     assert_eq!(settings(), ["3", "false", "true", "1"]);
     let changed = server.run(&["group", "update", "billing", "--consume", "false", "--read-slowly-from", "2"]);
-    assert!(changed.err.contains("changed group billing on 1 broker"), "{changed:?}");
+    assert!(changed.err.contains("updated group billing on 1 broker"), "{changed:?}");
     assert_eq!(settings(), ["3", "false", "false", "2"], "what is not named stays");
     server.done(&["group", "update", "billing", "--consume", "true", "--broker", "broker-a"]);
     server.done(&["group", "create", "billing", "--replace", "--broker", "broker-a"]);
     assert_eq!(settings(), ["16", "true", "true", "1"]);
-    server.fails(&["group", "update", "billing"], 2, &["nothing is to be changed", "--retries N"]);
+    server.fails(&["group", "update", "billing"], 2, &["no change was requested", "--retries N"]);
     server.fails(&["group", "update", "biling", "--retries", "1"], 1, &["did you mean `billing`?"]);
     server.fails(&["group", "update", "billing", "--retries", "1", "--broker", "broker-b"], 1, &["is not registered"]);
-    server.fails(&["group", "create", "TOOLS_CONSUMER"], 1, &["is a group of RocketMQ itself"]);
+    server.fails(&["group", "create", "TOOLS_CONSUMER"], 1, &["is a system group"]);
 
     let shown = server.json(&["cluster", "config", "broker-a", "--key", "BROKERNAME"]);
     assert_eq!((&shown[0]["key"], &shown[0]["value"]), (&"brokerName".into(), &"broker-a".into()));
@@ -251,7 +252,7 @@ fn a_group_is_watched_until_it_has_caught_up() {
     server.done(&["send", "Orders", "a", "b", "c"]);
     server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "1"]);
     let watch = |more: &[&'static str]| [&["group", "lag", "billing", "--watch", "--exit-when-done"], more].concat();
-    let waits = ["2 messages still wait for group billing", "hint: `metaq group show billing`"];
+    let waits = ["group billing still has a lag of 2 messages", "hint: `metaq group show billing`"];
     server.fails(&watch(&["--timeout", "0"]), 3, &waits);
     server.done(&["tail", "Orders", "-g", "billing"]);
     assert_eq!(server.done(&watch(&["--format", "{lag} {doneInMs}"])), "0 \n");

@@ -101,7 +101,7 @@ fn up_goes_on_with_the_master_that_was_promoted() {
     let (_server, nameserver, slave) = start();
     assert!(slave.starts_with("99"), "the first master is the slave now: {slave}");
     assert_eq!(run(&["send", "Orders", "a", "-n", &nameserver]).code, Some(0));
-    assert!(run(&["store", "parked", text(directory.path())]).says("nothing is parked"));
+    assert!(run(&["store", "parked", text(directory.path())]).says("no quarantined messages"));
 }
 
 /// `up --slaves` is ready once its slaves are in sync, and `cluster list` says so.
@@ -120,7 +120,7 @@ fn up_starts_slaves_and_tells_how_they_are() {
     }
     let refused = run(&["broker", "promote", "broker-a", "-n", &nameserver, "--yes"]);
     assert_eq!(refused.code, Some(1), "{refused:?}");
-    assert!(refused.says("the master of broker-a answers at"), "{refused:?}");
+    assert!(refused.says("the master of broker-a is still responding at"), "{refused:?}");
     assert!(Path::new(directory.path()).join("slave-2/commitlog").exists());
     server.signal(libc::SIGTERM);
     assert_eq!(server.ended().code, Some(0));
@@ -170,7 +170,7 @@ async fn a_promotion_looks_again_when_another_slave_turns_out_to_have_more() {
     let (one, other) = (slave(&[100], 120).await, slave(&[90, 120], 120).await);
     let promoted = promote(&[&one, &other], &[]).await;
     assert_eq!(promoted.code, Some(0), "{promoted:?}");
-    assert!(promoted.says("slave 1 was not promoted, and slave 2 has more of the log now"), "{promoted:?}");
+    assert!(promoted.says("slave 1 was not promoted, and slave 2 now has a newer log"), "{promoted:?}");
     assert!(promoted.says("slave 2 at ") && promoted.says("its log ended at 120"), "{promoted:?}");
 
     let (one, other) = (slave(&[100], 120).await, slave(&[90, 120], 120).await);

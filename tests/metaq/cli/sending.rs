@@ -25,7 +25,10 @@ fn what_is_sent_is_shown() {
     assert_eq!((&one["body"], &one["key"], &one["tag"]), (&"a book".into(), &"order-1".into(), &"paid".into()));
     assert_eq!((&one["id"], &one["properties"]["region"]), (&sent["id"], &"eu".into()));
     let none = server.run(&["tail", "Orders", "--tag", "lost"]);
-    assert!(none.out.is_empty() && none.err.contains("none of the 3 messages there has such a tag"), "{none:?}");
+    assert!(
+        none.out.is_empty() && none.err.contains("none of the 3 messages in this range matches the tag"),
+        "{none:?}"
+    );
     let formatted = server.done(&["tail", "Orders", "--from", "begin", "--format", r"{tag}\t{key}\t{body}"]);
     assert_eq!(formatted, "paid\torder-1\ta book\n\t\ta pen\n\t\ttwo pens\n");
     let places = ["tail", "Orders", "--from", "1h", "--max", "2", "--format", "{body}"];
@@ -58,11 +61,14 @@ fn messages_are_chosen_by_their_properties() {
     lines.sort();
     assert_eq!(lines, ["costs 12", "costs 5.5"]);
     let none = server.run(&["tail", "Orders", "--sql", "price > 50"]);
-    assert!(none.out.is_empty() && none.err.contains("none of the 3 messages there fits the expression"), "{none:?}");
+    assert!(
+        none.out.is_empty() && none.err.contains("none of the 3 messages in this range matches the expression"),
+        "{none:?}"
+    );
     server.fails(
         &["tail", "Orders", "--sql", "price > 'x'"],
         2,
-        &["character 9: strings", "price > 'x'\n", "        ^"],
+        &["character 9: only numbers", "price > 'x'\n", "        ^"],
     );
 
     let without = Server::start();
@@ -79,7 +85,7 @@ fn a_message_without_traces_says_so() {
     let server = Server::with(&["--set", "traceTopicEnable=true"]);
     let sent = server.json(&["send", "Orders", "a", "-k", "order-1"]);
     let id = sent["id"].as_str().unwrap();
-    server.fails(&["message", "trace", id], 1, &["no client noted anything", "when told to"]);
+    server.fails(&["message", "trace", id], 1, &["no trace found", "need tracing enabled"]);
     server.fails(
         &["message", "trace", id, "--trace-topic", "Other"],
         1,
@@ -163,7 +169,7 @@ fn a_message_that_waits_is_taken_back() {
     let waits = server.json(&["send", "Later", "--delay", "36h", "tomorrow"]);
     let taken = server.json(&["message", "recall", waits["recallHandle"].as_str().unwrap()]);
     assert_eq!(taken["id"], waits["id"]);
-    server.fails(&["message", "recall", waits["id"].as_str().unwrap()], 2, &["is no recall handle", "--json"]);
+    server.fails(&["message", "recall", waits["id"].as_str().unwrap()], 2, &["is not a recall handle", "--json"]);
 }
 
 fn follow(server: &Server, args: &[&str]) -> Process {
@@ -215,14 +221,14 @@ fn mistakes_are_told_with_what_to_do() {
     server.fails(
         &["send", "Orders", "x", "--delay", "soon"],
         2,
-        &["`soon` is no time to wait", "hint: it is like `10s`"],
+        &["`soon` is not a valid delay", "hint: write a duration such as `10s`"],
     );
     server.fails(&["send", "Orders", "x", "--ordered"], 2, &["hint: add `--key KEY`"]);
-    server.fails(&["send", "Orders", "x", "-p", "novalue"], 2, &["`--property novalue` is no NAME=VALUE"]);
+    server.fails(&["send", "Orders", "x", "-p", "novalue"], 2, &["`--property novalue` is not NAME=VALUE"]);
     server.fails(&["send", "Orders", "-f", "/nowhere/x"], 1, &["/nowhere/x cannot be read"]);
-    server.fails(&["tail", "Orders", "--format", "{bdy}"], 2, &["`{bdy}` stands for nothing here", "{body}"]);
+    server.fails(&["tail", "Orders", "--format", "{bdy}"], 2, &["`{bdy}` is not a known field", "{body}"]);
     server.fails(&["tail", "Orders", "--queue", "17"], 1, &["has no queue `17`", "metaq topic show Orders"]);
-    server.fails(&["tail", "Orders", "--from", "soon"], 2, &["is no time"]);
+    server.fails(&["tail", "Orders", "--from", "soon"], 2, &["is not a time"]);
     server.fails(&["tail", "Orders", "-g", "cg", "--from", "3"], 2, &["metaq group reset cg Orders"]);
     let elsewhere = ["tail", "Orders", "-n", "127.0.0.1:1"];
     server.fails(&elsewhere, 3, &["no NameServer responded", "hint: is a NameServer running there? `metaq up`"]);

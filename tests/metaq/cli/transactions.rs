@@ -23,7 +23,7 @@ async fn transactions_are_listed_shown_and_decided() {
     assert!(ids.iter().zip(&listed).all(|(id, row)| row.0 == id && row.1 == "open"), "{listed:?}");
     assert_eq!(server.json(&["txn", "list", "-g", "other"]), serde_json::json!([]));
     assert_eq!(server.json(&["txn", "show", &ids[1]])["body"], "b");
-    server.fails(&["txn", "commit", &ids[0]], 2, &["this would commit it"]);
+    server.fails(&["txn", "commit", &ids[0]], 2, &["this would commit the transaction"]);
     server.done(&["txn", "commit", &ids[0], "--yes"]);
     server.done(&["txn", "rollback", &ids[1], "--yes"]);
     server.fails(&["txn", "rollback", &ids[0], "--yes"], 1, &["is open or given up", "metaq txn list"]);

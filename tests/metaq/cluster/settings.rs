@@ -27,7 +27,7 @@ async fn a_setting_for_the_next_start_is_kept_and_does_not_count_yet() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let answer = update(&client, "brokerName=other\nmaxMessageSize=100\nnoSuchKey=1\nlistenProt=3\n").await;
-    let remark = "from the next start on: brokerName; ignored: unknown setting `noSuchKey`; ignored: unknown setting \
+    let remark = "restart required for: brokerName; ignored: unknown setting `noSuchKey`; ignored: unknown setting \
                   `listenProt`, did you mean `listenPort`?";
     assert_eq!((answer.code, answer.remark.as_deref()), (0, Some(remark)));
     let shown = shown(&client).await;

@@ -51,7 +51,7 @@ pub struct Message<'a> {
 impl Log {
     /// Makes the file and all its pages.
     pub fn create(disk: &dyn Disk, path: &Path, bytes: u64) -> Result<Log> {
-        let file = disk.open(path, OpenMode::Truncate).with_context(|| format!("cannot make {}", path.display()))?;
+        let file = disk.open(path, OpenMode::Truncate).with_context(|| format!("cannot create {}", path.display()))?;
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         let mapping = runtime.block_on(async {
             file.allocate(bytes).await?;

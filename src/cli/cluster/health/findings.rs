@@ -34,7 +34,7 @@ pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
     let mut findings: Vec<Finding> =
         reported(ERROR_PREFIX, State::Failed).chain(reported(WARNING_PREFIX, State::Warning)).collect();
     if broker.text("brokerActive") == Some("false") {
-        findings.push((State::Failed, "takes no messages".to_owned()));
+        findings.push((State::Failed, "does not accept messages".to_owned()));
     }
     let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
     let percent = format!("disk {:.0}% full", disk * 100.0);
@@ -65,7 +65,7 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
     Some(match (&broker.state, holder) {
         (Err(_), None) if lost => {
             let forget = words!("`metaq cluster forget {}`", broker.address);
-            (if_missing, format!("{role} is gone and did not unregister: start it, or retire it with {forget}"))
+            (if_missing, format!("{role} is down and did not unregister: start it, or retire it with {forget}"))
         }
         (Err(_), _) => return None,
         (Ok(_), Some(holder)) if is_fenced => {
@@ -78,7 +78,7 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
             let what = format!("second {role} of this name: {} has the same brokerName and brokerId", holder.address);
             (State::Failed, what)
         }
-        (Ok(_), None) => (if_missing, format!("{role} runs but is not registered: clients do not find it")),
+        (Ok(_), None) => (if_missing, format!("{role} runs but is not registered: clients cannot find it")),
     })
 }
 
@@ -86,7 +86,7 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
 fn replication(broker: &Broker, all: &[Broker]) -> Option<Finding> {
     if broker.id == 0 {
         let (needed, in_sync) = (broker.number("haNodesNeeded")?, broker.number("haNodesInSync")?);
-        let what = format!("sends wait for {needed:.0} nodes, and {in_sync:.0} are in sync");
+        let what = format!("sends need {needed:.0} replicas, but only {in_sync:.0} in sync");
         return (needed > in_sync).then_some((State::Failed, what));
     }
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
@@ -94,12 +94,12 @@ fn replication(broker: &Broker, all: &[Broker]) -> Option<Finding> {
     }
     let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
         let promote = words!("`metaq broker promote {}`", broker.name);
-        return Some((State::Failed, format!("has no master: start it, or {promote}")));
+        return Some((State::Failed, format!("has no master: start it, or run {promote}")));
     };
     // What an Apache master tells of its slaves names none.
     master.number("haNodesInSync")?;
     match broker.at_master(all) {
-        None => Some((State::Failed, "does not copy its master's log".to_owned())),
+        None => Some((State::Failed, "is not replicating from its master".to_owned())),
         Some(slave) if !slave.in_sync => Some((State::Warning, format!("{} bytes behind its master", slave.diff))),
         Some(_) => None,
     }
@@ -114,5 +114,5 @@ fn missing_slaves(master: &Broker, all: &[Broker]) -> Vec<Finding> {
 
 fn parked(broker: &Broker) -> Option<Finding> {
     broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
-    Some((State::Warning, "has cut messages off its log: see `metaq store parked`".to_owned()))
+    Some((State::Warning, "has quarantined messages truncated from its log: see `metaq store parked`".to_owned()))
 }

@@ -24,7 +24,7 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
         Ok(seconds) if seconds >= 0.0 => Some(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX)),
         _ => duration_of(text).map(|millis| Duration::from_millis(millis.unsigned_abs())),
     };
-    let wrong = || format!("`{text}` is no duration; write seconds, or `500ms`, `30s`, `5m`, `1h30m`, `7d`");
+    let wrong = || format!("`{text}` is not a duration; write seconds, or `500ms`, `30s`, `5m`, `1h30m`, `7d`");
     duration.map(|duration| duration.min(TIMEOUT_MAX)).ok_or_else(wrong)
 }
 

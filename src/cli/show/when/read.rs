@@ -22,7 +22,7 @@ impl FromStr for When {
         let when = relative(text).or_else(|| since_1970(text)).or_else(|| calendar(text));
         when.ok_or_else(|| {
             format!(
-                "`{text}` is no time; write `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30` (the year first), \
+                "`{text}` is not a time; write `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30` (the year first), \
                  `2026-11-30T12:30+08:00` or milliseconds"
             )
         })
@@ -52,7 +52,7 @@ fn of_number(text: &str, number: i64) -> Result<When, String> {
         (TIME_DIGITS_MIN.., _) => Ok(When::At(Millis(number))),
         _ => {
             let hint = time_meant_by(number).unwrap_or_else(|| format!("add a unit, as in `{text}m` (ago)"));
-            Err(format!("`{text}` is no time; {hint}"))
+            Err(format!("`{text}` is not a time; {hint}"))
         }
     }
 }

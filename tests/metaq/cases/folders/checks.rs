@@ -30,7 +30,7 @@ async fn mm_10_index_entries_of_tags_are_no_damage() {
         log[at] = b'X';
         fs::write(path, log).unwrap();
         let check = run(&["store", "check", text(root.path())]);
-        assert!(check.says(if is_sound { "no damage" } else { "has no key of that hash" }), "{check:?}");
+        assert!(check.says(if is_sound { "no corruption" } else { "has no key of that hash" }), "{check:?}");
         assert_eq!(check.code == Some(0), is_sound);
     }
 }
@@ -58,7 +58,7 @@ async fn op_10_store_check_asks_for_the_delay_levels_and_reads_broker_conf() {
     let args = ["store", "check", text(root), "--commit-log", text(log)];
     let unsure = run(&args);
     assert_eq!(unsure.code, Some(1));
-    assert!(unsure.says("--delay-levels") && !unsure.says("DAMAGED") && !unsure.says("move"));
+    assert!(unsure.says("--delay-levels") && !unsure.says("CORRUPT") && !unsure.says("move"));
     assert_eq!(run(&[&args[..], &["--delay-levels", "1h 2h"]].concat()).code, Some(0));
 
     put(root, "broker.conf", format!("{settings}storePathRootDir={}\n", root.display()).as_bytes());

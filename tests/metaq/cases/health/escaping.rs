@@ -25,7 +25,7 @@ async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
     let found = until(&client.env, async || Some(cluster.run(&find).await).filter(|ran| ran.code == Some(0))).await;
     assert_harmless(&format!("{}{}", found.out, found.err));
 
-    let hint = found.err.lines().find_map(|line| line.strip_prefix("hint: see all of one with `")).unwrap();
+    let hint = found.err.lines().find_map(|line| line.strip_prefix("hint: see a message's details with `")).unwrap();
     let script = format!("metaq() {{ printf '%s\\0' \"$@\"; }}; {}", hint.strip_suffix('`').unwrap());
     let words = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
     assert_eq!(String::from_utf8(words).unwrap(), format!("message\0show\0{HOSTILE}\0--topic\0a|b\0"));

@@ -105,7 +105,7 @@ async fn op_8_a_killed_master_is_missed_until_it_is_back_or_forgotten() {
         let (process, address) = cluster.process("b", &["brokerName=broker-b"]);
         cluster.health_says(&address, "disk").await;
         drop(process);
-        assert_eq!(cluster.health_says(&address, "master is gone and did not unregister").await, failed());
+        assert_eq!(cluster.health_says(&address, "master is down and did not unregister").await, failed());
         address
     };
     kill().await;

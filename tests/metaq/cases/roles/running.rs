@@ -50,7 +50,7 @@ async fn opn_13_a_master_changes_how_many_nodes_it_waits_for() {
         assert!(remark.contains(reason), "{remark}");
     }
     let demoted = update(&client, "brokerRole=SLAVE\nbrokerId=1").await;
-    assert_eq!(demoted.as_deref(), Some("from the next start on: brokerRole, brokerId"));
+    assert_eq!(demoted.as_deref(), Some("restart required for: brokerRole, brokerId"));
 }
 
 /// At 1,000 bytes a second the slave needs a quarter of an hour for the message, and the first time-out is an hour.

@@ -126,7 +126,11 @@ fn opn_7_an_address_that_can_never_work_is_refused() {
         "bindAddress=not an address",
     ] {
         let (key, value) = line.split_once('=').unwrap();
-        assert_refused(&printed("broker", line, &[]), 1, &[&format!("`{value}` is no value for `{key}`"), "(line 1)"]);
+        assert_refused(
+            &printed("broker", line, &[]),
+            1,
+            &[&format!("`{value}` is not a valid value for `{key}`"), "(line 1)"],
+        );
     }
     assert_refused(&printed("nameserver", "bindAddress=not an address", &[]), 1, &["`bindAddress`"]);
     assert_refused(&printed("broker", "", &["-n", "localhost"]), 2, &["-n: `localhost`", "HOST:PORT"]);

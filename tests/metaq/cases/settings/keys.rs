@@ -45,7 +45,7 @@ fn opn_3_a_broker_that_is_asked_for_access_control_does_not_start() {
     let file = file(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
     let refused = ran(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]));
     let first =
-        "`aclEnable=true` cannot be served: metaq has no access control; remove the key to run without it (line 2)";
+        "`aclEnable=true` is not supported: metaq has no access control; remove the key to run without it (line 2)";
     assert_refused(&refused, 1, &[first, "`authenticationEnabled=TRUE`"]);
     let up = run(&["up", "--data", text(&data), "--nameserver", ANY, "--broker", ANY, "--set", "aclEnable=true"]);
     assert!(up.code == Some(2) && up.says("no access control"), "{up:?}");
@@ -81,7 +81,7 @@ fn op_1_files_flags_and_the_library_give_the_same_verdict() {
     let sets: Vec<&str> = UNSERVED.iter().flat_map(|pair| ["--set", pair]).collect();
     let by_flag = printed("broker", "", &sets);
     for pair in UNSERVED {
-        let refusal = format!("`{pair}` cannot be served");
+        let refusal = format!("`{pair}` is not supported");
         assert_refused(&in_file, 1, &[&refusal]);
         assert_refused(&by_flag, 2, &[&refusal]);
         assert!(BrokerSettings::default().apply(pair).unwrap_err().to_string().starts_with(&refusal));

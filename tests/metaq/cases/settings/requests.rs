@@ -24,12 +24,12 @@ async fn op_1_a_request_for_a_missing_feature_is_refused() {
     let broker = Broker::start("").await;
     let (client, update) = (broker.client().await, request::UPDATE_BROKER_CONFIG);
     for pair in UNSERVED {
-        assert_answer(&client, update, &format!("traceOn=false\n{pair}"), 1, "cannot be served").await;
+        assert_answer(&client, update, &format!("traceOn=false\n{pair}"), 1, "is not supported").await;
     }
     assert_answer(&client, update, "aclEnable=false\nsendMessageThreadPoolNums=4", 0, "has no effect").await;
     assert!(!broker.directory().join("config/broker.properties").exists(), "nothing was saved");
 
-    assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "from the next start on: bindAddress").await;
+    assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "restart required for: bindAddress").await;
     let shown = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
     assert!(String::from_utf8(shown.body).unwrap().contains("bindAddress=127.0.0.2\n"));
     assert_eq!(broker.handle().shared().extra().bind_address, "127.0.0.1");
@@ -102,6 +102,6 @@ fn op_5_a_store_with_saved_values_that_are_refused_now_still_opens() {
     let values =
         ["sessionsMax", "namesrvAddr", "mappedFileSizeCommitLog", "storePathRootDir"].map(|key| value(&shown, key));
     assert_eq!(values, ["50000", "", "4194304", text(directory.path())]);
-    assert!(shown.err.contains("ignored: `0` is no value for `sessionsMax`"), "{shown:?}");
+    assert!(shown.err.contains("ignored: `0` is not a valid value for `sessionsMax`"), "{shown:?}");
     Process::start(&args).line("ready");
 }

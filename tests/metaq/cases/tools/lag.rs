@@ -24,7 +24,7 @@ fn opn_14_op_10_expired_messages_do_not_wait() {
     site.until("offset search T --time 1h --format {begin}", |ran| ran.out == "15\n");
 
     let lag = site.done("group lag g");
-    assert!(lag.err.contains("0 messages wait") && lag.err.contains("13 messages expired unread"), "{lag:?}");
+    assert!(lag.err.contains("total lag: 0 messages") && lag.err.contains("13 messages expired unread"), "{lag:?}");
     site.done("group lag g --watch --exit-when-done --timeout 0");
     site.done("send T 15 16");
     assert_eq!(site.rows("group lag g", "{committed}:{lag}:{expired}"), "2:2:13");
@@ -68,7 +68,7 @@ fn op_9_a_broker_that_was_not_heard_is_not_done() {
     let watch = "group lag g --watch --exit-when-done";
     site.fails(&format!("{watch} --timeout 0"), 3, "has consumed nothing yet");
     site.done("group reset g T --to begin -b a --yes");
-    site.fails(&format!("{watch} --timeout 0"), 3, "1 message still waits");
+    site.fails(&format!("{watch} --timeout 0"), 3, "still has a lag of 1 message");
 
     site.done("group reset g T --to begin --yes");
     let mut watching = Process::start(&words(&format!("{watch} --timeout 2 --format lag={{lag}} -n {}", site.address)));

@@ -59,7 +59,7 @@ fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
         1,
         "not registered in cluster `Test`",
     );
-    site.fails("tail T -g g --cluster Test", 2, "`--group` cannot be narrowed");
+    site.fails("tail T -g g --cluster Test", 2, "`--group` cannot be limited to some brokers");
     assert_eq!(site.rows("topic list", "{topic}:{brokers}:{perm}"), "T:2:rw");
     assert_eq!(site.rows("group list", "{group}"), "g");
     assert_eq!(site.rows("cluster list --cluster Live", "{broker}"), "live");

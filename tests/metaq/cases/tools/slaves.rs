@@ -25,7 +25,7 @@ fn opn_15_commands_that_only_read_ask_the_slave() {
     master.kill(&site);
 
     assert_eq!(site.rows("group lag g", "{broker}:{lag}"), "a:3");
-    assert!(site.done("group lag g").err.contains("the master of a is gone; a slave answered"));
+    assert!(site.done("group lag g").err.contains("the master of a is down; this data comes from a slave"));
     assert_eq!(site.rows("group list", "{group}:{lag}"), "g:3");
     assert_eq!(site.json("group show g")["lag"], 3);
     assert_eq!(site.rows("topic list", "{topic}:{brokers}"), "T:2");

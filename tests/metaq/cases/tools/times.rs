@@ -20,7 +20,7 @@ fn op_7_a_time_in_the_past_never_skips_messages() {
         ("20200101", "write `2020-01-01`"),
         ("1577836800", "write `@1577836800`"),
         ("9", "no queue goes beyond offset 8"),
-        ("-1", "not negative"),
+        ("-1", "cannot be negative"),
         ("202001010000", "ambiguous"),
         ("1577836800000000", "far in the future"),
     ] {
@@ -29,7 +29,7 @@ fn op_7_a_time_in_the_past_never_skips_messages() {
     }
     site.fails("mqadmin resetOffsetByTime -g g -t R -s 20200101000000", 2, "2610-");
     assert_eq!(site.rows("group lag g", "{lag}"), "6");
-    let asked = "consume 2 messages of topic R again, from the time 2020-01-01 00:00:00.000 +00:00";
+    let asked = "replay 2 messages of topic R, from the time 2020-01-01 00:00:00.000 +00:00";
     for to in ["20200101000000", "@1577836800", "1577836800000", "2020/1/1", "2020-01-01T08:00:00+08:00"] {
         site.fails(&format!("group reset g R --to {to}"), 2, asked);
     }
@@ -46,10 +46,10 @@ fn op_7_every_command_reads_the_same_durations() {
     for time in ["1h30m", "1.5h", "1w", "-5m"] {
         assert_eq!(site.rows(&format!("offset search R --time {time}"), "{since}"), "8", "{time}");
     }
-    site.fails("group lag g --watch --exit-when-done --timeout 1ms", 3, "6 messages still wait");
+    site.fails("group lag g --watch --exit-when-done --timeout 1ms", 3, "group g still has a lag of 6 messages");
     site.done("send R x --timeout 1m");
     site.done("bench transactions --seconds 100ms --in-flight 1");
-    site.fails("send R x --timeout 5x", 2, "`5x` is no duration");
+    site.fails("send R x --timeout 5x", 2, "`5x` is not a duration");
     site.fails("send R x --at 5m", 2, "write `--delay 5m`");
     assert!(site.done("send R x --delay 10").err.contains("10 is a delay level, by default 6m 0s"));
 }
