@@ -67,6 +67,18 @@ async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {
     assert_eq!(bodies(&client_of(&mut server).await.wait_messages("cg", "Orders", 0).await), ["0", "1"]);
 }
 
+#[test]
+fn op_16_log_lines_name_no_actor_ids() {
+    let directory = TempDir::new().unwrap();
+    let mut server = up(directory.path(), &[]);
+    server.line("ready");
+    server.signal(libc::SIGTERM);
+    let ended = server.ended();
+    // The NameServer logs the broker's registration from inside its actor.
+    assert!(ended.says(" INFO metaq::nameserver::"), "{ended:?}");
+    assert!(!ended.says("Actor{"), "{ended:?}");
+}
+
 #[tokio::test]
 async fn a_killed_broker_has_everything_when_it_starts_again() {
     let directory = TempDir::new().unwrap();

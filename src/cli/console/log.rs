@@ -3,9 +3,13 @@
 use std::fmt;
 use std::io::{self, IsTerminal};
 
+use tracing::Metadata;
 use tracing_subscriber::field::RecordFields;
+use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::fmt::FormatFields;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::EnvFilter;
 
 use super::bounded_line;
@@ -20,7 +24,14 @@ pub fn start_logging(level: &str) {
         .with_writer(io::stderr)
         // The report of a closed standard error would go there, and panic.
         .log_internal_errors(false)
+        .finish()
+        .with(filter_fn(|metadata| !is_actor_span(metadata)))
         .try_init();
+}
+
+/// ractor runs each actor in a span that would prefix its lines with `Actor{id="0.12"}`, which tells a reader nothing.
+fn is_actor_span(metadata: &Metadata<'_>) -> bool {
+    metadata.is_span() && metadata.target().starts_with("ractor")
 }
 
 /// Formats the message and fields of events and spans, which are the only parts of a line that can hold clients' text.
