@@ -1,5 +1,6 @@
 //! The commands of the one binary.
 
+mod arguments;
 mod audit;
 mod bench;
 mod cluster;
@@ -184,7 +185,8 @@ pub struct BrokerArgs {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    let outcome = run(Cli::parse()).and_then(|code| console::all_written().map(|()| code));
+    let cli = arguments::parse(std::env::args_os()).unwrap_or_else(|error| error.exit());
+    let outcome = run(cli).and_then(|code| console::all_written().map(|()| code));
     match outcome {
         Ok(code) => code,
         Err(error) => {
