@@ -232,6 +232,9 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
 pub struct UsageError(pub String);
 
 #[cfg(test)]
+mod reference;
+
+#[cfg(test)]
 mod tests {
     use super::*;
 

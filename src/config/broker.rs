@@ -1,23 +1,5 @@
 //! Settings of a broker: the keys of RocketMQ's `broker.conf` that mean something here.
 
-/// A settings struct and its defaults from one table.
-macro_rules! settings {
-    ($(#[$outer:meta])* $table:ident; $($(#[$attribute:meta])* $name:ident: $type:ty = $default:expr;)+) => {
-        $(#[$outer])*
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[serde(rename_all = "camelCase", default)]
-        pub struct $table {
-            $($(#[$attribute])* pub $name: $type,)+
-        }
-
-        impl Default for $table {
-            fn default() -> $table {
-                $table { $($name: $default,)+ }
-            }
-        }
-    };
-}
-
 mod changes;
 mod extra;
 
@@ -429,6 +411,9 @@ impl BrokerConfig {
         )
     }
 }
+
+#[cfg(test)]
+pub(super) use changes::{RUNTIME_KEYS, STORE_KEYS};
 
 #[cfg(test)]
 mod tests {

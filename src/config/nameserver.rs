@@ -8,74 +8,49 @@ use super::apache::Server;
 use super::keys::{self, SetError};
 use super::values;
 
-/// Settings of a NameServer, with RocketMQ's keys where it has them. Relative paths count from the data directory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct NameServerSettings {
+settings! {
+    /// Settings of a NameServer, with RocketMQ's keys where it has them.
+    NameServerSettings;
+
     /// Port to listen on.
-    pub listen_port: u16,
+    listen_port: u16 = 9876;
     /// Address to listen on.
-    pub bind_address: String,
+    bind_address: String = "0.0.0.0".into();
     /// File that stores the KV config, including the queue lists of ordered topics. A relative path starts at the data
     /// directory.
-    pub kv_config_path: PathBuf,
+    kv_config_path: PathBuf = "namesrv/kvConfig.json".into();
     /// File that run-time changes are saved to; the `-c` file if there is one. A relative path starts at the data
     /// directory.
-    pub config_store_path: PathBuf,
+    config_store_path: PathBuf = "namesrv/namesrv.properties".into();
     /// Interval between scans for brokers whose heartbeat has expired, in ms.
-    pub scan_not_active_broker_interval: u64,
+    scan_not_active_broker_interval: u64 = 5_000;
     /// Include the pinned queue list of an ordered topic in its route.
-    pub order_message_enable: bool,
+    order_message_enable: bool = false;
     /// Return the configuration of ordered topics to brokers when they register.
-    pub return_order_topic_config_to_broker: bool,
+    return_order_topic_config_to_broker: bool = true;
     /// If a broker name has no master and its brokers ask for it, list the slave with the lowest id as the master.
-    pub support_acting_master: bool,
+    support_acting_master: bool = false;
     /// Serve the list of all topics (`GET_ALL_TOPIC_LIST_FROM_NAMESERVER`).
-    pub enable_all_topic_list: bool,
+    enable_all_topic_list: bool = true;
     /// Serve the other topic lists, such as the topics of one cluster.
-    pub enable_topic_list: bool,
+    enable_topic_list: bool = true;
     /// Notify the brokers of a broker name when its lowest registered id changes.
-    pub notify_min_broker_id_changed: bool,
+    notify_min_broker_id_changed: bool = false;
     /// Refuse route queries for `waitSecondsForService` after the start.
-    pub need_wait_for_service: bool,
+    need_wait_for_service: bool = false;
     /// How long `needWaitForService` refuses route queries, in seconds.
-    pub wait_seconds_for_service: u64,
+    wait_seconds_for_service: u64 = 45;
     /// Delete the routes of topics that are missing from any master's registration. If off, this applies only to
     /// brokers that mark their topic table as complete, as metaq's do.
-    pub delete_topic_with_broker_registration: bool,
+    delete_topic_with_broker_registration: bool = false;
     /// Keys that cannot be changed at run time, separated by `;`.
-    pub config_black_list: String,
+    config_black_list: String = "configBlackList;configStorePath;kvConfigPath".into();
     /// Maximum number of registered broker processes. metaq only.
-    pub max_brokers: usize,
+    max_brokers: usize = 10_000;
     /// Maximum number of route entries, one per topic and broker name. metaq only.
-    pub max_route_entries: usize,
+    max_route_entries: usize = 2_000_000;
     /// Maximum number of namespaces and keys in the KV config together. metaq only.
-    pub max_kv_config_entries: usize,
-}
-
-impl Default for NameServerSettings {
-    fn default() -> Self {
-        NameServerSettings {
-            listen_port: 9876,
-            bind_address: "0.0.0.0".into(),
-            kv_config_path: "namesrv/kvConfig.json".into(),
-            config_store_path: "namesrv/namesrv.properties".into(),
-            scan_not_active_broker_interval: 5_000,
-            order_message_enable: false,
-            return_order_topic_config_to_broker: true,
-            support_acting_master: false,
-            enable_all_topic_list: true,
-            enable_topic_list: true,
-            notify_min_broker_id_changed: false,
-            need_wait_for_service: false,
-            wait_seconds_for_service: 45,
-            delete_topic_with_broker_registration: false,
-            config_black_list: "configBlackList;configStorePath;kvConfigPath".into(),
-            max_brokers: 10_000,
-            max_route_entries: 2_000_000,
-            max_kv_config_entries: 100_000,
-        }
-    }
+    max_kv_config_entries: usize = 100_000;
 }
 
 /// Why a request could not change the settings. Nothing is changed then.

@@ -8,7 +8,7 @@ use crate::config::apache::Server;
 use crate::config::{keys, values};
 
 /// Keys that take effect at once when a request changes them; the others do at the next start.
-const RUNTIME_KEYS: &[&str] = &[
+pub(crate) const RUNTIME_KEYS: &[&str] = &[
     "slaveReadEnable",
     "offsetCheckInSlave",
     "brokerPermission",
@@ -62,7 +62,7 @@ const RUNTIME_KEYS: &[&str] = &[
 ];
 
 /// Keys that say where the store is and how it is cut into files: with another value the next start would not find it.
-const STORE_KEYS: [&str; 4] =
+pub(crate) const STORE_KEYS: [&str; 4] =
     ["storePathRootDir", "storePathCommitLog", "mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
 
 /// Something in a settings text that was not taken.

@@ -1,0 +1,142 @@
+//! Generates the pages in docs/reference, and tests that they are current.
+
+use std::path::Path;
+
+use clap::{Arg, Args, Command, CommandFactory};
+
+use super::connect::ClusterArgs;
+use super::show::{ConfirmArgs, ListArgs};
+use super::Cli;
+use crate::env::{real, OpenMode};
+
+const VARIABLE: &str = "METAQ_WRITE_REFERENCE";
+const REGENERATE: &str = "METAQ_WRITE_REFERENCE=1 cargo test --lib cli::reference";
+const OPTIONS_HEAD: &str = "\n| Argument | Default | Meaning |\n| --- | --- | --- |\n";
+
+#[test]
+fn the_command_reference_is_current() {
+    check("commands.md", include_str!("../../docs/reference/commands.md"), &commands_page());
+}
+
+#[test]
+fn the_settings_reference_is_current() {
+    check("settings.md", include_str!("../../docs/reference/settings.md"), &crate::config::reference::page());
+}
+
+/// Compares a page with the generated text, or writes it if [`VARIABLE`] is set.
+fn check(name: &str, committed: &str, generated: &str) {
+    let page = format!("<!-- Generated from the code. Update it with: {REGENERATE} -->\n\n{generated}");
+    if std::env::var_os(VARIABLE).is_some() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference").join(name);
+        real::env().disk.open(&path, OpenMode::Truncate).unwrap().write_at(0, page.as_bytes()).unwrap();
+        return;
+    }
+    let difference = committed.lines().zip(page.lines()).find(|(old, new)| old != new);
+    assert!(committed == page, "docs/reference/{name} is stale; run `{REGENERATE}`\nfirst difference: {difference:#?}");
+}
+
+/// Built from the parts of the help, because clap's own rendering depends on the terminal and the environment.
+fn commands_page() -> String {
+    let mut root = Cli::command();
+    root.build();
+    let mut common = ConfirmArgs::augment_args(ListArgs::augment_args(ClusterArgs::augment_args(Command::new(""))));
+    common.build();
+    let common: Vec<String> = arguments(&common).map(row).collect();
+
+    let mut page = String::from(
+        "# Command reference\n\nLook up any `metaq` command and its options. [The command line](../cli.md) is the guide: \
+         it covers output, exit codes, and the forms of times and positions.\n\n| Command | Purpose |\n| --- | --- |\n",
+    );
+    for command in subcommands(&root) {
+        page += &format!("| [`{0}`](#metaq-{0}) | {1} |\n", command.get_name(), about(command));
+    }
+    page += "\n## Common options\n\nEach command below lists which of these it takes.\n";
+    page += &(OPTIONS_HEAD.to_owned() + &common.concat());
+    for command in subcommands(&root) {
+        section(&mut page, command, &["metaq"], &common);
+    }
+    page
+}
+
+fn section(page: &mut String, command: &Command, parents: &[&str], common: &[String]) {
+    let path = [parents, &[command.get_name()]].concat();
+    *page += &format!("\n{} `{}`\n", "#".repeat(path.len()), path.join(" "));
+    let description = command.get_long_about().or(command.get_about()).expect("every command has help").to_string();
+    for paragraph in description.split("\n\n") {
+        if paragraph.starts_with(' ') {
+            let lines: Vec<&str> = paragraph.lines().map(|line| line.strip_prefix("  ").unwrap_or(line)).collect();
+            *page += &format!("\n```\n{}\n```\n", lines.join("\n"));
+        } else {
+            *page += &format!("\n{paragraph}\n");
+        }
+    }
+    if arguments(command).next().is_some() {
+        *page += &format!("\n```\n{}\n```\n", command.clone().render_usage());
+    }
+    let (shared, own): (Vec<&Arg>, Vec<&Arg>) = arguments(command).partition(|arg| common.contains(&row(arg)));
+    if !own.is_empty() {
+        *page += OPTIONS_HEAD;
+        page.extend(own.into_iter().map(row));
+    }
+    if !shared.is_empty() {
+        let names: Vec<String> =
+            shared.iter().filter_map(|arg| arg.get_long()).map(|long| format!("`--{long}`")).collect();
+        *page += &format!("\n[Common options](#common-options): {}.\n", names.join(", "));
+    }
+    if command.get_name() == "mqadmin" {
+        *page += &mqadmin_table(command);
+    } else {
+        subcommands(command).for_each(|subcommand| section(page, subcommand, &path, common));
+    }
+}
+
+/// The options mean what they mean in RocketMQ's tool, so a line for each command is enough.
+fn mqadmin_table(mqadmin: &Command) -> String {
+    let mut table = String::from("\n| Command | Equivalent | Options |\n| --- | --- | --- |\n");
+    for command in subcommands(mqadmin) {
+        let own = arguments(command).filter(|arg| !arg.is_global_set());
+        let options: Vec<String> = own.map(|arg| format!("`{}`", flags(arg).join("/"))).collect();
+        table += &format!("| `{}` | {} | {} |\n", command.get_name(), about(command), options.join(", "));
+    }
+    table
+}
+
+fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
+    command.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help")
+}
+
+fn arguments(command: &Command) -> impl Iterator<Item = &Arg> {
+    command.get_arguments().filter(|arg| !arg.is_hide_set() && arg.get_id() != "help")
+}
+
+fn about(command: &Command) -> String {
+    command.get_about().expect("every command has help").to_string()
+}
+
+fn flags(arg: &Arg) -> Vec<String> {
+    let short = arg.get_short().map(|short| format!("-{short}"));
+    short.into_iter().chain(arg.get_long().map(|long| format!("--{long}"))).collect()
+}
+
+fn row(arg: &Arg) -> String {
+    let takes_value = arg.get_action().takes_values();
+    let value = arg.get_value_names().filter(|_| takes_value).map(|names| names[0].as_str());
+    let name = format!("{} {}", flags(arg).join(", "), value.unwrap_or_default());
+    let default = match arg.get_default_values() {
+        [default] if takes_value && !arg.is_hide_default_value_set() => format!("`{}`", default.to_string_lossy()),
+        _ => String::new(),
+    };
+    let mut meaning = arg.get_help().unwrap_or_else(|| panic!("`{}` has no help", arg.get_id())).to_string();
+    if let Some(variable) = arg.get_env() {
+        meaning += &format!(". Environment variable: `{}`", variable.to_string_lossy());
+    }
+    let values = arg.get_possible_values().into_iter().map(|value| match value.get_help() {
+        Some(help) => format!("`{}` ({help})", value.get_name()),
+        None => format!("`{}`", value.get_name()),
+    });
+    let values: Vec<String> = values.collect();
+    if takes_value && !values.is_empty() {
+        meaning += &format!(". Values: {}", values.join(", "));
+    }
+    format!("| `{}` | {default} | {} |\n", name.trim(), meaning.replace('|', "\\|"))
+}
