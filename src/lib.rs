@@ -19,7 +19,11 @@ pub mod store;
 pub mod ha;
 pub mod nameserver;
 pub mod broker;
+mod net;
 pub mod actors;
+mod frontend;
+mod server;
+mod compat;
 pub mod audit;
 #[cfg_attr(
     not(feature = "tokio"),
@@ -29,4 +33,4 @@ pub mod client;
 #[cfg(feature = "tokio")]
 pub mod cli;
 
-pub use actors::embedded::Embedded;
+pub use server::Embedded;

@@ -10,8 +10,8 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
     let config = [base.clone(), vec!["proto"]].concat();
     let store = [proto.clone(), vec!["proto", "config"]].concat();
     let rules = [store.clone(), vec!["store"]].concat();
-    let actors = [rules.clone(), vec!["nameserver", "broker", "ha"]].concat();
-    let client = [proto.clone(), vec!["proto", "store", "actors", "audit"]].concat();
+    let actors = [rules.clone(), vec!["nameserver", "broker", "ha", "net"]].concat();
+    let client = [proto.clone(), vec!["proto", "store", "net", "audit"]].concat();
     let cli = [actors.clone(), vec!["actors", "client", "audit"]].concat();
     BTreeMap::from([
         ("env", vec![]),

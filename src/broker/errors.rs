@@ -212,6 +212,8 @@ pub enum BrokerError {
     ProtectedKey,
     #[error("{what}")]
     Setting { what: String },
+    #[error("{what}")]
+    NotApplied { what: String },
     #[error("too many {what}: {setting} is {limit}")]
     TableFull { what: &'static str, setting: &'static str, limit: usize },
 
@@ -308,6 +310,7 @@ impl BrokerError {
             | TopicConfig { .. }
             | GroupConfig { .. }
             | Setting { .. }
+            | NotApplied { .. }
             | NoMessageAtOffset { .. } => code::SYSTEM_ERROR,
         }
     }

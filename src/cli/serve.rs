@@ -13,12 +13,11 @@ use futures::future::LocalBoxFuture;
 use super::console::{say, start_logging, tell};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
-use crate::actors::broker::identity::OwnHosts;
-use crate::actors::broker::replica_group::KnownGroup;
-use crate::actors::broker::BrokerHandle;
 use crate::actors::nameserver::NameServerHandle;
+use crate::actors::state::KnownGroup;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::env::{real, Env};
+use crate::server::{BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -65,7 +64,7 @@ pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
         print_broker(broker);
         settings::announce_store(&root, is_new);
         for slave in slaves {
-            say!("slave {}     {}", slave.shared().role.broker_id(), slave.address());
+            say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
         say!("ready       try: metaq send Orders 'a book'{}", named(reachable(nameserver.address())));
         let code = serve_until_stopped(&members, stop).await?;
@@ -288,7 +287,7 @@ fn print_broker(broker: &BrokerHandle) {
         Some(address) => format!(" (old clients: {address})"),
         None => String::new(),
     };
-    say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.shared().route_address());
+    say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.node().route_address());
 }
 
 fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {

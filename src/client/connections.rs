@@ -1,7 +1,7 @@
 //! Connections by address, made when they are needed and made again when they broke.
 //!
 //! Frames, the table of requests that wait for answers, and requests of the server are carried by
-//! [`actors::net`](crate::actors::net).
+//! `crate::net`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -15,8 +15,8 @@ use super::instance::Shared;
 use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
 use super::timing::{within, Deadline};
-use crate::actors::net::{connect, CallError, ConnectionHandle, Request};
 use crate::env::Env;
+use crate::net::{connect, CallError, ConnectionHandle, Request};
 use crate::proto::remoting::Command;
 
 /// Requests of one connection that may wait for their answers.

@@ -10,8 +10,8 @@ use super::instance::Shared;
 use super::members::GroupMember;
 use super::message::Received;
 use super::producer::Named;
-use crate::actors::net::{Answer, ConnectionHandle, Output, Service};
 use crate::env::Canary;
+use crate::net::{Answer, ConnectionHandle, Output, Service};
 use crate::proto::body::{from_slice, to_vec, GetConsumerStatusBody, MessageQueue, ResetOffsetBody};
 use crate::proto::message::properties;
 use crate::proto::remoting::requests::{

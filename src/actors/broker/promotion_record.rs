@@ -14,9 +14,9 @@ use anyhow::{Context, Result};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::catch_up::{connect_to, members_of};
-use super::replication::is_slave;
+use super::members::{connect_to, members_of};
 use crate::actors::settings_file::SettingsFile;
+use crate::actors::state::options::is_slave;
 use crate::broker::role::MASTER_ID;
 use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::env::{Disk, Env, OpenMode};
@@ -29,7 +29,7 @@ const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// What a promotion made of this broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct SavedRole {
+pub(crate) struct SavedRole {
     /// Its id as a slave.
     pub former_id: u64,
     /// Of its tables, as the promotion raised it.
@@ -73,7 +73,7 @@ impl SavedRole {
 }
 
 /// The file of one store.
-pub(super) struct PromotionRecord {
+pub(crate) struct PromotionRecord {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
     path: PathBuf,
@@ -125,7 +125,7 @@ impl PromotionRecord {
 
 /// Removes the record of a master that has learnt of its successor, so that a restart finds it a slave even if no other member
 /// answers then.
-pub(super) fn forget_role(env: &Env, config: &BrokerConfig) {
+pub(crate) fn forget_role(env: &Env, config: &BrokerConfig) {
     let record = PromotionRecord::of(env, config);
     if record.disk.exists(&record.path) {
         ractor::concurrency::spawn(async move {
@@ -138,7 +138,7 @@ pub(super) fn forget_role(env: &Env, config: &BrokerConfig) {
 
 /// Turns the stale settings of a promoted slave into those of the master, and logs it. Writes nothing. `own` is the broker's
 /// address in routes.
-pub(super) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str) {
+pub(crate) async fn resume_role(env: &Env, config: &mut BrokerConfig, own: &str) {
     let record = PromotionRecord::of(env, config);
     let id = config.broker_id;
     let Some(role) = record.read().filter(|role| is_slave(config) && role.former_id == id) else { return };

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use super::service::{QueueCache, QueueHandles};
-use super::shared::Shared;
+use crate::actors::state::{Log, Node, QueueCache, QueueHandles, Tables};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::delay::DueError;
 use crate::env::Canary;
@@ -13,7 +12,7 @@ use crate::store::{AppendBatch, GroupId, StoreError, TagsCode};
 
 /// Why a message does not go anywhere.
 #[derive(Debug)]
-pub enum Unmoved {
+pub(super) enum Unmoved {
     /// Not now.
     Now(StoreError),
     /// Never.
@@ -21,9 +20,9 @@ pub enum Unmoved {
 }
 
 /// Reads the record at `position` into `bytes`. A damaged body must not be copied under a checksum that fits.
-pub fn read<'a>(shared: &Shared, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
+pub(super) fn read<'a>(log: &Log, position: PhysicalOffset, bytes: &'a mut Vec<u8>) -> Result<RecordView<'a>, Unmoved> {
     bytes.clear();
-    shared.store.stored_record_at(position, bytes).map_err(|error| match error {
+    log.store.stored_record_at(position, bytes).map_err(|error| match error {
         StoreError::NoRecord { .. } => Unmoved::Ever(DueError::Gone),
         error => Unmoved::Now(error),
     })?;
@@ -34,14 +33,16 @@ pub fn read<'a>(shared: &Shared, position: PhysicalOffset, bytes: &'a mut Vec<u8
 }
 
 /// The queue that a message for `queue_id` goes to now: the topic may have lost queues while the message waited.
-pub fn queue_for(shared: &Shared, topic: &str, queue_id: i32) -> i32 {
-    let topic = shared.topic_directory.get(topic).filter(|_| !shared.env.canary(Canary::DueIntoRemovedQueue));
-    topic.map_or(queue_id, |topic| topic.readable_queue(queue_id))
+pub(super) fn queue_for(node: &Node, tables: &Tables, topic: &str, queue_id: i32) -> i32 {
+    if node.env.canary(Canary::DueIntoRemovedQueue) {
+        return queue_id;
+    }
+    tables.topic_directory.get(topic).map_or(queue_id, |topic| topic.readable_queue(queue_id))
 }
 
 /// Adds the record that a message becomes to a batch, as part of the unit `group`. It comes from this broker.
-pub fn push(
-    shared: &Shared,
+pub(super) fn push(
+    (node, log): (&Node, &Log),
     queues: &mut QueueCache,
     batch: &mut AppendBatch,
     group: GroupId,
@@ -49,9 +50,9 @@ pub fn push(
     tags_code: i64,
 ) -> Result<Arc<TopicCounters>, Unmoved> {
     let QueueHandles { queue, counters } =
-        queues.get(shared, record.topic, record.queue_id as u32).map_err(Unmoved::Now)?;
+        queues.handles(log, record.topic, record.queue_id as u32).map_err(Unmoved::Now)?;
     let start = batch.bytes.len();
-    let record = NewRecord { store_host: shared.advertised, ..*record };
+    let record = NewRecord { store_host: node.advertised, ..*record };
     encode_record(&mut batch.bytes, &record).map_err(|_| Unmoved::Ever(DueError::NoCopy))?;
     batch.push_to_group(start, queue, TagsCode::Fixed(tags_code), group);
     Ok(counters)

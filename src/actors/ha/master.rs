@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 
 use super::session::{End, Session};
 use super::HaState;
-use crate::actors::net::within_open_files;
 use crate::env::{Listener, LogLimit, Millis, Pass, SocketUse, Stream};
 use crate::ha::link::Link;
+use crate::net::within_open_files;
 
 /// Connections at one time; more are closed as they come. Slaves are few, and whoever is none is gone in seconds.
 const CONNECTIONS_MAX: usize = 256;

@@ -12,14 +12,11 @@ mod damage;
 mod master;
 mod master_link;
 mod meeting;
-mod quorum;
 mod replica;
 mod session;
-mod signal;
 mod state;
 
+pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
-pub use quorum::{Quorum, QuorumLimits};
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
-pub use signal::LogSignal;
 pub use state::{FollowState, HaState, HaStatus};

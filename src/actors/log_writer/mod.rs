@@ -7,7 +7,9 @@
 
 mod following;
 mod handle;
+mod quorum;
 mod reply;
+mod signal;
 mod timing;
 mod waiting;
 
@@ -16,8 +18,6 @@ use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 
-use super::broker::housekeeper::DispatchSignal;
-use super::ha::{LogSignal, Quorum};
 use crate::env::{BuggifySite, Canary, Env, Millis};
 use crate::proto::body::ExpiredQueues;
 use crate::store::{
@@ -29,8 +29,10 @@ use following::Surgery;
 pub use following::{Change, Replicate, Replicated};
 use handle::Gathered;
 pub use handle::LogWriterHandle;
+pub use quorum::{Quorum, QuorumLimits};
 use reply::Reply;
 pub use reply::{Appended, Durability, Inbox, Ticket};
+pub use signal::{DispatchSignal, LogSignal};
 use timing::Timing;
 use waiting::Waiting;
 

@@ -14,13 +14,13 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use self::files::{Files, Lock};
-use super::net::{
-    Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions, Output, Service,
-};
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
 use crate::config::nameserver::NameServerSettings;
 use crate::env::{Canary, ConnectionId, Env, Millis};
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
+use crate::net::{
+    Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions, Output, Service,
+};
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
 use crate::proto::remoting::{encode_response, request, response, Command, Head, RawFrame, Response, Serialization};
 

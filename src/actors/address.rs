@@ -1,0 +1,89 @@
+//! How one part of a broker reaches an actor.
+
+use std::future::Future;
+use std::sync::{Arc, OnceLock};
+
+use ractor::{Actor, ActorCell, ActorRef, Message, SpawnErr};
+use tokio::sync::oneshot;
+
+use crate::broker::BrokerError;
+
+/// The actor does not run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the broker is stopping")]
+pub(crate) struct Stopping;
+
+impl From<Stopping> for BrokerError {
+    fn from(stopping: Stopping) -> BrokerError {
+        BrokerError::NotApplied { what: stopping.to_string() }
+    }
+}
+
+impl From<Stopping> for String {
+    fn from(stopping: Stopping) -> String {
+        stopping.to_string()
+    }
+}
+
+/// The mailbox of an actor. It can be handed out before the actor starts, so actors that need each other can be wired up.
+///
+/// Each actor adds its typed methods to the `Address` of its message type. Code outside `actors` sees only those.
+pub(crate) struct Address<M>(Arc<OnceLock<ActorRef<M>>>);
+
+impl<M: Message> Address<M> {
+    /// Starts the actor under `supervisor` and binds this address to it.
+    pub(crate) async fn spawn<A: Actor<Msg = M>>(
+        &self,
+        actor: A,
+        arguments: A::Arguments,
+        supervisor: ActorCell,
+    ) -> Result<(), SpawnErr> {
+        self.bind(Actor::spawn_linked(None, actor, arguments, supervisor).await?.0);
+        Ok(())
+    }
+
+    /// Messages go to `actor` from now on. An address keeps its first actor.
+    pub(crate) fn bind(&self, actor: ActorRef<M>) {
+        let _ = self.0.set(actor);
+    }
+
+    /// Sends a message that has no response. It is dropped if the broker is stopping.
+    pub(super) fn tell(&self, message: M) {
+        if let Some(actor) = self.0.get() {
+            let _ = actor.cast(message);
+        }
+    }
+
+    /// Sends a request at once, whether or not the future for its response is polled.
+    pub(super) fn ask<T, F: FnOnce(oneshot::Sender<T>) -> M>(
+        &self,
+        request: F,
+    ) -> impl Future<Output = Result<T, Stopping>> + use<M, T, F> {
+        let (reply, response) = oneshot::channel();
+        self.tell(request(reply));
+        async move { response.await.map_err(|_| Stopping) }
+    }
+
+    /// The actor, once it is bound.
+    pub(super) fn actor(&self) -> Option<&ActorRef<M>> {
+        self.0.get()
+    }
+}
+
+impl<M: Message> From<ActorRef<M>> for Address<M> {
+    fn from(actor: ActorRef<M>) -> Self {
+        Address(Arc::new(OnceLock::from(actor)))
+    }
+}
+
+impl<M> Default for Address<M> {
+    fn default() -> Self {
+        Address(Arc::default())
+    }
+}
+
+impl<M> Clone for Address<M> {
+    fn clone(&self) -> Self {
+        Address(Arc::clone(&self.0))
+    }
+}

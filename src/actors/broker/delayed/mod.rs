@@ -1,0 +1,403 @@
+//! The delay scheduler: delivers messages of the delay topic once they are due, and saves how far it got.
+//!
+//! It sleeps until the next message is due. A level whose queue holds nothing to wait for has a waiter parked there, like
+//! a consumer's pull, so an idle broker does not wake for it.
+//!
+//! A message that still waits when retention wants its segment moves to the timer, which keeps it until it is due.
+
+mod promises;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::sync::oneshot;
+
+use super::deliveries::{Deliveries, Outcome};
+use super::flushed_progress::FlushedProgress;
+use crate::actors::address::Address;
+use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
+use crate::broker::admin::runtime::DelayProgress;
+use crate::broker::delay::{
+    due_message, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange,
+    BATCH_MAX, REPLACED_FOR_TIMER,
+};
+use crate::broker::Effect;
+use crate::config::broker::BrokerConfig;
+use crate::env::{Canary, Millis};
+use crate::proto::body::DelayOffsetSerializeWrapper;
+use crate::proto::message::{system, DelayLevels, RecordView};
+use crate::proto::PhysicalOffset;
+use crate::store::{ConsumeQueue, Store, StoreError};
+
+/// Pause before progress is saved after all whose deliveries were not on disk yet.
+const SAVE_RETRY: Duration = Duration::from_millis(500);
+
+/// What the delay scheduler is told.
+pub enum DelayMessage {
+    /// Look for due messages.
+    Wake {
+        /// The monotonic time for which this was arranged.
+        at: Millis,
+    },
+    /// A message came into the queue of a level that had nothing to wait for.
+    Arrived {
+        /// The level.
+        level: i32,
+    },
+    /// Save the progress.
+    Save,
+    /// Deliver no more, save the progress and answer.
+    Stop {
+        /// Told when it is saved, or what could not be.
+        done: oneshot::Sender<Result<(), String>>,
+    },
+}
+
+pub(crate) type DelayHandle = Address<DelayMessage>;
+
+impl DelayHandle {
+    /// Delivers what is due at this monotonic time.
+    pub(super) fn wake(&self, now: Millis) {
+        self.tell(DelayMessage::Wake { at: now });
+    }
+
+    pub(super) fn save(&self) {
+        self.tell(DelayMessage::Save);
+    }
+
+    /// Delivers no more, and saves the progress.
+    pub(crate) async fn stop(&self) -> Result<(), NotApplied> {
+        self.ask(|done| DelayMessage::Stop { done }).await?.map_err(NotApplied)
+    }
+}
+
+/// Delivers the messages of the delay levels.
+pub(crate) struct DelayActor;
+
+/// The progress itself is one of the tables.
+pub(crate) struct DelayArguments {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    /// `delayOffset.json`
+    pub file: Saved,
+}
+
+#[doc(hidden)]
+pub struct State {
+    node: Arc<Node>,
+    log: Arc<Log>,
+    tables: Arc<Tables>,
+    file: Saved,
+    queues: QueueCache,
+    /// Levels with a waiter in their queue.
+    parked: BTreeSet<i32>,
+    /// The earliest wake that was arranged.
+    armed: Option<Millis>,
+    save_armed: bool,
+    progress: FlushedProgress<DelayOffsetSerializeWrapper>,
+    stopped: bool,
+    deliveries: Deliveries,
+}
+
+/// The progress as saved, corrected to what the store holds.
+pub fn restored(
+    store: &Store,
+    config: &BrokerConfig,
+    saved: DelayOffsetSerializeWrapper,
+    effects: &mut Vec<Effect>,
+) -> DelayScheduler {
+    let range =
+        |level| store.queue(system::SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32).map(|queue| range(&queue));
+    let step = config.delay_offset_update_version_step;
+    let mut saved = saved;
+    if store.env.canary(Canary::DelayForgotten) {
+        let max = |level: i32| range(level).map_or(0, |queue: QueueRange| queue.max.0 as i64);
+        saved.offset_table = (1..=config.delay_levels().max()).map(|level| (level, max(level))).collect();
+    }
+    DelayScheduler::new(&config.delay_levels(), step, saved_progress(saved), range, effects)
+}
+
+/// How far the levels that were ever used are.
+pub(crate) fn progress(node: &Node, log: &Log, tables: &Tables) -> Vec<DelayProgress> {
+    let delivered = tables.delays().snapshot(node.wall()).offset_table;
+    let progress = |(level, delivered): (i32, i64)| {
+        let queue = log.store.queue(system::SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32);
+        DelayProgress { level, delivered: delivered as u64, max: queue.map_or(0, |queue| queue.max().0) }
+    };
+    delivered.into_iter().map(progress).collect()
+}
+
+fn range(queue: &ConsumeQueue) -> QueueRange {
+    // What was delivered elsewhere may only not be confirmed here yet.
+    QueueRange { min: queue.min(), max: queue.stored_end() }
+}
+
+impl super::deliveries::Due for Due {
+    fn position(&self) -> PhysicalOffset {
+        self.entry.position
+    }
+
+    fn series(&self) -> Option<i32> {
+        Some(self.level)
+    }
+
+    fn resolve<'r>(&self, record: &RecordView<'r>, _: &mut String) -> Result<DueMessage<'r>, DueError> {
+        due_message(record, self.level, self.entry.offset)
+    }
+}
+
+/// A message on its way from its level to the timer.
+struct Moving(Due);
+
+impl super::deliveries::Due for Moving {
+    const REPLACED: &'static [&'static str] = &REPLACED_FOR_TIMER;
+
+    fn position(&self) -> PhysicalOffset {
+        self.0.entry.position
+    }
+
+    fn series(&self) -> Option<i32> {
+        Some(self.0.level)
+    }
+
+    fn resolve<'r>(&self, record: &RecordView<'r>, added: &mut String) -> Result<DueMessage<'r>, DueError> {
+        let Due { level, entry } = self.0;
+        Ok(to_timer(&due_message(record, level, entry.offset)?, entry.deliver_at, added))
+    }
+}
+
+/// What one round has to do, at most a batch per level.
+#[derive(Default)]
+struct Round {
+    due: Vec<Due>,
+    moving: Vec<Due>,
+}
+
+impl Actor for DelayActor {
+    type Msg = DelayMessage;
+    type State = State;
+    type Arguments = DelayArguments;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        arguments: Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        let DelayArguments { node, log, tables, file } = arguments;
+        promises::register(&node, &log, &tables);
+        myself.cast(DelayMessage::Wake { at: node.now() })?;
+        // What was corrected at the start is saved although nothing is delivered.
+        myself.cast(DelayMessage::Save)?;
+        Ok(State {
+            deliveries: Deliveries::of(&node, &log, &tables),
+            node,
+            log,
+            tables,
+            file,
+            queues: QueueCache::default(),
+            parked: BTreeSet::new(),
+            armed: None,
+            save_armed: true,
+            progress: FlushedProgress::new(),
+            stopped: false,
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        if state.stopped {
+            return Ok(());
+        }
+        match message {
+            DelayMessage::Wake { at } => {
+                state.armed = state.armed.filter(|armed| *armed != at);
+                state.round(&myself).await;
+            }
+            DelayMessage::Arrived { level } => {
+                state.parked.remove(&level);
+                state.round(&myself).await;
+            }
+            DelayMessage::Save => {
+                state.save_armed = false;
+                state.save(&myself).await;
+            }
+            DelayMessage::Stop { done } => {
+                state.stopped = true;
+                let _ = done.send(state.save_last().await);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    /// Delivers a batch of what is due, then sleeps until more is: no time at all if there is more behind the batch.
+    async fn round(&mut self, myself: &ActorRef<DelayMessage>) {
+        // A slave holds its master's messages: only the master delivers them.
+        if self.node.role.is_slave() {
+            return;
+        }
+        let round = self.due(myself);
+        if !round.due.is_empty() || !round.moving.is_empty() {
+            self.deliver(round).await;
+            self.arm_save(myself, self.save_every());
+        }
+        self.arm(myself);
+    }
+
+    /// Puts due messages into their real queues, and moving ones into the timer topic.
+    async fn deliver(&mut self, Round { due, moving }: Round) {
+        let wanted = self.log.store.holds.wanted();
+        let makes_room = !moving.is_empty() || due.iter().any(|due| due.entry.position < wanted);
+        let mut outcomes = match makes_room {
+            true => self.deliveries.make_room(due).await,
+            false => self.deliveries.deliver(due).await,
+        };
+        if !moving.is_empty() {
+            let moved = self.deliveries.make_room(moving.into_iter().map(Moving).collect()).await;
+            outcomes.extend(moved.into_iter().map(|(Moving(due), outcome)| (due, outcome)));
+        }
+        let fails = |(due, outcome): &(Due, Outcome)| *outcome == Outcome::Failed && due.entry.position < wanted;
+        self.log.store.holds.set_moving_fails(outcomes.iter().any(fails));
+        let now = self.now();
+        let mut effects = Vec::new();
+        let mut delays = self.tables.delays();
+        for (Due { level, entry }, outcome) in outcomes {
+            match outcome {
+                Outcome::Stored { end } => {
+                    self.progress.on_written(end);
+                    delays.on_delivered(level, entry.offset);
+                }
+                Outcome::Failed => delays.on_failed(level, entry.offset, now),
+                Outcome::Never(error) => delays.on_undeliverable(level, entry.offset, error.why(), &mut effects),
+            }
+        }
+        drop(delays);
+        self.tables.submit(effects);
+    }
+
+    fn save_every(&self) -> Duration {
+        Duration::from_millis(self.node.settings().config.flush_delay_offset_interval.max(100))
+    }
+
+    fn now(&self) -> Now {
+        Now { wall: self.node.wall(), monotonic: self.node.now() }
+    }
+
+    /// What is due at present, and what has to move.
+    fn due(&mut self, myself: &ActorRef<DelayMessage>) -> Round {
+        let mut round = Round::default();
+        let levels = self.tables.delays().level_max();
+        for level in (1..=levels).filter(|level| !self.parked.contains(level)).collect::<Vec<_>>() {
+            if let Err(error) = self.read(myself, level, &mut round) {
+                tracing::warn!(level, %error, "the delay queue cannot be read; trying again");
+                self.tables.delays().on_unreadable(level, self.now());
+            }
+        }
+        round
+    }
+
+    /// Reads the next entries of a level; with none there a waiter is parked.
+    fn read(&mut self, myself: &ActorRef<DelayMessage>, level: i32, round: &mut Round) -> Result<(), StoreError> {
+        let now = self.now();
+        let Some(from) = self.tables.delays().wants(level, now) else { return Ok(()) };
+        let queue_id = DelayLevels::queue_id(level) as u32;
+        let queue = self.queues.handles(&self.log, system::SCHEDULE_TOPIC, queue_id)?.queue;
+        let range = range(&queue);
+        let from = from.max(range.min).min(range.max);
+        let mut entries = Vec::new();
+        self.log.store.entries(&queue, from, BATCH_MAX, &mut entries)?;
+        let early_ms = if self.node.env.canary(Canary::DelayedTooEarly) { -1_000 } else { 0 };
+        let entries: Vec<DelayEntry> = entries
+            .iter()
+            .map(|(offset, entry)| DelayEntry {
+                offset: *offset,
+                deliver_at: Millis(entry.tags_code).plus(early_ms),
+                position: entry.physical,
+                size: entry.size,
+            })
+            .collect();
+        if entries.is_empty() && from < queue.max() {
+            let what =
+                std::io::Error::other(format!("no entries from {} on although there are {}", from.0, range.max.0));
+            return Err(StoreError::Io { action: "read the delay queue", error: Arc::new(what) });
+        }
+        let mut effects = Vec::new();
+        self.tables.delays().on_entries(level, now, range, &entries, &mut round.due, &mut effects);
+        let wanted = self.log.store.holds.wanted();
+        self.tables.delays().take_wanted(level, now, &entries, wanted, &mut round.moving);
+        self.tables.submit(effects);
+        if entries.is_empty() {
+            let to = myself.clone();
+            // If the actor is gone nobody waits for messages to become due.
+            let arrived = Box::new(move |_| drop(to.cast(DelayMessage::Arrived { level })));
+            if queue.add_waiter(from, arrived).is_ok() {
+                self.parked.insert(level);
+            }
+        }
+        Ok(())
+    }
+
+    /// Arranges the next wake, unless an earlier one is arranged already.
+    fn arm(&mut self, myself: &ActorRef<DelayMessage>) {
+        let delays = self.tables.delays();
+        let levels = (1..=delays.level_max()).filter(|level| !self.parked.contains(level));
+        let Some(next) = levels.filter_map(|level| delays.wake_of(level)).min() else { return };
+        if self.armed.is_none_or(|armed| next < armed) {
+            self.armed = Some(next);
+            let mut wait = next.since(self.node.now());
+            if self.node.env.canary(Canary::DelayScannedSeldom) {
+                wait = wait.next_multiple_of(60_000);
+            }
+            myself.send_after(Duration::from_millis(wait), move || DelayMessage::Wake { at: next });
+        }
+    }
+
+    fn arm_save(&mut self, myself: &ActorRef<DelayMessage>, wait: Duration) {
+        if !std::mem::replace(&mut self.save_armed, true) {
+            myself.send_after(wait, || DelayMessage::Save);
+        }
+    }
+
+    async fn save(&mut self, myself: &ActorRef<DelayMessage>) {
+        // The file has told of a failure.
+        let _ = self.try_save().await;
+        if self.progress.is_staged() {
+            self.arm_save(myself, SAVE_RETRY);
+        } else if self.tables.delays().is_dirty() {
+            self.arm_save(myself, self.save_every());
+        }
+    }
+
+    /// Saves the progress if the records that it counts as delivered are fsynced.
+    async fn try_save(&mut self) -> Result<(), String> {
+        self.progress.stage(|| {
+            let mut delays = self.tables.delays();
+            delays.take_dirty().then(|| delays.snapshot(self.node.wall()))
+        });
+        let mut flushed = self.log.store.flushed();
+        if self.node.env.canary(Canary::DelayProgressUnsynced) {
+            flushed = PhysicalOffset(u64::MAX);
+        }
+        if let Some(progress) = self.progress.ready(flushed) {
+            self.file.save(progress).await?;
+            self.progress.on_saved();
+        }
+        Ok(())
+    }
+
+    /// The last save, with all that was delivered.
+    async fn save_last(&mut self) -> Result<(), String> {
+        self.progress.wait_for_flush(&self.node, &self.log).await;
+        // First what waited for the log, then what came after it.
+        self.try_save().await?;
+        self.try_save().await
+    }
+}

@@ -1,0 +1,34 @@
+//! Tells retention what the broker has promised to keep.
+
+use std::sync::Arc;
+
+use crate::actors::state::{Log, Node, Tables};
+use crate::broker::role::Role;
+use crate::proto::message::DelayLevels;
+use crate::store::holds::{DelayProgress, Promises};
+
+struct BrokerPromises {
+    role: Role,
+    tables: Arc<Tables>,
+}
+
+/// Has to be called before the timer releases the pin that a start sets.
+pub(super) fn register(node: &Node, log: &Log, tables: &Arc<Tables>) {
+    log.store.holds.set_promises(Box::new(BrokerPromises { role: node.role.clone(), tables: Arc::clone(tables) }));
+}
+
+impl Promises for BrokerPromises {
+    fn delay_progress(&self) -> Option<DelayProgress> {
+        // A slave keeps what its master keeps.
+        if self.role.is_slave() {
+            return None;
+        }
+        let delays = self.tables.delays();
+        Some(delays.progress().map(|(level, offset)| (DelayLevels::queue_id(level) as u32, offset)).collect())
+    }
+
+    fn reserve_times(&self) -> Vec<(Arc<str>, i64)> {
+        let topics = self.tables.topics();
+        topics.iter().filter_map(|topic| Some((Arc::clone(topic.name()), topic.reserve_ms()?))).collect()
+    }
+}

@@ -1,0 +1,80 @@
+//! Progress that may be saved only once the log records behind it are fsynced.
+//!
+//! Under ASYNC_FLUSH a power cut takes the end of the log. Progress that was saved before would then skip a delayed message
+//! whose copy is gone, or a half message whose op record is gone.
+
+use std::time::Duration;
+
+use crate::actors::state::{Log, Node};
+use crate::proto::PhysicalOffset;
+
+/// How long a stop waits for the last records to be fsynced, and how often it checks.
+const STOP_LIMIT_MS: i64 = 2_000;
+const STOP_POLL: Duration = Duration::from_millis(10);
+
+/// One snapshot of progress at a time, and the log position that it depends on.
+pub(super) struct FlushedProgress<T> {
+    /// Where the owner's last record ends.
+    written_to: PhysicalOffset,
+    staged: Option<(T, PhysicalOffset)>,
+}
+
+impl<T> FlushedProgress<T> {
+    pub(super) fn new() -> Self {
+        FlushedProgress { written_to: PhysicalOffset(0), staged: None }
+    }
+
+    /// The owner has appended a record that ends at `end`.
+    pub(super) fn on_written(&mut self, end: PhysicalOffset) {
+        self.written_to = self.written_to.max(end);
+    }
+
+    /// Takes a snapshot, unless an earlier one still waits: newer ones would chase the log's end for ever.
+    pub(super) fn stage(&mut self, snapshot: impl FnOnce() -> Option<T>) {
+        if self.staged.is_none() {
+            self.staged = snapshot().zip(Some(self.written_to));
+        }
+    }
+
+    /// Whether a snapshot waits to be saved.
+    pub(super) fn is_staged(&self) -> bool {
+        self.staged.is_some()
+    }
+
+    /// The snapshot, if it may be saved now that the log is fsynced up to `flushed`.
+    pub(super) fn ready(&self, flushed: PhysicalOffset) -> Option<&T> {
+        self.staged.as_ref().filter(|(_, end)| *end <= flushed).map(|(progress, _)| progress)
+    }
+
+    pub(super) fn on_saved(&mut self) {
+        self.staged = None;
+    }
+
+    /// Before the last save: waits until all of the owner's records are fsynced, two seconds at most.
+    pub(super) async fn wait_for_flush(&self, node: &Node, log: &Log) {
+        let deadline = node.now().plus(STOP_LIMIT_MS);
+        while log.store.flushed() < self.written_to && node.now() < deadline {
+            node.env.clock.sleep(STOP_POLL).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_waits_for_its_own_records_and_not_for_later_ones() {
+        let mut progress = FlushedProgress::new();
+        progress.on_written(PhysicalOffset(100));
+        progress.stage(|| Some("first"));
+        progress.on_written(PhysicalOffset(200));
+        progress.stage(|| Some("second"));
+        assert_eq!(progress.ready(PhysicalOffset(99)), None);
+        assert_eq!(progress.ready(PhysicalOffset(100)), Some(&"first"));
+        progress.on_saved();
+        progress.stage(|| Some("second"));
+        assert_eq!(progress.ready(PhysicalOffset(199)), None);
+        assert_eq!(progress.ready(PhysicalOffset(200)), Some(&"second"));
+    }
+}

@@ -1,0 +1,176 @@
+//! Repairs corrupt records with the copies that other brokers of this name have.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+
+use super::members;
+use crate::actors::state::{as_written, Log, Node};
+use crate::config::broker::BrokerConfig;
+use crate::env::{Canary, Env};
+use crate::net::OwnedConnection;
+use crate::proto::remoting::requests::ViewMessageById;
+use crate::proto::remoting::{request, response, Command};
+use crate::proto::PhysicalOffset;
+use crate::store::{Opened, Store};
+
+/// How long another broker may take to answer.
+const LIMIT: Duration = Duration::from_secs(3);
+/// How often a record is asked for before it is given up.
+const TRIES: u32 = 3;
+/// Questions in a row that a broker leaves unanswered before a round goes on without it.
+const FAILURES_MAX: u32 = 2;
+/// Pause before the others are asked again: one of them may be about to come back.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// What the actor is told.
+pub(crate) enum RepairMessage {
+    /// There are damaged records.
+    Scan,
+    /// The pause behind tries in vain is over.
+    Retry,
+}
+
+pub(crate) struct LogRepair;
+
+pub(crate) struct State {
+    node: Arc<Node>,
+    log: Arc<Log>,
+    /// Records that were asked for in vain, and how often. While there are some, one `Retry` is on its way.
+    tried: BTreeMap<PhysicalOffset, u32>,
+}
+
+impl Actor for LogRepair {
+    type Msg = RepairMessage;
+    type State = State;
+    type Arguments = (Arc<Node>, Arc<Log>);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        (node, log): Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        log.store.on_damage(move || {
+            // An actor that is gone means that the broker is stopping.
+            let _ = myself.cast(RepairMessage::Scan);
+        });
+        Ok(State { node, log, tried: BTreeMap::new() })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        State { node, log, tried }: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        let before = match message {
+            RepairMessage::Scan => BTreeMap::new(),
+            RepairMessage::Retry => std::mem::take(tried),
+        };
+        let pauses = !tried.is_empty();
+        let mut damaged = log.store.damaged();
+        damaged.retain(|at| !tried.contains_key(at));
+        if damaged.is_empty() {
+            return Ok(());
+        }
+        let mut others = Others::at(members::all_others(node).await);
+        for at in damaged {
+            if others.mend(&node.env, &log.store, at).await.is_some() {
+                continue;
+            }
+            let tries = before.get(&at).map_or(1, |tries| tries + 1);
+            if tries < TRIES && !others.0.is_empty() {
+                tried.insert(at, tries);
+                continue;
+            }
+            tracing::error!(position = at.0, "a message in the log is damaged, and no other broker has it: it is lost");
+            log.store.give_up_record(at);
+        }
+        if !pauses && !tried.is_empty() {
+            myself.send_after(PAUSE, || RepairMessage::Retry);
+        }
+        Ok(())
+    }
+}
+
+/// The other brokers during one round. A bad sector may hold hundreds of records: a connection serves for all of them, and a
+/// broker that fails twice in a row is not waited for again. Once may be the fault of one record.
+struct Others(Vec<Other>);
+
+struct Other {
+    address: String,
+    connection: Option<OwnedConnection>,
+    failures: u32,
+}
+
+impl Others {
+    fn at(addresses: impl IntoIterator<Item = String>) -> Others {
+        Others(addresses.into_iter().map(|address| Other { address, connection: None, failures: 0 }).collect())
+    }
+
+    /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.
+    async fn mend(&mut self, env: &Env, store: &Store, at: PhysicalOffset) -> Option<usize> {
+        for other in &mut self.0 {
+            let Some(record) = other.record(env, at).await else { continue };
+            let other = &other.address;
+            match store.mend(at, &record).await {
+                Ok(true) => {
+                    tracing::warn!(
+                        position = at.0,
+                        other,
+                        "a damaged message was written again, as another broker has it"
+                    );
+                    return Some(record.len());
+                }
+                Ok(false) => {}
+                Err(error) => tracing::error!(position = at.0, %error, "a damaged message cannot be written again"),
+            }
+        }
+        None
+    }
+}
+
+impl Other {
+    /// The bytes that it has at a position.
+    async fn record(&mut self, env: &Env, at: PhysicalOffset) -> Option<Vec<u8>> {
+        if self.failures >= FAILURES_MAX {
+            return None;
+        }
+        self.failures += 1;
+        let connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => members::connect_to(env, &self.address).await?,
+        };
+        let header = ViewMessageById { offset: at.0 as i64, topic: None };
+        let view = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
+        let answer = connection.call(&*env.clock, view, LIMIT).await.ok()?;
+        (self.connection, self.failures) = (Some(connection), 0);
+        (answer.code == response::SUCCESS).then_some(answer.body)
+    }
+}
+
+/// Mends what a start has found damaged, from what other brokers have; `true` if something was. The log has to be read anew
+/// then: what was damaged is in no queue.
+pub(crate) async fn repair_at_start(env: &Env, config: &BrokerConfig, own: SocketAddr, opened: &Opened) -> bool {
+    let damaged: Vec<(PhysicalOffset, PhysicalOffset)> = opened.report.damage().collect();
+    if env.canary(Canary::DamageSkipped) {
+        return false;
+    }
+    if damaged.is_empty() {
+        return false;
+    }
+    let own = as_written(&config.broker_ip1, own);
+    let others = members::members_of(env, config).await.into_iter().map(|(_, address)| address);
+    let mut others = Others::at(others.filter(|address| *address != own));
+    let mut mended = false;
+    for (mut at, end) in damaged {
+        while at < end {
+            let Some(len) = others.mend(env, &opened.store, at).await else { break };
+            (at.0, mended) = (at.0 + len as u64, true);
+        }
+    }
+    mended
+}

@@ -1,0 +1,78 @@
+//! Requests to the other brokers of this name, and to the NameServers that know them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use crate::actors::state::Node;
+use crate::config::broker::BrokerConfig;
+use crate::env::Env;
+use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::proto::body::route::GetBrokerMemberGroupResponseBody;
+use crate::proto::body::{from_slice, HaRuntimeInfo};
+use crate::proto::remoting::requests::{GetBrokerMemberGroup, Standing};
+use crate::proto::remoting::{own_request, request, response, Command};
+use crate::store::epoch::Lineage;
+
+/// How long a connection attempt may take, and how long a response. A server that takes longer counts as absent.
+pub(super) const LIMIT: Duration = Duration::from_secs(1);
+
+/// What another broker says about its own role.
+pub(super) async fn standing_of(env: &Env, other: &str) -> Option<Standing> {
+    let answer = ask(env, other, Command::request(own_request::GET_STANDING), LIMIT).await?;
+    Standing::decode(&answer.ext_fields().ok()?).ok()
+}
+
+/// Addresses and ids of all slaves of this broker's name that NameServers know.
+pub(crate) async fn all_slaves(node: &Node) -> BTreeMap<String, u64> {
+    members(node).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect()
+}
+
+/// The log of the master that NameServers name, if it answers.
+pub(crate) async fn lineage_of_master(env: &Env, config: &BrokerConfig) -> Option<Lineage> {
+    let (_, master) = members_of(env, config).await.into_iter().find(|(id, _)| *id == 0)?;
+    let answer = ask(env, &master, Command::request(request::GET_BROKER_HA_STATUS), LIMIT).await?;
+    from_slice::<HaRuntimeInfo>(&answer.body).ok().filter(|told| told.master).map(|told| Lineage::of(&told))
+}
+
+/// The addresses of all other brokers of this one's name that NameServers know.
+pub(crate) async fn all_others(node: &Node) -> BTreeSet<String> {
+    let own = node.route_address();
+    members(node).await.into_iter().map(|(_, address)| address).filter(|address| *address != own).collect()
+}
+
+/// Ids and addresses of all brokers of this one's name that NameServers know.
+async fn members(node: &Node) -> Vec<(i64, String)> {
+    members_of(&node.env, &node.settings().config).await
+}
+
+/// The same for a broker that is still starting.
+pub(crate) async fn members_of(env: &Env, config: &BrokerConfig) -> Vec<(i64, String)> {
+    let asked = config.name_servers().map(|nameserver| members_at(env, config, nameserver));
+    join_all(asked).await.into_iter().flatten().collect()
+}
+
+/// The brokers of this one's name as one NameServer knows them.
+async fn members_at(env: &Env, config: &BrokerConfig, nameserver: &str) -> Vec<(i64, String)> {
+    let header = GetBrokerMemberGroup {
+        cluster_name: config.broker_cluster_name.as_str().into(),
+        broker_name: config.broker_name.as_str().into(),
+    };
+    let command = Command::request(request::GET_BROKER_MEMBER_GROUP).with_ext(&header);
+    let Some(answer) = ask(env, nameserver, command, LIMIT).await else { return Vec::new() };
+    let group = from_slice::<GetBrokerMemberGroupResponseBody>(&answer.body).unwrap_or_default().broker_member_group;
+    group.broker_addrs.into_iter().collect()
+}
+
+/// The answer of a server, if it is a success and comes soon.
+pub(crate) async fn ask(env: &Env, address: &str, command: Command, limit: Duration) -> Option<Command> {
+    let answer = connect_to(env, address).await?.call(&*env.clock, command, limit).await;
+    answer.ok().filter(|answer| answer.code == response::SUCCESS)
+}
+
+/// A connection to another server for some requests, if it is made in time.
+pub(crate) async fn connect_to(env: &Env, address: &str) -> Option<OwnedConnection> {
+    connect(env, address, Arc::new(NoRequests), LIMIT).await.ok().map(OwnedConnection)
+}

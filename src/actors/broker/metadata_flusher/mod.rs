@@ -1,0 +1,373 @@
+//! The `MetadataFlusher` applies the rules' effects: it saves config files, notifies group members of changes, closes
+//! connections, and runs the periodic scans.
+//!
+//! Large tables of topics and groups are saved through a journal, all others whole.
+//! What is asked for while one save runs is carried out together after it, with one
+//! save for all: its mailbox is FIFO, so that the `Commit` it tells itself comes behind everything that waits already.
+
+mod reconfigure;
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::select;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+
+use super::registration::RegistrarHandle;
+use crate::actors::log_maintenance::MaintenanceHandle;
+use crate::actors::settings_file::SettingsFile;
+use crate::actors::state::{Done, FlusherMessage, Log, Node, Peers, Replication, Saved, Tables};
+use crate::broker::admin::statistics::local_day;
+use crate::broker::clients::{Notices, TELL_EVERY_MS};
+use crate::broker::Effect;
+use crate::env::{Canary, ConnectionId, LogLimit, Pass};
+
+/// How often members that are silent for too long are looked for.
+const SCAN_EVERY: Duration = Duration::from_secs(10);
+/// How often the same is reported about the same.
+const REPORT_EVERY: Duration = Duration::from_secs(10);
+
+/// How long a change of topics waits for the NameServers before it is answered.
+const REGISTER_WAIT: Duration = Duration::from_secs(1);
+/// How often statistics are sampled.
+const SAMPLE_EVERY: Duration = Duration::from_secs(1);
+
+/// Applies effects in the order in which they were submitted.
+pub(crate) struct MetadataFlusher;
+
+pub(crate) struct FlusherArguments {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    pub peers: Peers,
+    pub replication: Arc<Replication>,
+    pub maintenance: MaintenanceHandle,
+    /// `topics.json` and its changes
+    pub topics: Saved,
+    /// `subscriptionGroup.json` and its changes
+    pub groups: Saved,
+    /// `consumerOffset.json`
+    pub offsets: Saved,
+    /// `queueLocks.json`
+    pub locks: Saved,
+    /// Settings that requests changed.
+    pub settings: SettingsFile,
+    /// Who registers with the NameServers.
+    pub registrar: RegistrarHandle,
+}
+
+#[doc(hidden)]
+pub struct State {
+    arguments: FlusherArguments,
+    /// What is to be carried out with the `Commit` under way.
+    gathered: Vec<Asked>,
+    /// Files that could not be written as they should be.
+    topics_unsaved: bool,
+    groups_unsaved: bool,
+    notices: Notices,
+    reported: LogLimit<(&'static str, Arc<str>)>,
+}
+
+/// Effects of one request.
+struct Asked {
+    effects: Vec<Effect>,
+    done: Option<Done>,
+    result: Result<(), String>,
+}
+
+impl Asked {
+    fn wants(&self, effect: &Effect) -> bool {
+        self.effects.contains(effect)
+    }
+
+    /// The first failure counts.
+    fn add(&mut self, result: Result<(), String>) {
+        if self.result.is_ok() {
+            self.result = result;
+        }
+    }
+
+    /// Whether it changes consumer offsets that have to be on disk before it is answered.
+    fn wants_offsets(&self) -> bool {
+        self.effects.iter().any(|effect| {
+            let forgets = matches!(effect, Effect::ForgetTopicOffsets { .. } | Effect::ForgetGroupOffsets { .. });
+            forgets || *effect == Effect::PersistOffsets
+        })
+    }
+}
+
+impl Actor for MetadataFlusher {
+    type Msg = FlusherMessage;
+    type State = State;
+    type Arguments = FlusherArguments;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        arguments: Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        save_offsets_later(&myself, &arguments.node);
+        myself.send_interval(SCAN_EVERY, || FlusherMessage::Scan);
+        myself.send_interval(SAMPLE_EVERY, || FlusherMessage::Sample);
+        myself.send_interval(Duration::from_millis(TELL_EVERY_MS), || FlusherMessage::Notify);
+        Ok(State {
+            arguments,
+            gathered: Vec::new(),
+            topics_unsaved: false,
+            groups_unsaved: false,
+            notices: Notices::default(),
+            reported: LogLimit::new(REPORT_EVERY),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            FlusherMessage::Effects { effects, done } => {
+                if state.gathered.is_empty() {
+                    myself.cast(FlusherMessage::Commit)?;
+                }
+                state.gathered.push(Asked { effects, done, result: Ok(()) });
+            }
+            FlusherMessage::Commit => state.commit().await,
+            FlusherMessage::SaveOffsets => {
+                state.save_again().await;
+                save_offsets_later(&myself, &state.arguments.node);
+            }
+            FlusherMessage::UpdateSettings { text, done } => {
+                let updated = reconfigure::update(&state.arguments, &text).await;
+                let _ = done.send(updated);
+            }
+            FlusherMessage::Scan => state.scan().await,
+            FlusherMessage::Notify => {
+                for (group, members) in state.notices.on_tick() {
+                    state.notify(&group, &members);
+                }
+            }
+            FlusherMessage::Sample => {
+                state.sample();
+                for (group, members) in state.notices.on_second() {
+                    state.notify(&group, &members);
+                }
+            }
+            FlusherMessage::Flush { done } => {
+                state.commit().await;
+                let _ = done.send(state.flush().await);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The next save is asked for once the last one is over: a slow disk would gather them, and whoever waits for a change
+/// would wait for all of them.
+fn save_offsets_later(myself: &ActorRef<FlusherMessage>, node: &Node) {
+    let every = node.settings().config.flush_consumer_offset_interval.max(100);
+    myself.send_after(Duration::from_millis(every), || FlusherMessage::SaveOffsets);
+}
+
+impl State {
+    /// Carries out what has gathered: files first, each once, then the rest in order.
+    async fn commit(&mut self) {
+        let mut gathered = std::mem::take(&mut self.gathered);
+        self.apply(&mut gathered).await;
+        let settings = [Effect::PersistTopics, Effect::PersistGroups];
+        if gathered.iter().any(|asked| settings.iter().any(|effect| asked.wants(effect))) {
+            self.arguments.replication.metadata_changed.notify_waiters();
+        }
+        for Asked { effects, done, result } in gathered {
+            self.answer(done, result, effects.contains(&Effect::Register));
+        }
+    }
+
+    /// Answers who asked for effects. A change of topics is answered once the NameServers have it, so that whoever asks
+    /// them next finds it; a NameServer that is slow or gone delays that by a second and no more.
+    fn answer(&self, done: Option<Done>, result: Result<(), String>, registers: bool) {
+        match (done, registers) {
+            (None, false) => {}
+            (None, true) => self.arguments.registrar.register(),
+            (Some(done), false) => drop(done.send(result)),
+            (Some(done), true) => {
+                let registered = self.arguments.registrar.registered();
+                let limit = self.arguments.node.env.clock.sleep(REGISTER_WAIT);
+                ractor::concurrency::spawn(async move {
+                    select(pin!(registered), limit).await;
+                    let _ = done.send(result);
+                });
+            }
+        }
+    }
+
+    async fn apply(&mut self, gathered: &mut [Asked]) {
+        for (effect, is_topics) in [(Effect::PersistTopics, true), (Effect::PersistGroups, false)] {
+            if gathered.iter().any(|asked| asked.wants(&effect)) {
+                if is_topics && self.arguments.node.env.canary(Canary::TopicNotSaved) {
+                    continue;
+                }
+                let saved = if is_topics { self.save_topics().await } else { self.save_groups().await };
+                gathered.iter_mut().filter(|asked| asked.wants(&effect)).for_each(|asked| asked.add(saved.clone()));
+            }
+        }
+        if gathered.iter().any(|asked| asked.wants(&Effect::PersistLocks)) {
+            let saved = self.save_locks().await;
+            let wanting = gathered.iter_mut().filter(|asked| asked.wants(&Effect::PersistLocks));
+            wanting.for_each(|asked| asked.add(saved.clone()));
+        }
+        for asked in gathered.iter_mut() {
+            for effect in std::mem::take(&mut asked.effects) {
+                asked.add(self.apply_one(&effect).await);
+                asked.effects.push(effect);
+            }
+        }
+        if gathered.iter().any(Asked::wants_offsets) {
+            let saved = self.save_offsets().await;
+            gathered.iter_mut().filter(|asked| asked.wants_offsets()).for_each(|asked| asked.add(saved.clone()));
+        }
+    }
+
+    /// Carries out an effect that is no save.
+    async fn apply_one(&mut self, effect: &Effect) -> Result<(), String> {
+        let FlusherArguments { node, log, tables, .. } = &self.arguments;
+        match effect {
+            Effect::DropQueues { topic } => return log.drop_queues(topic).await,
+            Effect::ForgetTopicOffsets { topic } => {
+                tables.offsets().remove_topic(topic);
+                node.statistics.forget_topic(topic);
+                tables.topics().on_deleted(topic);
+            }
+            Effect::ForgetGroupOffsets { group } => {
+                tables.offsets().remove_group(group);
+                node.statistics.forget_group(group);
+            }
+            Effect::NotifyIdsChanged { group, connections } => {
+                let at_once = node.settings().config.real_time_notify_consumer_change;
+                let members = self.notices.on_changed(group, connections.clone(), at_once);
+                self.notify(group, &members);
+            }
+            Effect::Close(connection) => self.arguments.peers.close(*connection),
+            Effect::Report(report) => {
+                if let Some(Pass { held_back }) = self.reported.pass(report.subject(), node.now()) {
+                    tracing::warn!(held_back, "{report}");
+                }
+            }
+            // Saved once for all requests, before and after this step.
+            Effect::PersistTopics | Effect::PersistGroups | Effect::PersistLocks | Effect::PersistOffsets => {}
+            // Done last, with the response.
+            Effect::Register => {}
+        }
+        Ok(())
+    }
+
+    /// Tells the members of a group that it changed. A member that does not read misses it and asks within 20 s.
+    fn notify(&self, group: &str, members: &[ConnectionId]) {
+        // The group's own switch, as it is now: members bring what they registered with only every 30 s.
+        let wanted = self.arguments.tables.group_directory.get(group).is_none_or(|group| group.notifies());
+        if members.is_empty() || !wanted {
+            return;
+        }
+        for member in members {
+            if let Err(error) = self.arguments.peers.group_changed(*member, group) {
+                tracing::debug!(group, connection = member.0, %error, "a member was not notified that its group changed");
+            }
+        }
+    }
+
+    fn sample(&self) {
+        let node = &self.arguments.node;
+        let clock = &node.env.clock;
+        let day = local_day(clock.now(), clock.local_offset_seconds());
+        node.statistics.on_tick(node.now(), day);
+    }
+
+    async fn scan(&mut self) {
+        let mut effects = Vec::new();
+        let FlusherArguments { node, tables, .. } = &self.arguments;
+        let now = node.now();
+        for ((what, about), lines) in self.reported.on_tick(now) {
+            tracing::warn!(what, about = &*about, lines, "more of the same");
+        }
+        tables.clients().on_scan(now, &mut effects);
+        tables.locks().on_tick(now);
+        // Whatever could not be saved is logged, and saved again.
+        self.apply(&mut [Asked { effects, done: None, result: Ok(()) }]).await;
+    }
+
+    async fn save_topics(&mut self) -> Result<(), String> {
+        let tables = &self.arguments.tables;
+        let saved = self.arguments.topics.save_changes(|| tables.topics()).await;
+        tables.topics().on_saved(self.arguments.topics.saved_changes());
+        self.topics_unsaved = saved.is_err();
+        saved
+    }
+
+    async fn save_all_topics(&mut self) -> Result<(), String> {
+        let tables = &self.arguments.tables;
+        let saved = self.arguments.topics.save_table(|| tables.topics()).await;
+        tables.topics().on_saved(self.arguments.topics.saved_changes());
+        self.topics_unsaved = saved.is_err();
+        saved
+    }
+
+    async fn save_groups(&mut self) -> Result<(), String> {
+        let saved = self.arguments.groups.save_changes(|| self.arguments.tables.groups()).await;
+        self.groups_unsaved = saved.is_err();
+        saved
+    }
+
+    async fn save_all_groups(&mut self) -> Result<(), String> {
+        let saved = self.arguments.groups.save_table(|| self.arguments.tables.groups()).await;
+        self.groups_unsaved = saved.is_err();
+        saved
+    }
+
+    async fn save_offsets(&mut self) -> Result<(), String> {
+        let snapshot = {
+            let mut offsets = self.arguments.tables.offsets();
+            if !offsets.take_dirty() {
+                return Ok(());
+            }
+            if self.arguments.node.env.canary(Canary::OffsetsNotSaved) {
+                return Ok(());
+            }
+            offsets.snapshot(self.arguments.node.wall())
+        };
+        let saved = self.arguments.offsets.save(&snapshot).await;
+        if saved.is_err() {
+            self.arguments.tables.offsets().mark_dirty();
+        }
+        saved
+    }
+
+    async fn save_locks(&mut self) -> Result<(), String> {
+        let FlusherArguments { node, tables, .. } = &self.arguments;
+        let unsaved = tables.locks().unsaved(node.now());
+        let Some((locks, change)) = unsaved else { return Ok(()) };
+        self.arguments.locks.save(&locks).await?;
+        self.arguments.tables.locks().on_saved(change);
+        Ok(())
+    }
+
+    /// Saves offsets and locks, and what could not be saved before. Errors are logged, and it is tried again the next time.
+    async fn save_again(&mut self) {
+        let _ = self.save_offsets().await;
+        let _ = self.save_locks().await;
+        if self.arguments.topics.on_tick() || self.topics_unsaved {
+            let _ = self.save_all_topics().await;
+        }
+        if self.arguments.groups.on_tick() || self.groups_unsaved {
+            let _ = self.save_all_groups().await;
+        }
+    }
+
+    async fn flush(&mut self) -> Result<(), String> {
+        let topics = self.save_all_topics().await;
+        let groups = self.save_all_groups().await;
+        let locks = self.save_locks().await;
+        topics.and(groups).and(locks).and(self.save_offsets().await)
+    }
+}

@@ -1,0 +1,92 @@
+//! Changes the settings of a running broker: saves them, then hands the new values to the parts that hold a copy.
+
+use std::path::Path;
+
+use super::FlusherArguments;
+use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
+use crate::actors::overrides::Overrides;
+use crate::actors::settings_file::SettingsFile;
+use crate::actors::state::options::{
+    boot_options, group_rules, ha_options, memory_window, quorum_limits, retention_policy, topic_rules, writer_options,
+};
+use crate::actors::state::{Node, Settings, SettingsError, Tables};
+use crate::broker::Effect;
+use crate::config::broker::{BrokerRole, Update};
+
+/// All changes of `text` or none. They are saved first, so that none is lost which was answered.
+pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
+    let FlusherArguments { node, tables, replication, settings: file, .. } = parts;
+    let before = node.settings();
+    let mut stored = node.stored_settings();
+    let mut update = stored.update(text)?;
+    save(node, file, text, &update, stored.config.broker_role).await.map_err(SettingsError::NotSaved)?;
+    node.set_stored_settings(stored);
+    let after = node.settings();
+    hand_out(parts, &after);
+    register_changes(node, tables, &before, &after);
+    // A master changes its kind at once. Only a promotion or a start makes a slave of a master, or the reverse.
+    if node.role.takes_writes() && after.stored.broker_role != BrokerRole::Slave {
+        update.now.extend(update.at_next_start.extract_if(.., |key| key == "brokerRole"));
+        if update.now.iter().any(|key| key == "brokerRole" || key == "inSyncReplicas") {
+            let nodes_needed = after.stored.replicas_needed();
+            replication.ha.quorum().set_needed(nodes_needed);
+            // A slave that is promoted goes on with this number.
+            replication.change_group(|group| group.nodes_needed = nodes_needed).await;
+        }
+    }
+    Ok(update)
+}
+
+/// `role` is the one for the next start.
+async fn save(node: &Node, file: &SettingsFile, text: &str, update: &Update, role: BrokerRole) -> Result<(), String> {
+    let (config, changes) = (&node.settings().config, &update.changes);
+    let overrides = Overrides::of_broker(&node.env.disk, Path::new(&config.store_path_root_dir));
+    let record = PromotionRecord::of(&node.env, config);
+    let promoted = record.read();
+    if node.role.is_changing() && promoted.is_some_and(|promoted| promoted.settings() == text) {
+        // The promotion's record holds this already. As an override it would outlast a later demotion by the settings file.
+        let _ = overrides.save(file, changes).await;
+        return Ok(());
+    }
+    match config.broker_config_path.is_empty() {
+        true => overrides.save(file, changes).await?,
+        false => overrides.save_or_override(file, changes).await?,
+    }
+    if let Some(promoted) = promoted.filter(|_| changes.iter().any(|(key, _)| key == "brokerRole")) {
+        let followed = match role {
+            BrokerRole::Slave => record.remove().await.map_err(|error| format!("{error:#}")),
+            broker_role => record.write(&SavedRole { broker_role, ..promoted }).await,
+        };
+        if let Err(error) = followed {
+            tracing::error!("{error}; a start with the settings from before the promotion ignores the new brokerRole");
+        }
+    }
+    Ok(())
+}
+
+fn hand_out(parts: &FlusherArguments, settings: &Settings) {
+    let FlusherArguments { node, log, tables, replication, maintenance, .. } = parts;
+    let config = &settings.config;
+    tables.topics().set_rules(topic_rules(config));
+    tables.groups().set_rules(group_rules(config));
+    maintenance.set_retention(retention_policy(config));
+    log.store.set_memory_window(memory_window(config, &node.env));
+    log.writer.set_timing(&writer_options(config));
+    replication.ha.quorum().set_limits(quorum_limits(config));
+    replication.ha.set_transfer(ha_options(config));
+}
+
+/// Registers at once if routes change, or the NameServers that hold them.
+fn register_changes(node: &Node, tables: &Tables, before: &Settings, after: &Settings) {
+    let (before, after, mut effects) = (&before.config, &after.config, Vec::new());
+    let switches_template = after.auto_create_topic_enable != before.auto_create_topic_enable;
+    if switches_template {
+        tables.topics().add_boot_topics(&boot_options(after));
+    }
+    if switches_template || after.route_permission() != before.route_permission() {
+        tables.topics().changed(node.wall(), &mut effects);
+    } else if after.namesrv_addr != before.namesrv_addr {
+        effects.push(Effect::Register);
+    }
+    tables.submit(effects);
+}

@@ -1,0 +1,493 @@
+//! The registrar tells every NameServer what this broker has: at start, every 30 s, and at each change.
+//!
+//! The NameServers do not know each other, so each gets its own connection and an unreachable one delays nobody. Each
+//! has one registration under way at most, and whatever changes meanwhile goes into the next.
+//!
+//! A change is told by itself, as RocketMQ's brokers do: with thousands of topics the whole table costs more than all
+//! the rest of making one. The whole table goes to a NameServer at first, every 30 s, under a new broker id, when a topic was
+//! deleted, when too much changed, and after anything went wrong; it repairs whatever a NameServer has missed.
+//!
+//! The list of NameServers follows `namesrvAddr` as requests change it.
+
+mod request;
+
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
+use tokio::sync::oneshot;
+
+pub use self::request::Accepted;
+use self::request::{reach, register_on, report_fenced};
+use super::following::Following;
+use super::members::standing_of;
+use crate::actors::address::{Address, Stopping};
+use crate::actors::state::{Node, Replication, Tables};
+use crate::broker::role::MASTER_ID;
+use crate::env::{LogLimit, Millis};
+use crate::nameserver::Master;
+use crate::net::{ConnectionHandle, OwnedConnection};
+use crate::proto::remoting::request::UNREGISTER_BROKER;
+use crate::proto::remoting::requests::UnregisterBroker;
+use crate::proto::remoting::Command;
+
+/// How long the goodbye of a stopping broker may take.
+const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
+/// A NameServer that does not answer is asked again after this, sooner than at the next period.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// A slave that no NameServer names a master asks again after this: the master may be about to come.
+const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(2);
+
+/// How often a master that this slave has left is asked at most whether it was promoted anew.
+const ASK_SHUNNED_EVERY_MS: i64 = 500;
+
+/// How often the same is said about another broker of this one's name.
+const SAY_EVERY: Duration = Duration::from_secs(300);
+
+/// What the registrar is told.
+pub enum RegistrarMessage {
+    /// The topics changed.
+    Register {
+        /// Told once every NameServer has taken them or could not be reached.
+        done: Option<oneshot::Sender<()>>,
+    },
+    /// The period has passed.
+    Tick,
+    /// Time to try those again that failed.
+    Retry,
+    /// A slave's master is gone, or another one has come: ask who is the master now.
+    LookForMaster,
+    /// A promotion was given up, or has made the master that was left a new one: follow whom the NameServers name.
+    FollowAgain,
+    /// A registration has ended.
+    Registered {
+        /// Which NameServer: its number, which no later one gets.
+        index: usize,
+        /// Up to which change it was told.
+        change: u64,
+        /// That it was taken, or the connection on which it failed, if there was one.
+        outcome: Result<Accepted, Option<ConnectionHandle>>,
+    },
+    /// Say goodbye to all NameServers and answer.
+    Unregister {
+        /// Answered when all have been told, or could not be.
+        reply: RpcReplyPort<()>,
+    },
+}
+
+pub(crate) type RegistrarHandle = Address<RegistrarMessage>;
+
+impl RegistrarHandle {
+    /// Registers with every NameServer now.
+    pub(crate) fn register(&self) {
+        self.tell(RegistrarMessage::Register { done: None });
+    }
+
+    /// The same; the future completes once each NameServer has responded or could not be reached.
+    pub(crate) fn registered(&self) -> impl Future<Output = Result<(), Stopping>> + Send + 'static {
+        self.ask(|done| RegistrarMessage::Register { done: Some(done) })
+    }
+
+    /// Has a slave ask the NameServers who its master is.
+    pub(super) fn look_for_master(&self) {
+        self.tell(RegistrarMessage::LookForMaster);
+    }
+
+    pub(super) fn follow_again(&self) {
+        self.tell(RegistrarMessage::FollowAgain);
+    }
+
+    /// Takes this broker out of all routes, and waits `limit` at most.
+    pub(crate) async fn unregister(&self, limit: Duration) {
+        if let Some(actor) = self.actor() {
+            let _ = actor.call(|reply| RegistrarMessage::Unregister { reply }, Some(limit)).await;
+        }
+    }
+}
+
+/// Keeps this broker in the routes of all NameServers.
+pub(crate) struct Registrar;
+
+pub(crate) struct RegistrarArguments {
+    pub node: Arc<Node>,
+    pub tables: Arc<Tables>,
+    pub replication: Arc<Replication>,
+    pub following: Arc<Following>,
+}
+
+#[doc(hidden)]
+pub struct State {
+    node: Arc<Node>,
+    tables: Arc<Tables>,
+    replication: Arc<Replication>,
+    following: Arc<Following>,
+    /// By number.
+    nameservers: BTreeMap<usize, NameServer>,
+    /// NameServers that were listed so far.
+    listed: usize,
+    period: Duration,
+    /// Changes so far.
+    change: u64,
+    /// Who waits until every NameServer was told of a change.
+    waiting: Vec<(u64, oneshot::Sender<()>)>,
+    /// What was said of brokers with this one's name.
+    said: LogLimit<String>,
+    /// The master that this slave follows.
+    followed: Option<Master>,
+    /// It is arranged that this slave asks again who is the master.
+    look_armed: bool,
+    /// A `Retry` is on its way.
+    retry_armed: bool,
+    /// When the master that this slave has left may be asked again whether it was promoted anew.
+    ask_shunned_at: Millis,
+}
+
+#[derive(Default)]
+struct NameServer {
+    address: String,
+    /// What it took last, if the connection still works.
+    accepted: Option<Accepted>,
+    /// The connection of the last failed attempt. It stays until there is another one: the route may hang on it.
+    given_up: Option<OwnedConnection>,
+    /// The next registration brings the whole table.
+    whole: bool,
+    /// Up to which change it was told, or could not be.
+    told: u64,
+    /// A registration is under way; one more follows if something changed meanwhile.
+    busy: bool,
+    again: bool,
+    /// The last attempt failed: said once, not every period.
+    failing: bool,
+    /// To a slave: the master that it named last.
+    master: Option<Master>,
+}
+
+impl NameServer {
+    /// Closes the connection that was given up, if this attempt had a newer one.
+    fn on_outcome(&mut self, outcome: Result<Accepted, Option<ConnectionHandle>>) -> Option<Accepted> {
+        self.given_up = match &outcome {
+            Ok(_) => None,
+            Err(connection) => Some(OwnedConnection(connection.clone()?)),
+        };
+        outcome.ok()
+    }
+}
+
+impl Actor for Registrar {
+    type Msg = RegistrarMessage;
+    type State = State;
+    type Arguments = RegistrarArguments;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        RegistrarArguments { node, tables, replication, following }: Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        let settings = node.settings();
+        let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
+        myself.send_interval(period, || RegistrarMessage::Tick);
+        Ok(State {
+            node,
+            tables,
+            replication,
+            following,
+            nameservers: BTreeMap::new(),
+            listed: 0,
+            period,
+            change: 0,
+            waiting: Vec::new(),
+            said: LogLimit::new(SAY_EVERY),
+            followed: None,
+            look_armed: false,
+            retry_armed: false,
+            ask_shunned_at: Millis(i64::MIN),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            RegistrarMessage::Register { done } => {
+                state.change += 1;
+                state.waiting.extend(done.map(|done| (state.change, done)));
+                state.register_all(&myself);
+            }
+            RegistrarMessage::Tick => {
+                state.nameservers.values_mut().for_each(|nameserver| nameserver.whole = true);
+                state.said.on_tick(state.node.now());
+                state.register_all(&myself);
+            }
+            RegistrarMessage::Retry => {
+                state.retry_armed = false;
+                let due = state.nameservers.iter().filter(|(_, nameserver)| nameserver.failing && !nameserver.busy);
+                for index in due.map(|(index, _)| *index).collect::<Vec<_>>() {
+                    state.register(&myself, index);
+                }
+            }
+            RegistrarMessage::LookForMaster => {
+                state.look_armed = false;
+                if state.node.role.is_slave() {
+                    state.change += 1;
+                    state.register_all(&myself);
+                }
+            }
+            RegistrarMessage::FollowAgain => {
+                state.followed = None;
+                state.follow();
+            }
+            RegistrarMessage::Registered { index, change, outcome } => match state.nameservers.get_mut(&index) {
+                Some(nameserver) => {
+                    let accepted = nameserver.on_outcome(outcome);
+                    state.registered(&myself, index, change, accepted);
+                }
+                // It left the list while this registration was under way.
+                None => {
+                    state.leave(&myself, outcome.map_or_else(|failed| failed, |accepted| Some(accepted.connection)))
+                }
+            },
+            RegistrarMessage::Unregister { reply } => {
+                state.unregister().await;
+                let _ = reply.send(());
+            }
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    fn register_all(&mut self, myself: &ActorRef<RegistrarMessage>) {
+        self.update_list(myself);
+        for index in self.nameservers.keys().copied().collect::<Vec<_>>() {
+            self.register(myself, index);
+        }
+        self.answer_told();
+    }
+
+    /// Makes the list that of the settings. As in RocketMQ, an empty `namesrvAddr` takes the broker out of no routes.
+    fn update_list(&mut self, myself: &ActorRef<RegistrarMessage>) {
+        let settings = self.node.settings();
+        if settings.config.name_servers().next().is_none() {
+            return;
+        }
+        let is_gone = |nameserver: &NameServer| settings.config.name_servers().all(|it| it != nameserver.address);
+        let gone: Vec<usize> = self.nameservers.iter().filter(|(_, it)| is_gone(it)).map(|(index, _)| *index).collect();
+        for index in gone {
+            let Some(nameserver) = self.nameservers.remove(&index) else { continue };
+            tracing::info!(nameserver = nameserver.address, "unregistering: namesrvAddr no longer lists it");
+            self.leave(myself, nameserver.accepted.map(|accepted| accepted.connection));
+        }
+        for address in settings.config.name_servers() {
+            if self.nameservers.values().all(|nameserver| nameserver.address != address) {
+                let new = NameServer { address: address.to_owned(), whole: true, ..NameServer::default() };
+                self.nameservers.insert(self.listed, new);
+                self.listed += 1;
+            }
+        }
+    }
+
+    /// Unregisters over a connection and closes it. Nobody waits for that.
+    fn leave(&self, myself: &ActorRef<RegistrarMessage>, connection: Option<ConnectionHandle>) {
+        let Some(connection) = connection.map(OwnedConnection) else { return };
+        let (clock, goodbye) = (Arc::clone(&self.node.env.clock), self.goodbye());
+        let myself = myself.clone();
+        ractor::concurrency::spawn(async move {
+            let _ = connection.call(&*clock, goodbye, UNREGISTER_LIMIT).await;
+            // The NameServer may be on the list again, and this may have removed its new registration.
+            let _ = myself.cast(RegistrarMessage::Tick);
+        });
+    }
+
+    /// Answers those whose change every NameServer was told of.
+    fn answer_told(&mut self) {
+        let told = self.nameservers.values().map(|nameserver| nameserver.told).min().unwrap_or(u64::MAX);
+        for (_, done) in self.waiting.extract_if(.., |(change, _)| *change <= told) {
+            let _ = done.send(());
+        }
+    }
+
+    fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
+        let limit = Duration::from_millis(self.node.settings().config.register_broker_timeout_ms).min(self.period);
+        let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
+        // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
+        if self.node.role.is_fenced() {
+            nameserver.told = self.change;
+            ractor::concurrency::spawn(report_fenced(Arc::clone(&self.node), nameserver.address.clone()));
+            return;
+        }
+        if std::mem::replace(&mut nameserver.busy, true) {
+            nameserver.again = true;
+            return;
+        }
+        let (node, tables) = (Arc::clone(&self.node), Arc::clone(&self.tables));
+        let address = nameserver.address.clone();
+        let (known, whole) = (nameserver.accepted.take(), std::mem::take(&mut nameserver.whole));
+        let myself = myself.clone();
+        let change = self.change;
+        ractor::concurrency::spawn(async move {
+            let failed = |connection, error: anyhow::Error| {
+                tracing::debug!(nameserver = address, error = format!("{error:#}"), "a registration failed");
+                connection
+            };
+            let registrar = RegistrarHandle::from(myself.clone());
+            let outcome = match reach(&node, move || registrar.look_for_master(), &address, known).await {
+                Ok((connection, told)) => {
+                    let accepted =
+                        register_on(&node, &tables, connection.clone(), told.filter(|_| !whole), limit).await;
+                    accepted.map_err(|error| failed(Some(connection), error))
+                }
+                Err(error) => Err(failed(None, error)),
+            };
+            let _ = myself.cast(RegistrarMessage::Registered { index, change, outcome });
+        });
+    }
+
+    fn registered(
+        &mut self,
+        myself: &ActorRef<RegistrarMessage>,
+        index: usize,
+        change: u64,
+        accepted: Option<Accepted>,
+    ) {
+        self.say_displaced(accepted.as_ref());
+        self.say_outranked(accepted.as_ref());
+        let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
+        nameserver.busy = false;
+        nameserver.told = change;
+        let failing = accepted.is_none();
+        if let Some(accepted) = &accepted {
+            nameserver.master.clone_from(&accepted.master);
+            if accepted.outranked_by.is_none() {
+                self.replication.named_master.fetch_max(accepted.began.0, Ordering::AcqRel);
+            }
+            let (ordered, mut effects) = (accepted.ordered.table.keys().map(String::as_str), Vec::new());
+            self.tables.topics().set_ordered(ordered, self.node.wall(), &mut effects);
+            self.tables.submit(effects);
+        }
+        nameserver.accepted = accepted;
+        if failing != std::mem::replace(&mut nameserver.failing, failing) {
+            crate::sometimes!(failing, "a broker could not register");
+            match failing {
+                true => tracing::warn!(
+                    nameserver = nameserver.address,
+                    "cannot register: clients that ask it do not find this broker; trying on"
+                ),
+                false => tracing::info!(nameserver = nameserver.address, "registered again"),
+            }
+        }
+        if std::mem::take(&mut nameserver.again) {
+            self.register(myself, index);
+        } else if failing && !std::mem::replace(&mut self.retry_armed, true) {
+            myself.send_after(RETRY_AFTER, || RegistrarMessage::Retry);
+        }
+        self.answer_told();
+        self.follow();
+        self.ask_shunned(myself);
+        let role = &self.node.role;
+        let alone = role.is_slave() && role.broker_id() != MASTER_ID && self.is_alone();
+        if alone && !std::mem::replace(&mut self.look_armed, true) {
+            myself.send_after(LOOK_AGAIN_AFTER, || RegistrarMessage::LookForMaster);
+        }
+    }
+
+    /// A slave follows the master that NameServers name: the one it follows already as long as one of them names it. One
+    /// that none names any more is followed on, until there is another.
+    fn follow(&mut self) {
+        if !self.node.role.is_slave() || self.node.role.is_changing() {
+            return;
+        }
+        // The last word of one that does not answer counts only if nobody answers.
+        let silent = self.nameservers.values().all(|nameserver| nameserver.failing);
+        let heard = self.nameservers.values().filter(|nameserver| silent || !nameserver.failing);
+        let mut named: Vec<&Master> = heard.filter_map(|nameserver| nameserver.master.as_ref()).collect();
+        let registered = !named.is_empty();
+        if let Some(shunned) = self.following.shunned() {
+            named.retain(|master| **master != shunned);
+            self.followed = self.followed.take().filter(|followed| *followed != shunned);
+        }
+        let chosen = named.iter().find(|master| self.followed.as_ref() == Some(**master)).or(named.first());
+        let chosen = chosen.map(|master| (*master).clone());
+        if self.node.role.set_master_registered(registered) {
+            tracing::info!(registered, "the NameServers' word on this slave's master");
+        }
+        if let Some(master) = chosen.filter(|master| self.followed.as_ref() != Some(master)) {
+            self.following.follow(&master);
+            self.followed = Some(master);
+        }
+    }
+
+    /// The address of the master that this slave has left may be that of the next one: a broker that came back as a slave and
+    /// was promoted again. NameServers name only addresses, so the broker is asked for its state version.
+    fn ask_shunned(&mut self, myself: &ActorRef<RegistrarMessage>) {
+        let is_named = |master: &Master| self.nameservers.values().any(|it| it.master.as_ref() == Some(master));
+        let now = self.node.now();
+        let Some(master) = self.following.shunned().filter(|it| is_named(it) && now >= self.ask_shunned_at) else {
+            return;
+        };
+        self.ask_shunned_at = now.plus(ASK_SHUNNED_EVERY_MS);
+        let (following, myself) = (Arc::clone(&self.following), myself.clone());
+        ractor::concurrency::spawn(async move {
+            let standing =
+                standing_of(&following.node.env, &master.address).await.filter(|standing| standing.is_master);
+            if standing.is_some_and(|standing| following.end_shun(&master, standing.state_version)) {
+                let _ = myself.cast(RegistrarMessage::FollowAgain);
+            }
+        });
+    }
+
+    /// Whether this slave has nobody to follow.
+    fn is_alone(&self) -> bool {
+        self.followed.is_none() || !self.node.role.master_is_registered()
+    }
+
+    /// Another broker was promoted meanwhile, and clients are sent there: this one takes no messages any more, which nobody
+    /// else would have. Only a promotion gives out epochs that NameServers compare, so it is no mistake in some setting.
+    fn say_outranked(&mut self, accepted: Option<&Accepted>) {
+        let Some(other) = accepted.and_then(|accepted| accepted.outranked_by.as_ref()) else { return };
+        if !self.following.superseded(other) && self.said.pass(other.clone(), self.node.now()).is_some() {
+            tracing::warn!(
+                other,
+                "another broker is the master of this name: this one takes no messages; start it as a slave"
+            );
+        }
+    }
+
+    /// Two brokers with one name and id take each other's place at the NameServers, and clients reach now one and now the
+    /// other. A broker that was moved to another address says so once.
+    fn say_displaced(&mut self, accepted: Option<&Accepted>) {
+        let Some(other) = accepted.and_then(|accepted| accepted.displaced.as_ref()) else { return };
+        if self.said.pass(other.clone(), self.node.now()).is_some() {
+            tracing::warn!(
+                broker = self.node.settings().config.broker_name,
+                other,
+                "this broker took the place of another that has its brokerName; if that one still runs, give each its own"
+            );
+        }
+    }
+
+    fn goodbye(&self) -> Command {
+        let config = &self.node.settings().config;
+        Command::request(UNREGISTER_BROKER).with_ext(&UnregisterBroker {
+            broker_name: config.broker_name.as_str().into(),
+            broker_addr: self.node.route_address().into(),
+            cluster_name: config.broker_cluster_name.as_str().into(),
+            broker_id: self.node.role.broker_id() as i64,
+        })
+    }
+
+    async fn unregister(&self) {
+        let (clock, goodbye) = (&*self.node.env.clock, self.goodbye());
+        let calls = self.nameservers.values().filter_map(|nameserver| nameserver.accepted.as_ref()).map(|accepted| {
+            // A NameServer that does not hear it notices the closed connection.
+            accepted.connection.call(clock, goodbye.clone(), UNREGISTER_LIMIT)
+        });
+        futures::future::join_all(calls).await;
+    }
+}

@@ -1,0 +1,178 @@
+//! One registration with one NameServer.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::actors::state::options::boot_options;
+use crate::actors::state::{Node, Tables};
+use crate::broker::topics::hide_switched_off;
+use crate::env::Millis;
+use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
+use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
+use crate::proto::body::small::KvTable;
+use crate::proto::body::unrouted::UnroutedBroker;
+use crate::proto::body::{from_slice, to_vec, RegisterBrokerBody};
+use crate::proto::remoting::frame::MAX_FRAME_LEN;
+use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse};
+use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
+
+/// How long a connection attempt may take.
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+/// How long the response to the report of a fenced master may take.
+const REPORT_LIMIT: Duration = Duration::from_secs(3);
+
+/// What a NameServer was told of topics.
+#[derive(Clone, Copy)]
+pub(super) struct ToldTopics {
+    /// As of this many changes.
+    changes: u64,
+    /// By the broker of this id: a NameServer takes what a slave says for read-only, so a master has to say it all again.
+    broker_id: u64,
+    /// With these bits of their permissions.
+    permission: i32,
+    /// With the template for new topics, or without.
+    auto_create: bool,
+}
+
+/// A registration that a NameServer has taken.
+pub struct Accepted {
+    /// Serves the next one.
+    pub(super) connection: ConnectionHandle,
+    /// When it began.
+    pub(super) began: Millis,
+    /// The topics that are known there.
+    pub(super) topics: ToldTopics,
+    /// Another broker had this one's name and id until then.
+    pub(super) displaced: Option<String>,
+    /// Another broker holds this one's name and id with a newer epoch.
+    pub(super) outranked_by: Option<String>,
+    /// To a slave: the master of its name.
+    pub(super) master: Option<Master>,
+    /// Topics with a fixed list of queues.
+    pub(super) ordered: KvTable,
+}
+
+/// A connection to a NameServer, and what it was told over that one.
+pub(super) async fn reach(
+    node: &Node,
+    on_notice: impl Fn() + Send + Sync + 'static,
+    address: &str,
+    known: Option<Accepted>,
+) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
+    if let Some(known) = known.filter(|known| !known.connection.is_closed()) {
+        return Ok((known.connection, Some(known.topics)));
+    }
+    let notices = Arc::new(Notices(on_notice));
+    Ok((connect(&node.env, address, notices, CONNECT_LIMIT).await?, None))
+}
+
+pub(super) async fn register_on(
+    node: &Node,
+    tables: &Tables,
+    connection: ConnectionHandle,
+    told: Option<ToldTopics>,
+    limit: Duration,
+) -> anyhow::Result<Accepted> {
+    // Taken now, not when the registration was asked for: what arrives last is then the newest.
+    let began = node.now();
+    let (command, topics) = registration(node, tables, told);
+    let answer = connection.call(&*node.env.clock, command, limit).await?;
+    anyhow::ensure!(
+        answer.code == response::SUCCESS,
+        "refused with code {}: {}",
+        answer.code,
+        answer.remark.unwrap_or_default()
+    );
+    let displaced = answer.ext(DISPLACED_ADDRESS).map(str::to_owned);
+    let outranked_by = answer.ext(OUTRANKED_BY).map(str::to_owned);
+    let master = master_of(&answer)?;
+    // A NameServer without such topics sends none. One that says something else is registered with all the same.
+    let ordered = from_slice(&answer.body).unwrap_or_default();
+    Ok(Accepted { connection, began, topics, displaced, outranked_by, master, ordered })
+}
+
+/// The master that an answer names, to a slave.
+fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
+    let answer = RegisterBrokerResponse::decode(&answer.ext_fields()?)?;
+    let address = answer.master_addr.filter(|address| !address.is_empty());
+    Ok(address.map(|address| Master {
+        address: address.into_owned(),
+        ha_address: answer.ha_server_addr.unwrap_or_default().into_owned(),
+    }))
+}
+
+/// The request, and which topics are known after it: it brings those that changed since what was `told` under the same
+/// broker id and settings, if a registration can say that much, else all.
+fn registration(node: &Node, tables: &Tables, told: Option<ToldTopics>) -> (Command, ToldTopics) {
+    let settings = node.settings();
+    let (config, broker_id) = (&settings.config, node.role.broker_id());
+    let (permission, auto_create) = (config.route_permission(), config.auto_create_topic_enable);
+    let (mut topics, complete, changes) = {
+        let table = tables.topics();
+        let told = told
+            .filter(|told| (told.broker_id, told.permission, told.auto_create) == (broker_id, permission, auto_create));
+        let changed = told.and_then(|told| table.changed_since(told.changes));
+        let complete = changed.is_none();
+        (changed.unwrap_or_else(|| table.snapshot()), complete, table.changes())
+    };
+    hide_switched_off(&mut topics.topic_config_table, &boot_options(config));
+    topics.topic_config_table.values_mut().for_each(|topic| topic.perm &= permission);
+    let version = topics.data_version;
+    let body = RegisterBrokerBody::new(topics, version);
+    // Some 80,000 topics are more than a frame unless they are compressed, and no route would lead here any more.
+    let plain = (!config.compressed_register).then(|| body.encode()).filter(|plain| plain.len() < MAX_FRAME_LEN - 4096);
+    let (compressed, body) = (plain.is_none(), plain.unwrap_or_else(|| body.encode_compressed()));
+    let command = Command::request(request::REGISTER_BROKER)
+        .with_ext(&RegisterBroker {
+            broker_name: config.broker_name.as_str().into(),
+            broker_addr: node.route_address().into(),
+            cluster_name: config.broker_cluster_name.as_str().into(),
+            ha_server_addr: node.route_ha_address().into(),
+            broker_id: broker_id as i64,
+            compressed,
+            body_crc32: (crc32fast::hash(&body) & 0x7FFF_FFFF) as i32,
+            heartbeat_timeout_millis: None,
+            enable_acting_master: Some(false),
+            zone_name: None,
+        })
+        .with_body(body);
+    let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
+    (command, ToldTopics { changes, broker_id, permission, auto_create })
+}
+
+/// Tells a NameServer that this fenced master still runs. It does not register, so nothing else would show it.
+pub(super) async fn report_fenced(node: Arc<Node>, nameserver: String) {
+    let config = &node.settings().config;
+    let own = UnroutedBroker {
+        address: node.route_address(),
+        broker_name: config.broker_name.clone(),
+        cluster: config.broker_cluster_name.clone(),
+        ..UnroutedBroker::default()
+    };
+    // A failure needs no handling: the report is repeated each period, and RocketMQ's NameServers do not know it.
+    if let Ok(connection) = connect(&node.env, &nameserver, Arc::new(NoRequests), CONNECT_LIMIT).await {
+        let report = Command::request(own_request::REPORT_FENCED).with_body(to_vec(&own));
+        let _ = OwnedConnection(connection).0.call(&*node.env.clock, report, REPORT_LIMIT).await;
+    }
+}
+
+/// Calls its function when a NameServer announces that another broker of this name has the lowest id now.
+struct Notices<F>(F);
+
+impl<F: Fn() + Send + Sync + 'static> Service for Notices<F> {
+    type Connection = ();
+
+    fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
+
+    fn request(&self, (): &mut (), head: &Head<'_>, _: &RawFrame<'_>, _: &mut Output) -> Result<(), String> {
+        if head.code == request::NOTIFY_MIN_BROKER_ID_CHANGE {
+            (self.0)();
+        }
+        Ok(())
+    }
+
+    fn submit(&self, (): &mut (), _: &mut Output) {}
+
+    fn disconnected(&self, (): ()) {}
+}

@@ -1,0 +1,226 @@
+//! One question of a slave to its master: what has changed, and the tables that have.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::actors::broker::timed::ApacheProgress;
+use crate::actors::state::{Log, Node, Replication};
+use crate::broker::log_progress::{take_transactions, LogProgress};
+use crate::broker::metadata_sync::{Marks, Tables, HOLD_MS};
+use crate::ha::group::ReplicaGroup;
+use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::proto::body::{
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
+    SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
+};
+use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
+use crate::proto::remoting::requests::{MetadataMarks, Standing};
+use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::PhysicalOffset;
+
+/// How long a connection attempt may take.
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+/// How long the answer to a question for changes may take, and how long a table.
+const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
+const TABLE_LIMIT: Duration = Duration::from_secs(10);
+
+/// What a question brought.
+pub struct Copied {
+    /// Serves the next question.
+    pub(super) connection: OwnedConnection,
+    /// How far the master's tables were when it answered; `None` of an Apache master.
+    pub(super) marks: Option<Marks>,
+    /// The connection was made for this question.
+    pub(super) connected: bool,
+    /// How long the tables took.
+    pub(super) took: Duration,
+    /// Where the master's log begins, if it says so.
+    pub(super) log_min: Option<PhysicalOffset>,
+    pub(super) group: Option<ReplicaGroup>,
+    pub(super) topics: Option<TopicConfigSerializeWrapper>,
+    pub(super) deleted: Option<DeletedTopics>,
+    /// With where the own log began when they were asked for.
+    pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
+    pub(super) groups: Option<SubscriptionGroupWrapper>,
+    pub(super) offsets: Option<ConsumerOffsetSerializeWrapper>,
+    pub(super) progress: Option<LogProgress>,
+    pub(super) timed: Option<ApacheProgress>,
+}
+
+/// Waits for changes and copies the tables that have changed.
+pub(super) async fn copy(
+    node: &Node,
+    log: &Log,
+    replication: &Replication,
+    address: &str,
+    connection: Option<OwnedConnection>,
+    seen: Option<Marks>,
+    numbered_at: Option<PhysicalOffset>,
+) -> anyhow::Result<Copied> {
+    let known = connection.filter(|connection| !connection.is_closed());
+    let connected = known.is_none();
+    let connection = match known {
+        Some(connection) => connection,
+        None => OwnedConnection(connect(&node.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?),
+    };
+    let clock = &*node.env.clock;
+    let question = MetadataMarks { broker_id: node.role.broker_id() as i64, ..header(seen) };
+    let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
+    let answer = connection.call(clock, waiting.with_body(to_vec(&replication.group.get())), WAIT_LIMIT).await?;
+    let marks = match answer.code {
+        response::SUCCESS => Some(marks(&MetadataMarks::decode(&answer.ext_fields()?)?)),
+        response::REQUEST_CODE_NOT_SUPPORTED => None,
+        code => anyhow::bail!("{address} refuses with code {code}: {}", answer.remark.unwrap_or_default()),
+    };
+    let group = marks.and_then(|_| from_slice(&answer.body).ok());
+    let log_min = log_min(node, &connection, &answer).await?;
+    let wanted = marks.map_or(Tables::ALL, |marks| marks.since(seen.as_ref()));
+    let begun = clock.monotonic();
+    let (topics, groups, mut offsets) = (
+        pages(node, &connection, wanted.topics, request::GET_ALL_TOPIC_CONFIG).await?,
+        pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
+        pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?,
+    );
+    let delays = table(node, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
+    let transactions = offsets.as_mut().map(take_transactions).filter(|theirs| !theirs.offset_table.is_empty());
+    let progress = match delays.is_some() || transactions.is_some() {
+        true => Some(LogProgress { end: log_end(node, &connection, marks.is_some()).await?, delays, transactions }),
+        false => None,
+    };
+    // A master of ours keeps it in its log.
+    let timed = match marks {
+        Some(_) => None,
+        None => ApacheProgress::ask(&connection, clock, TABLE_LIMIT).await?,
+    };
+    // A log that begins anew has missed records, of some queues all; and a deletion takes the numbers of a newer topic.
+    let own_min = log.store.min();
+    let has_missed =
+        marks.is_some() && log_min > Some(PhysicalOffset(0)) && (wanted.topics || numbered_at != Some(own_min));
+    let expired = table(node, &connection, has_missed, own_request::GET_EXPIRED_QUEUES).await?.zip(Some(own_min));
+    // Behind the topics: whatever is missing among them has been noted as deleted.
+    let deleted = table(node, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
+    let took = clock.monotonic().saturating_sub(begun);
+    Ok(Copied {
+        connection,
+        marks,
+        connected,
+        took,
+        log_min,
+        group,
+        topics,
+        deleted,
+        expired,
+        groups,
+        offsets,
+        progress,
+        timed,
+    })
+}
+
+/// Where the master's log begins, as its answer to the question for changes says; an Apache master is asked for it.
+async fn log_min(
+    node: &Node,
+    connection: &ConnectionHandle,
+    answer: &Command,
+) -> anyhow::Result<Option<PhysicalOffset>> {
+    if answer.code == response::SUCCESS {
+        let told = MetadataMarks::decode(&answer.ext_fields()?)?.min_phy_offset;
+        return Ok(u64::try_from(told).ok().map(PhysicalOffset));
+    }
+    position_in_facts(node, connection, "commitLogMinOffset").await
+}
+
+/// Where the master's log ends now; 0 if it does not say.
+async fn log_end(node: &Node, connection: &ConnectionHandle, is_ours: bool) -> anyhow::Result<PhysicalOffset> {
+    if !is_ours {
+        return Ok(position_in_facts(node, connection, "commitLogMaxOffset").await?.unwrap_or_default());
+    }
+    let answer = connection.call(&*node.env.clock, Command::request(own_request::GET_STANDING), TABLE_LIMIT).await?;
+    Ok(PhysicalOffset(Standing::decode(&answer.ext_fields()?)?.end.max(0) as u64))
+}
+
+async fn position_in_facts(
+    node: &Node,
+    connection: &ConnectionHandle,
+    name: &str,
+) -> anyhow::Result<Option<PhysicalOffset>> {
+    let facts: Option<KvTable> = table(node, connection, true, request::GET_BROKER_RUNTIME_INFO).await?;
+    Ok(facts.and_then(|facts| facts.table.get(name)?.parse().ok()).map(PhysicalOffset))
+}
+
+/// Copies one table, if it is wanted, in pages. An Apache master does not know of pages: it gives all, or cuts the connection
+/// when all is more than a frame. A table that cannot be read is reported and keeps no other away (REP-6).
+async fn pages<T: Paged>(
+    node: &Node,
+    connection: &ConnectionHandle,
+    wanted: bool,
+    code: i32,
+) -> anyhow::Result<Option<T>> {
+    let mut pages = Pages::new(code, PAGE_BYTES);
+    let mut next = wanted.then(|| pages.first());
+    while let Some(command) = next.take() {
+        let answer = connection.call(&*node.env.clock, command, TABLE_LIMIT).await?;
+        if answer.code != response::SUCCESS || answer.body.is_empty() {
+            tracing::debug!(code, answer = answer.code, remark = answer.remark, "the master has no such table");
+            return Ok(None);
+        }
+        next = match pages.take(&answer) {
+            Ok(next) => next,
+            Err(error) => {
+                tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
+                return Ok(None);
+            }
+        };
+    }
+    Ok(pages.into_table())
+}
+
+/// Copies one table, if it is wanted, in one frame. One that cannot be read is reported and keeps no other away (REP-6).
+async fn table<T: serde::de::DeserializeOwned>(
+    node: &Node,
+    connection: &ConnectionHandle,
+    wanted: bool,
+    code: i32,
+) -> anyhow::Result<Option<T>> {
+    if !wanted {
+        return Ok(None);
+    }
+    let answer = connection.call(&*node.env.clock, Command::request(code), TABLE_LIMIT).await?;
+    // An Apache master without delayed messages has no progress to tell.
+    if answer.code != response::SUCCESS || answer.body.is_empty() {
+        tracing::debug!(code, answer = answer.code, remark = answer.remark, "the master has no such table");
+        return Ok(None);
+    }
+    match from_slice(&answer.body) {
+        Ok(table) => Ok(Some(table)),
+        Err(error) => {
+            tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
+            Ok(None)
+        }
+    }
+}
+
+/// As it goes over the wire: the bits of each count.
+pub fn header(marks: Option<Marks>) -> MetadataMarks {
+    let Marks { incarnation, topics, groups, offsets, delays } = marks.unwrap_or_default();
+    MetadataMarks {
+        incarnation: incarnation as i64,
+        topics: topics as i64,
+        groups: groups as i64,
+        offsets: offsets as i64,
+        delays: delays as i64,
+        min_phy_offset: 0,
+        broker_id: 0,
+    }
+}
+
+/// See [`header`].
+pub fn marks(header: &MetadataMarks) -> Marks {
+    Marks {
+        incarnation: header.incarnation as u64,
+        topics: header.topics as u64,
+        groups: header.groups as u64,
+        offsets: header.offsets as u64,
+        delays: header.delays as u64,
+    }
+}

@@ -1,0 +1,260 @@
+//! The account is made of the log: at the start from the progress on, then as half messages come.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::ops::Range;
+
+use super::{State, Unmoved};
+use crate::actors::broker::restore;
+use crate::actors::state::{Log, Node, QueueCache, Tables};
+use crate::broker::delay::real_destination;
+use crate::broker::transaction::{half_of, named_by_op, transaction_of, Half, HalfLedger, Place, Progress};
+use crate::broker::{Effect, Report};
+use crate::env::{Canary, Millis};
+use crate::proto::message::{sys_flag, system};
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::{AppendBatch, ConsumeQueue, StoreError};
+
+/// Entries of a queue that are read at a time.
+const READ_MAX: usize = 1024;
+/// How many of a queue's last messages are looked at for one that was committed just before a crash. Ours is the last one;
+/// RocketMQ's broker writes ops some seconds later.
+const COMMITTED_MAX: u64 = 64;
+/// Halves that one op names when ops are made up for.
+const OWED_MAX: usize = 500;
+
+/// An op of the queue.
+struct Op {
+    offset: QueueOffset,
+    position: PhysicalOffset,
+    named: Vec<QueueOffset>,
+}
+
+impl State {
+    /// Makes the account, unless it is there or this is a slave.
+    pub(super) async fn load(&mut self) -> Result<(), StoreError> {
+        if self.ledger.is_some() || self.is_slave() {
+            return Ok(());
+        }
+        self.read_log()?;
+        self.pay().await;
+        Ok(())
+    }
+
+    /// Makes the account of what lies in the log, and writes nothing.
+    pub(super) fn read_log(&mut self) -> Result<(), StoreError> {
+        let mut ledger = loaded(&self.node, &self.log, &self.tables, &mut self.queues)?;
+        find_committed(&self.log, &mut ledger)?;
+        let progress = ledger.progress();
+        if ledger.open() > 0 {
+            tracing::info!(open = ledger.open(), half = progress.half.0, op = progress.op.0, "transactions are open");
+        }
+        self.half_messages.publish(&ledger);
+        self.followed = self.node.now();
+        self.ledger = Some(ledger);
+        Ok(())
+    }
+
+    /// Reads the half messages that came since.
+    pub(super) fn follow(&mut self) {
+        let State { node, log, tables, queues, ledger: Some(ledger), followed, .. } = self else { return };
+        let now = node.now();
+        // One that is new was stored after the last look, whatever the wall clock says.
+        let age_max_ms = now.since(*followed);
+        let followed_now = half_queue(log, queues).and_then(|queue| {
+            let mut skipped = Vec::new();
+            let new = ledger.next()..queue.max();
+            let read = each_half(node, log, &queue, new, &mut skipped, &mut |read| {
+                ledger.on_half(with_age(node, read, Some(age_max_ms)));
+            });
+            if let Ok(to) = &read {
+                ledger.on_read_to(*to);
+            }
+            tables.submit(skipped);
+            read.map(drop)
+        });
+        if followed_now.is_ok() {
+            *followed = now;
+        }
+        self.half_messages.publish(ledger);
+        self.reading.note("read half messages", &followed_now);
+    }
+
+    /// Stores the ops that a crash took.
+    pub(super) async fn pay(&mut self) {
+        let owed = self.ledger.as_ref().map(HalfLedger::owed).unwrap_or_default();
+        for named in owed.chunks(OWED_MAX) {
+            let mut batch = AppendBatch::default();
+            let group = batch.next_group();
+            let Ok(item) = self.push_op(&mut batch, group, named) else { return };
+            let outcome = self.append(batch).await.stored(item);
+            if let (Ok(stored), Some(ledger)) = (&outcome, &mut self.ledger) {
+                ledger.on_paid(stored.queue_offset, named);
+            }
+            self.writing.note("store ops of transactions", &outcome);
+        }
+    }
+}
+
+fn half_queue(log: &Log, queues: &mut QueueCache) -> Result<std::sync::Arc<ConsumeQueue>, StoreError> {
+    Ok(queues.handles(log, system::TRANS_HALF_TOPIC, 0)?.queue)
+}
+
+/// What the two queues say from the saved progress on. Halves and ops are read in the order of the log, so that one which
+/// was sent again under the id of a transaction that had ended is told from one that was put again.
+fn loaded(node: &Node, log: &Log, tables: &Tables, queues: &mut QueueCache) -> Result<HalfLedger, StoreError> {
+    let halves = half_queue(log, queues)?;
+    let ops = queues.handles(log, system::TRANS_OP_HALF_TOPIC, 0)?.queue;
+    let saved = |queue: &ConsumeQueue| {
+        let saved = tables.offsets().committed_offset(system::TRANS_CONSUMER_GROUP, queue.topic(), 0);
+        if node.env.canary(Canary::PromotedForgetsHalves) {
+            return queue.stored_end();
+        }
+        let saved = QueueOffset(u64::try_from(saved.unwrap_or(0)).unwrap_or(0));
+        saved.clamp(queue.min(), queue.stored_end().max(queue.min()))
+    };
+    let from = Progress { half: saved(&halves), op: saved(&ops) };
+    let mut ops = read_ops(log, &ops, from.op)?;
+    let mut ledger = HalfLedger::new(from, node.env.canaries());
+    let mut skipped = Vec::new();
+    // A broker that has become the master may only not have confirmed yet what has happened.
+    let to = halves.stored_end();
+    let end = each_half(node, log, &halves, from.half..to, &mut skipped, &mut |read| {
+        while ops.front().is_some_and(|op| op.position < read.half.place.position) {
+            ops.pop_front().iter().for_each(|op| ledger.on_op(op.offset, &op.named));
+        }
+        ledger.on_half(with_age(node, read, None));
+    })?;
+    ops.iter().for_each(|op| ledger.on_op(op.offset, &op.named));
+    ledger.on_read_to(end);
+    tables.submit(skipped);
+    Ok(ledger)
+}
+
+/// A half as it was read, and its age by the wall clock, in milliseconds.
+struct Read {
+    half: Half,
+    age_ms: u64,
+}
+
+fn with_age(node: &Node, read: Read, age_max_ms: Option<u64>) -> Half {
+    let age_ms = read.age_ms.min(age_max_ms.unwrap_or(u64::MAX));
+    Half { since: node.now().plus(-i64::try_from(age_ms).unwrap_or(i64::MAX)), ..read.half }
+}
+
+/// Reads these halves of their queue and returns where it got to. What is no half message that
+/// anybody could decide about is reported and passed over.
+fn each_half(
+    node: &Node,
+    log: &Log,
+    queue: &ConsumeQueue,
+    Range { start, end }: Range<QueueOffset>,
+    skipped: &mut Vec<Effect>,
+    take: &mut dyn FnMut(Read),
+) -> Result<QueueOffset, StoreError> {
+    let (mut next, mut record) = (start, Vec::new());
+    let mut lost = |from, to, why| skipped.push(Effect::Report(Report::HalfMessagesLost { from, to, why }));
+    while next < end {
+        let mut entries = Vec::new();
+        log.store.entries_unconfirmed_too(queue, next, count(next..end), &mut entries)?;
+        if entries.is_empty() {
+            lost(next, end, "their queue entries are missing");
+            next = end;
+        }
+        for (offset, entry) in entries {
+            if offset > next {
+                lost(next, offset, "a file of the queue is missing");
+            }
+            next = QueueOffset(offset.0 + 1);
+            let place = Place { offset, position: entry.physical };
+            match restore::read(log, entry.physical, &mut record) {
+                Ok(view) => match half_of(&view, offset) {
+                    Ok(facts) => {
+                        let age_ms = node.wall().since(view.store_timestamp());
+                        let half = Half {
+                            id: facts.id,
+                            place,
+                            first: facts.first,
+                            checks: facts.checks,
+                            immunity_ms: facts.immunity_ms,
+                            since: Millis(0),
+                        };
+                        take(Read { half, age_ms });
+                    }
+                    Err(error) => lost(offset, next, error.why()),
+                },
+                Err(Unmoved::Ever(why)) => lost(offset, next, why.why()),
+                Err(Unmoved::Now(error)) => return Err(error),
+            }
+        }
+    }
+    Ok(next)
+}
+
+/// How many of these entries are read at a time.
+fn count(entries: Range<QueueOffset>) -> usize {
+    (entries.end.0 - entries.start.0).min(READ_MAX as u64) as usize
+}
+
+fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeque<Op>, StoreError> {
+    let (mut ops, mut record) = (VecDeque::new(), Vec::new());
+    let (mut next, end) = (from, queue.stored_end());
+    while next < end {
+        let mut entries = Vec::new();
+        log.store.entries_unconfirmed_too(queue, next, count(next..end), &mut entries)?;
+        next = entries.last().map_or(end, |(offset, _)| QueueOffset(offset.0 + 1));
+        for (offset, entry) in entries {
+            match restore::read(log, entry.physical, &mut record) {
+                Ok(view) => {
+                    ops.push_back(Op { offset, position: entry.physical, named: named_by_op(view.body()) });
+                }
+                // Its halves are asked about again.
+                Err(Unmoved::Ever(why)) => tracing::warn!(offset = offset.0, %why, "an op cannot be read"),
+                Err(Unmoved::Now(error)) => return Err(error),
+            }
+        }
+    }
+    Ok(ops)
+}
+
+/// Finds the committed message whose op a crash took: it is the last record of the log, so it is among the last messages
+/// of the queue that it was sent to. If the topic had lost that queue, it is the topic's newest message.
+fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> {
+    let mut record = Vec::new();
+    let mut queues = BTreeSet::new();
+    for half in ledger.standing() {
+        match restore::read(log, half.position, &mut record) {
+            Ok(view) => {
+                queues.extend(real_destination(&view.properties()).map(|to| (to.topic.into_owned(), to.queue_id)))
+            }
+            Err(Unmoved::Ever(_)) => {}
+            Err(Unmoved::Now(error)) => return Err(error),
+        }
+    }
+    let topics: BTreeSet<String> = queues.iter().map(|(topic, _)| topic.clone()).collect();
+    for topic in topics {
+        let newest = log.store.queues_of(&topic).into_iter().max_by_key(|queue| queue.extent().last_end);
+        queues.extend(newest.map(|queue| (topic, queue.id() as i32)));
+    }
+    for (topic, queue_id) in queues {
+        let Some(queue) = log.store.queue(&topic, queue_id as u32) else { continue };
+        let from = QueueOffset(queue.stored_end().0.saturating_sub(COMMITTED_MAX));
+        let mut entries = Vec::new();
+        log.store.entries_unconfirmed_too(&queue, from, COMMITTED_MAX as usize, &mut entries)?;
+        for (_, entry) in entries {
+            let view = match restore::read(log, entry.physical, &mut record) {
+                Ok(view) => view,
+                Err(Unmoved::Ever(_)) => continue,
+                Err(Unmoved::Now(error)) => return Err(error),
+            };
+            if sys_flag::transaction_type(view.sys_flag()) != sys_flag::TRANSACTION_COMMIT {
+                continue;
+            }
+            let (id, prepared) = (transaction_of(&view.properties()), view.prepared_transaction_offset() as u64);
+            if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
+                crate::sometimes!("a crash took the op of a committed message");
+                tracing::info!(topic, queue_id, "a crash took the op of a committed message");
+            }
+        }
+    }
+    Ok(())
+}

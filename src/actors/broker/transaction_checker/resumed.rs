@@ -1,0 +1,45 @@
+//! A message that was given up is put into work again once: each further time would be one more transaction to commit.
+//!
+//! The half message that it becomes lies right behind a mark in a queue of our own. So the log knows, over restarts and
+//! promotions, and for as long as it has the message itself.
+
+use std::collections::BTreeSet;
+
+use crate::actors::broker::restore::{self, Unmoved};
+use crate::actors::state::Log;
+use crate::broker::transaction::transaction_of;
+use crate::proto::message::{system, NewRecord};
+use crate::proto::PhysicalOffset;
+use crate::store::StoreError;
+
+/// The mark before `half`, which comes of the given-up message at `given_up`.
+pub(super) fn mark<'a>(half: &NewRecord<'a>, given_up: PhysicalOffset) -> NewRecord<'a> {
+    let (topic, prepared_transaction_offset) = (system::TRANS_RESUMED_TOPIC, given_up.0 as i64);
+    NewRecord { topic, prepared_transaction_offset, sys_flag: 0, body: b"resumed", ..*half }
+}
+
+/// Positions of the given-up messages that were put into work again. People do that, so there are few.
+///
+/// # Errors
+/// If the disk cannot be read.
+pub(crate) fn resumed(log: &Log) -> Result<BTreeSet<i64>, StoreError> {
+    let (mut marks, mut positions) = (Vec::new(), BTreeSet::new());
+    if let Some(queue) = log.store.queue(system::TRANS_RESUMED_TOPIC, 0) {
+        log.store.entries_unconfirmed_too(&queue, queue.min(), usize::MAX, &mut marks)?;
+    }
+    let (mut first, mut second) = (Vec::new(), Vec::new());
+    for (_, entry) in marks {
+        match (restore::read(log, entry.physical, &mut first), restore::read(log, entry.end(), &mut second)) {
+            (Err(Unmoved::Now(error)), _) | (_, Err(Unmoved::Now(error))) => return Err(error),
+            (Ok(mark), Ok(half))
+                if half.topic_bytes() == system::TRANS_HALF_TOPIC.as_bytes()
+                    && transaction_of(&half.properties()) == transaction_of(&mark.properties()) =>
+            {
+                positions.insert(mark.prepared_transaction_offset());
+            }
+            // A crash has taken the half message.
+            _ => {}
+        }
+    }
+    Ok(positions)
+}

@@ -1,0 +1,228 @@
+//! `LogMaintenance` follows the log writer: it builds the index, and deletes what has expired.
+//!
+//! It works in small steps between which other actors get their turn. The log writer signals that there is work; with no
+//! sends there is nothing to do but to look at the disk every 10 s.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::sync::oneshot;
+
+use super::address::{Address, Stopping};
+use super::ha::HaState;
+use super::log_writer::DispatchSignal;
+use crate::env::Env;
+use crate::proto::PhysicalOffset;
+use crate::store::retention::{DiskGuard, RetentionPolicy};
+use crate::store::{Dispatched, Dispatcher, Store, Trouble};
+
+/// How long records gather before they are indexed: a key can be found this long after its message was stored.
+const GATHER: Duration = Duration::from_millis(50);
+/// When what still waits to be written is looked at again.
+const SETTLE: Duration = Duration::from_millis(1_100);
+/// Bytes of the log that are looked through for damage with each look at the disk: 8 GiB a day.
+const SCRUBBED_BYTES: u64 = 1 << 20;
+/// An index that is so many bytes of log behind lets no connection go first between its steps.
+const HURRIES_BYTES: u64 = 8 << 20;
+
+/// Messages of [`LogMaintenance`].
+pub enum MaintenanceMessage {
+    /// Index the next records.
+    Dispatch,
+    /// Look whether index entries still wait to be written.
+    Settle,
+    /// Look at the disk, delete what has expired.
+    Clean,
+    /// An operator wants expired files deleted, whatever the hour.
+    DeleteExpired,
+    /// From now on files are kept by these rules.
+    Retain {
+        /// The rules.
+        policy: RetentionPolicy,
+    },
+    /// Index everything and answer; nothing is done afterwards.
+    Drain {
+        /// Told when all is indexed.
+        done: oneshot::Sender<()>,
+    },
+}
+
+pub(crate) type MaintenanceHandle = Address<MaintenanceMessage>;
+
+impl MaintenanceHandle {
+    /// Starts a retention pass now. With `delete`, expired files are deleted whatever the hour.
+    pub(crate) fn clean(&self, delete: bool) {
+        self.tell(if delete { MaintenanceMessage::DeleteExpired } else { MaintenanceMessage::Clean });
+    }
+
+    pub(crate) fn set_retention(&self, policy: RetentionPolicy) {
+        self.tell(MaintenanceMessage::Retain { policy });
+    }
+
+    /// Indexes what is left, and does nothing afterwards.
+    pub(crate) async fn drain(&self) -> Result<(), Stopping> {
+        self.ask(|done| MaintenanceMessage::Drain { done }).await
+    }
+}
+
+/// Builds the index, deletes expired segments and scans the log for corruption.
+pub struct LogMaintenance;
+
+/// What [`LogMaintenance`] starts with.
+pub struct MaintenanceArguments {
+    /// The world.
+    pub env: Env,
+    /// The store.
+    pub store: Arc<Store>,
+    /// Whose epochs expire with the log.
+    pub ha: HaState,
+    /// Builds the index.
+    pub dispatcher: Dispatcher,
+    /// Decides what to delete.
+    pub guard: DiskGuard,
+    /// How often the disk is looked at (`cleanResourceInterval`).
+    pub clean_every: Duration,
+}
+
+#[doc(hidden)]
+pub struct State {
+    arguments: MaintenanceArguments,
+    queued: Arc<AtomicBool>,
+    /// A `Settle` is on its way.
+    settling: bool,
+    /// How far the index was when the last one was sent.
+    settled: PhysicalOffset,
+    draining: bool,
+    cleaning: Trouble,
+    trimming: Trouble,
+    scrubbing: Trouble,
+    /// Up to here the log was looked through for damage.
+    scrubbed_to: PhysicalOffset,
+    indexing: Trouble,
+    syncing: Trouble,
+}
+
+impl LogMaintenance {
+    /// Starts the actor; its end is reported to `supervisor`.
+    ///
+    /// # Errors
+    /// If the actor cannot be spawned.
+    pub async fn start<M: ractor::Message>(
+        arguments: MaintenanceArguments,
+        supervisor: &ActorRef<M>,
+    ) -> anyhow::Result<(ActorRef<MaintenanceMessage>, DispatchSignal)> {
+        let queued = Arc::new(AtomicBool::new(false));
+        let (actor, _) =
+            Actor::spawn_linked(None, LogMaintenance, (arguments, Arc::clone(&queued)), supervisor.get_cell()).await?;
+        let to = actor.clone();
+        let wake = move || drop(to.send_after(GATHER, || MaintenanceMessage::Dispatch));
+        Ok((actor, DispatchSignal::new(queued, wake)))
+    }
+}
+
+impl Actor for LogMaintenance {
+    type Msg = MaintenanceMessage;
+    type State = State;
+    type Arguments = (MaintenanceArguments, Arc<AtomicBool>);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        (arguments, queued): Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        myself.send_interval(arguments.clean_every, || MaintenanceMessage::Clean);
+        // What recovery found confirmed but not indexed.
+        myself.cast(MaintenanceMessage::Dispatch)?;
+        // A disk that is full at the start refuses the first send.
+        myself.cast(MaintenanceMessage::Clean)?;
+        let [cleaning, trimming, scrubbing, indexing, syncing] = [(); 5].map(|()| Trouble::listed_in(&arguments.env));
+        let scrubbed_to = PhysicalOffset(0);
+        Ok(State {
+            arguments,
+            queued,
+            settling: false,
+            settled: PhysicalOffset(0),
+            draining: false,
+            cleaning,
+            trimming,
+            scrubbing,
+            scrubbed_to,
+            indexing,
+            syncing,
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Self::Msg>,
+        message: Self::Msg,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        if state.draining {
+            return Ok(());
+        }
+        match message {
+            MaintenanceMessage::Dispatch => state.dispatch(&myself).await?,
+            MaintenanceMessage::Settle => {
+                state.settling = false;
+                if !state.queued.load(Ordering::Acquire) {
+                    state.dispatch(&myself).await?;
+                }
+            }
+            MaintenanceMessage::DeleteExpired => {
+                state.arguments.guard.request_deletion();
+                myself.cast(MaintenanceMessage::Clean)?;
+            }
+            MaintenanceMessage::Retain { policy } => state.arguments.guard.set_policy(policy),
+            MaintenanceMessage::Clean => {
+                let cleaned = state.arguments.store.clean(&mut state.arguments.guard).await;
+                state.cleaning.note("delete what has expired", &cleaned);
+                state.trimming.note("forget expired epochs", &state.arguments.ha.trim_epochs().await);
+                let scrubbed = state.arguments.store.scrub(state.scrubbed_to, SCRUBBED_BYTES);
+                state.scrubbed_to = *scrubbed.as_ref().unwrap_or(&state.scrubbed_to);
+                state.scrubbing.note("look for damage in the log", &scrubbed);
+                if let Some(sync) = state.arguments.dispatcher.sync_finished() {
+                    state.syncing.note("sync the index", &sync.await);
+                }
+            }
+            MaintenanceMessage::Drain { done } => {
+                state.draining = true;
+                let drained = state.arguments.dispatcher.drain(state.arguments.env.clock.now());
+                state.indexing.note("extend the index", &drained);
+                let _ = done.send(());
+            }
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    /// One step. However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
+    async fn dispatch(&mut self, myself: &ActorRef<MaintenanceMessage>) -> Result<(), ActorProcessingErr> {
+        let MaintenanceArguments { env, dispatcher, .. } = &mut self.arguments;
+        // Before the look at the log: what comes after it is signalled.
+        self.queued.store(false, Ordering::Release);
+        let dispatched = dispatcher.dispatch_some(env.clock.now());
+        self.indexing.note("extend the index", &dispatched);
+        match dispatched {
+            Ok(Dispatched::More) if self.queued.swap(true, Ordering::AcqRel) => {}
+            Ok(Dispatched::More) => {
+                if dispatcher.behind() < HURRIES_BYTES {
+                    env.clock.yield_now().await;
+                }
+                myself.cast(MaintenanceMessage::Dispatch)?;
+            }
+            Ok(Dispatched::CaughtUp) if dispatcher.position() == self.settled => {}
+            // Entries that gathered are written a second later, and what failed is tried again then.
+            Ok(Dispatched::CaughtUp) | Err(_) => {
+                if !std::mem::replace(&mut self.settling, true) {
+                    self.settled = dispatcher.position();
+                    myself.send_after(SETTLE, || MaintenanceMessage::Settle);
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,56 @@
+//! Pulls that wait on their queues.
+
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::Arc;
+
+use super::Log;
+use crate::store::{ConsumeQueue, WaiterId};
+
+/// Counts long polls, and the offset resets that have to wake them. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct LongPolls {
+    pub count: Arc<AtomicUsize>,
+    pub resets: Arc<AtomicU64>,
+}
+
+/// A waiter in a queue. Dropping it removes the waiter, however the wait ends.
+pub(crate) struct Waiting<'a> {
+    queue: Arc<ConsumeQueue>,
+    id: WaiterId,
+    polls: &'a LongPolls,
+}
+
+impl LongPolls {
+    /// How many pulls wait.
+    pub(crate) fn waiting(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    /// Offset resets so far. A long poll compares the number to notice one.
+    pub(crate) fn resets_so_far(&self) -> u64 {
+        self.resets.load(Ordering::SeqCst)
+    }
+
+    /// Counts a waiter that was just added to `queue`.
+    pub(crate) fn track(&self, queue: Arc<ConsumeQueue>, id: WaiterId) -> Waiting<'_> {
+        self.count.fetch_add(1, Ordering::Relaxed);
+        Waiting { queue, id, polls: self }
+    }
+
+    /// Wakes the long polls on these queues, so that each checks whether its group was reset.
+    pub(crate) fn wake_for_reset(&self, log: &Log, topic: &str, queue_ids: impl Iterator<Item = i32>) {
+        self.resets.fetch_add(1, Ordering::SeqCst);
+        for queue in queue_ids.filter_map(|id| log.queue(topic, id)) {
+            for waiter in queue.take_waiters() {
+                waiter(queue.max());
+            }
+        }
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.queue.remove_waiter(self.id);
+        self.polls.count.fetch_sub(1, Ordering::Relaxed);
+    }
+}

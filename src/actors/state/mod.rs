@@ -1,0 +1,45 @@
+//! The state that a broker's sessions and actors share, in five parts. Code takes only the parts that it needs.
+//!
+//! | part | holds |
+//! | --- | --- |
+//! | [`Node`] | `Env`, addresses, settings, the role (read only), statistics, byte budgets |
+//! | [`Log`] | the store and its writer |
+//! | [`Tables`] | topics, groups, clients, locks, offsets and delay progress, and the actor that applies their effects |
+//! | [`Peers`] | the connected clients, for requests that the broker sends to them |
+//! | [`Replication`] | the state of replication, and the replica group |
+//!
+//! Each part is shared through an `Arc`. No lock is held across an await.
+
+mod flusher;
+mod log;
+mod long_polls;
+mod node;
+pub(crate) mod options;
+mod peers;
+mod queue_cache;
+mod replica_group;
+mod replication;
+mod saved;
+mod settings;
+mod tables;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub(crate) use flusher::{Done, FlusherHandle, NotApplied};
+pub use flusher::{FlusherMessage, SettingsError};
+pub use log::store_failure;
+pub(crate) use log::{sent_lately, Log};
+pub(crate) use long_polls::LongPolls;
+pub(crate) use node::{as_written, Node, NodeArguments};
+pub(crate) use peers::{BackCheck, FrontEnd, Peers};
+pub use queue_cache::{QueueCache, QueueHandles};
+pub use replica_group::KnownGroup;
+pub(crate) use replication::Replication;
+pub use saved::Saved;
+pub use settings::Settings;
+pub(crate) use tables::{LoadedTables, Tables};
+
+/// Rules stay consistent whatever panics, so a poisoned lock is no reason to stop.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,137 @@
+//! What a broker process is: its environment, addresses, settings and role.
+
+use std::net::{Ipv6Addr, SocketAddr};
+use std::sync::{Arc, PoisonError, RwLock};
+
+use super::Settings;
+use crate::broker::admin::statistics::Statistics;
+use crate::broker::flow::ByteBudget;
+use crate::broker::modules::Modules;
+use crate::broker::role::Role;
+use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::env::{Env, Millis};
+use crate::proto::message::unique_key::UniqueKeys;
+
+/// One run of one broker.
+pub(crate) struct Node {
+    pub env: Env,
+    /// The address that clients connect to; it is part of message ids.
+    pub advertised: SocketAddr,
+    /// The address that slaves replicate from.
+    pub ha_address: SocketAddr,
+    /// Master or slave. Only the `Broker` actor changes it.
+    pub role: Role,
+    /// A random number that differs after each restart.
+    pub incarnation: u64,
+    pub started: Millis,
+    /// Makes UNIQ_KEYs for messages that come without.
+    pub unique_keys: Arc<UniqueKeys>,
+    /// Bytes of sends in flight.
+    pub flow: ByteBudget,
+    /// Bytes of other requests in flight. Apart from those of sends, so that a flood of messages does not take the place
+    /// of heartbeats.
+    pub other_flow: ByteBudget,
+    pub statistics: Arc<Statistics>,
+    /// Filters in WebAssembly.
+    pub modules: Arc<Modules>,
+    settings: RwLock<Arc<Settings>>,
+    /// The keys that [`Settings`] has no field for: those in effect, and those for the next start.
+    extra: RwLock<(Arc<ExtraConfig>, ExtraConfig)>,
+}
+
+/// What a [`Node`] starts with.
+pub(crate) struct NodeArguments {
+    pub env: Env,
+    pub advertised: SocketAddr,
+    pub ha_address: SocketAddr,
+    pub role: Role,
+    pub settings: Settings,
+    pub extra: ExtraConfig,
+    pub modules: Modules,
+}
+
+impl Node {
+    pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
+        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules } = arguments;
+        let (config, incarnation) = (&settings.config, env.rng.next_u64());
+        let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
+        Arc::new(Node {
+            started: env.clock.now(),
+            unique_keys: Arc::new(UniqueKeys::new(advertised.ip(), (incarnation >> 32) as u32, incarnation as u32)),
+            flow: ByteBudget::new(config.in_flight_bytes_per_broker),
+            other_flow: ByteBudget::new(config.in_flight_request_bytes_per_broker),
+            statistics: Arc::new(statistics.with_trace_topic(&config.msg_trace_topic_name)),
+            modules: Arc::new(modules),
+            settings: RwLock::new(Arc::new(settings)),
+            extra: RwLock::new((Arc::new(extra.clone()), extra)),
+            env,
+            advertised,
+            ha_address,
+            role,
+            incarnation,
+        })
+    }
+
+    /// Wall-clock time.
+    pub(crate) fn wall(&self) -> Millis {
+        self.env.clock.now()
+    }
+
+    /// Monotonic time, for leases and timeouts.
+    pub(crate) fn now(&self) -> Millis {
+        self.env.clock.monotonic_ms()
+    }
+
+    /// This broker's address in routes, by which other members know it too.
+    pub(crate) fn route_address(&self) -> String {
+        as_written(&self.settings().config.broker_ip1, self.advertised)
+    }
+
+    /// The address that slaves are told to replicate from.
+    pub(crate) fn route_ha_address(&self) -> String {
+        let config = &self.settings().config;
+        as_written(if config.broker_ip2.is_empty() { &config.broker_ip1 } else { &config.broker_ip2 }, self.ha_address)
+    }
+
+    /// The settings as they are now.
+    pub(crate) fn settings(&self) -> Arc<Settings> {
+        Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Takes other settings. The delay levels stay as they were at the start: each has a queue and its progress, and a
+    /// message sent to a level that nobody delivers would wait for ever.
+    pub(crate) fn set_settings(&self, mut settings: Settings) {
+        let mut current = self.settings.write().unwrap_or_else(PoisonError::into_inner);
+        settings.send.levels = current.send.levels.clone();
+        *current = Arc::new(settings);
+    }
+
+    /// The remaining settings as they are now.
+    pub(crate) fn extra(&self) -> Arc<ExtraConfig> {
+        Arc::clone(&self.extra.read().unwrap_or_else(PoisonError::into_inner).0)
+    }
+
+    /// All settings, with the values that requests have saved for the next start.
+    pub(crate) fn stored_settings(&self) -> BrokerSettings {
+        let extra = self.extra.read().unwrap_or_else(PoisonError::into_inner).1.clone();
+        BrokerSettings { config: self.settings().stored.clone(), extra }
+    }
+
+    /// Takes settings that were saved. The keys that can change at run time take effect.
+    pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
+        let running = BrokerSettings { config: self.settings().config.clone(), extra: (*self.extra()).clone() };
+        let BrokerSettings { config, extra } = running.with_runtime_keys_of(&stored);
+        self.set_settings(Settings { stored: stored.config, ..Settings::new(config, self.advertised, &self.role) });
+        *self.extra.write().unwrap_or_else(PoisonError::into_inner) = (Arc::new(extra), stored.extra);
+    }
+}
+
+/// `host:port` as others are told it. A name stays a name: it may lead elsewhere from outside a container. Without a `host`,
+/// the IP address stands in.
+pub(crate) fn as_written(host: &str, resolved: SocketAddr) -> String {
+    match host {
+        "" => resolved.to_string(),
+        host if host.parse::<Ipv6Addr>().is_ok() => format!("[{host}]:{}", resolved.port()),
+        host => format!("{host}:{}", resolved.port()),
+    }
+}

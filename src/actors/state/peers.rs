@@ -1,0 +1,70 @@
+//! Requests that the broker sends to its clients, whatever protocol they speak.
+
+use std::sync::Arc;
+
+use crate::env::ConnectionId;
+use crate::net::CallError;
+use crate::proto::message::RecordView;
+
+/// Asks a producer for the outcome of a transaction.
+pub(crate) struct BackCheck<'a> {
+    /// The transaction's id.
+    pub id: &'a str,
+    /// The half message as it is stored.
+    pub half: &'a RecordView<'a>,
+    /// The same record with the topic and queue that its producer chose.
+    pub message: Vec<u8>,
+    pub broker_name: &'a str,
+}
+
+/// The connections of one protocol. No method waits for the client.
+pub(crate) trait FrontEnd: Send + Sync {
+    /// Whether the connection is one of this front end's.
+    fn serves(&self, connection: ConnectionId) -> bool;
+
+    /// `false` once the connection is closing.
+    fn is_open(&self, connection: ConnectionId) -> bool;
+
+    fn close(&self, connection: ConnectionId);
+
+    /// Notifies a consumer that its group has changed, so that it rebalances.
+    fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError>;
+
+    fn check_transaction(&self, connection: ConnectionId, check: &BackCheck<'_>) -> Result<(), CallError>;
+}
+
+/// The connected clients of all front ends. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Peers(Arc<[Arc<dyn FrontEnd>]>);
+
+impl Peers {
+    pub(crate) fn new(front_ends: Vec<Arc<dyn FrontEnd>>) -> Peers {
+        Peers(front_ends.into())
+    }
+
+    /// See [`FrontEnd::is_open`].
+    pub(crate) fn is_open(&self, connection: ConnectionId) -> bool {
+        self.0.iter().any(|front_end| front_end.is_open(connection))
+    }
+
+    /// Closes a connection, if it is still there.
+    pub(crate) fn close(&self, connection: ConnectionId) {
+        if let Ok(front_end) = self.serving(connection) {
+            front_end.close(connection);
+        }
+    }
+
+    /// See [`FrontEnd::group_changed`].
+    pub(crate) fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError> {
+        self.serving(connection)?.group_changed(connection, group)
+    }
+
+    /// Sends a back-check. The producer responds with a request of its own.
+    pub(crate) fn check_transaction(&self, connection: ConnectionId, check: &BackCheck<'_>) -> Result<(), CallError> {
+        self.serving(connection)?.check_transaction(connection, check)
+    }
+
+    fn serving(&self, connection: ConnectionId) -> Result<&Arc<dyn FrontEnd>, CallError> {
+        self.0.iter().find(|front_end| front_end.serves(connection)).ok_or(CallError::Closed)
+    }
+}

@@ -1,0 +1,38 @@
+//! What a broker knows of its master or its slaves.
+
+use std::sync::atomic::AtomicI64;
+use std::sync::Arc;
+
+use tokio::sync::Notify;
+
+use super::KnownGroup;
+use crate::actors::ha::{HaState, ReplicaHandle};
+use crate::ha::group::ReplicaGroup;
+
+/// The state of replication, whatever the role.
+pub(crate) struct Replication {
+    /// Epochs, the quorum and the connection to the master.
+    pub ha: HaState,
+    /// Copies the master's log at a slave.
+    pub replica: ReplicaHandle,
+    /// The brokers of this name, whether they run or not.
+    pub group: Arc<KnownGroup>,
+    /// Wakes slaves that wait for a change of topics, groups or the replica group.
+    pub metadata_changed: Arc<Notify>,
+    /// When the latest registration began in which a NameServer accepted this broker's role, in monotonic ms.
+    pub named_master: Arc<AtomicI64>,
+}
+
+impl Replication {
+    pub(crate) fn new(ha: HaState, replica: ReplicaHandle, group: KnownGroup) -> Arc<Replication> {
+        let (group, named_master) = (Arc::new(group), Arc::new(AtomicI64::new(i64::MIN)));
+        Arc::new(Replication { ha, replica, group, metadata_changed: Arc::default(), named_master })
+    }
+
+    /// Changes and saves a master's replica group, and notifies its slaves if that made a difference.
+    pub(crate) async fn change_group(&self, change: impl FnOnce(&mut ReplicaGroup)) {
+        if self.group.change(change).await {
+            self.metadata_changed.notify_waiters();
+        }
+    }
+}

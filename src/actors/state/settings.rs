@@ -1,0 +1,57 @@
+//! The settings in effect, and what the rules derive from them.
+
+use std::net::SocketAddr;
+
+use crate::broker::pull::PullRules;
+use crate::broker::role::Role;
+use crate::broker::send::{stamps, SendRules};
+use crate::broker::timer::TimerRules;
+use crate::config::broker::BrokerConfig;
+use crate::env::Millis;
+
+/// The settings and what the rules make of them; replaced as a whole when a request changes settings.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// All settings that count.
+    pub config: BrokerConfig,
+    /// The same with those that a request changed for the next start.
+    pub stored: BrokerConfig,
+    /// For sends.
+    pub send: SendRules,
+    /// For pulls.
+    pub pull: PullRules,
+}
+
+impl Settings {
+    /// What follows from a broker's settings, the address it tells clients, and its role.
+    pub fn new(config: BrokerConfig, advertised: SocketAddr, role: &Role) -> Self {
+        let address = advertised.ip().to_string();
+        let send = SendRules {
+            cluster: config.broker_cluster_name.clone(),
+            region: config.region_id.clone(),
+            trace_on: config.trace_on,
+            stamps: stamps(&config.region_id, config.trace_on, &config.broker_cluster_name),
+            address: address.clone(),
+            body_bytes_max: config.body_bytes_max(),
+            writable: config.is_writable(),
+            role: role.clone(),
+            accept_from: Millis(config.start_accept_send_request_timestamp),
+            levels: config.delay_levels(),
+            reject_transactions: config.reject_transaction_message,
+            timer: TimerRules {
+                enabled: config.timer_wheel_enable,
+                delay_ms_max: i64::try_from(config.timer_max_delay_sec).unwrap_or(i64::MAX).saturating_mul(1000),
+            },
+        };
+        let pull = PullRules {
+            address,
+            readable: config.is_readable(),
+            lite_pull: config.lite_pull_message_enable,
+            property_filter: config.enable_property_filter,
+            slave_read: config.slave_read_enable,
+            offset_check_in_slave: config.offset_check_in_slave,
+            role: role.clone(),
+        };
+        Settings { stored: config.clone(), config, send, pull }
+    }
+}

@@ -1,0 +1,136 @@
+//! The rule tables of a broker.
+
+use std::future::Future;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use super::{lock, FlusherHandle, Node, NotApplied};
+use crate::broker::clients::Clients;
+use crate::broker::delay::DelayScheduler;
+use crate::broker::directory::Directory;
+use crate::broker::groups::{GroupTable, GroupView};
+use crate::broker::locks::{Holder, QueueLocks};
+use crate::broker::metadata_sync::Marks;
+use crate::broker::offsets::OffsetTable;
+use crate::broker::topics::{TopicTable, TopicView};
+use crate::broker::{Effect, QueueKey};
+use crate::env::{Canary, ConnectionId};
+
+/// Plain state machines behind one short lock each. Code that holds several locks takes them in the order of the fields.
+pub(crate) struct Tables {
+    topics: Mutex<TopicTable>,
+    groups: Mutex<GroupTable>,
+    clients: Mutex<Clients>,
+    locks: Mutex<QueueLocks>,
+    offsets: Mutex<OffsetTable>,
+    delays: Mutex<DelayScheduler>,
+    /// Topics, for lookups without the table's lock.
+    pub topic_directory: Arc<Directory<TopicView>>,
+    /// The same for groups.
+    pub group_directory: Arc<Directory<GroupView>>,
+    /// Applies the effects of all tables.
+    pub flusher: FlusherHandle,
+    node: Arc<Node>,
+}
+
+/// The tables that a start reads from files.
+pub(crate) struct LoadedTables {
+    pub topics: TopicTable,
+    pub groups: GroupTable,
+    pub locks: QueueLocks,
+    pub offsets: OffsetTable,
+    pub delays: DelayScheduler,
+}
+
+impl Tables {
+    pub(crate) fn new(node: &Arc<Node>, loaded: LoadedTables) -> Arc<Tables> {
+        let LoadedTables { topics, groups, locks, offsets, delays } = loaded;
+        let config = &node.settings().config;
+        Arc::new(Tables {
+            topic_directory: Arc::clone(topics.directory()),
+            group_directory: Arc::clone(groups.directory()),
+            topics: Mutex::new(topics),
+            groups: Mutex::new(groups),
+            clients: Mutex::new(Clients::new(config.clients_max, config.subscription_expired_timeout)),
+            locks: Mutex::new(locks),
+            offsets: Mutex::new(offsets),
+            delays: Mutex::new(delays),
+            flusher: FlusherHandle::default(),
+            node: Arc::clone(node),
+        })
+    }
+
+    /// Topics.
+    pub(crate) fn topics(&self) -> MutexGuard<'_, TopicTable> {
+        lock(&self.topics)
+    }
+
+    /// Subscription groups.
+    pub(crate) fn groups(&self) -> MutexGuard<'_, GroupTable> {
+        lock(&self.groups)
+    }
+
+    /// Producers and consumers that are there.
+    pub(crate) fn clients(&self) -> MutexGuard<'_, Clients> {
+        lock(&self.clients)
+    }
+
+    /// Queue locks of orderly consumers.
+    pub(crate) fn locks(&self) -> MutexGuard<'_, QueueLocks> {
+        lock(&self.locks)
+    }
+
+    /// Consumer offsets.
+    pub(crate) fn offsets(&self) -> MutexGuard<'_, OffsetTable> {
+        lock(&self.offsets)
+    }
+
+    /// The client of the group that a connection belongs to, and the one that holds the queue's lock. A connection over
+    /// which the lock was granted is known by that, too: it may be new, and its client's heartbeat still to come.
+    pub(crate) fn committer(
+        &self,
+        group: &str,
+        queue: &QueueKey,
+        connection: ConnectionId,
+    ) -> (Option<Arc<str>>, Option<Arc<str>>) {
+        let member = self.clients().consumers.client_of(group, connection).cloned();
+        let Some(Holder { client, connection: locked_over }) = self.locks().holder(group, queue, self.node.now())
+        else {
+            return (member, None);
+        };
+        (member.or_else(|| (locked_over == Some(connection)).then(|| Arc::clone(&client))), Some(client))
+    }
+
+    /// Progress of the delay levels.
+    pub(crate) fn delays(&self) -> MutexGuard<'_, DelayScheduler> {
+        lock(&self.delays)
+    }
+
+    /// How many changes each table has had that slaves copy.
+    pub(crate) fn marks(&self) -> Marks {
+        let mut marks =
+            Marks { incarnation: self.node.incarnation, topics: self.topics().changes(), ..Marks::default() };
+        marks.groups = self.groups().changes();
+        marks.offsets = self.offsets().changes();
+        marks.delays = self.delays().changes();
+        if self.node.env.canary(Canary::SlaveMissesChanges) {
+            marks.groups = 0;
+        }
+        marks
+    }
+
+    /// Queues effects, in order, and does not wait for them.
+    pub(crate) fn submit(&self, effects: Vec<Effect>) {
+        if !effects.is_empty() {
+            self.flusher.submit(effects);
+        }
+    }
+
+    /// Queues effects at once. The future completes when they are applied and their files are fsynced.
+    pub(crate) fn apply(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), NotApplied>> + use<> {
+        let applied = (!effects.is_empty()).then(|| self.flusher.apply(effects));
+        async move {
+            let Some(applied) = applied else { return Ok(()) };
+            applied.await
+        }
+    }
+}

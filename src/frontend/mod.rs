@@ -1,0 +1,62 @@
+//! The protocols that clients speak to a broker.
+
+pub(crate) mod remoting;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, MutexGuard};
+
+use crate::actors::broker::following::Following;
+use crate::actors::broker::role::promotion::PromotionHandle;
+use crate::actors::broker::timed::TimerStatus;
+use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle};
+use crate::actors::log_maintenance::MaintenanceHandle;
+use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables};
+use crate::env::ConnectionId;
+use crate::net::ConnectionHandle;
+
+/// All that a front end can ask of a broker. It passes each operation the parts that this one needs.
+pub(crate) struct Backend {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    pub replication: Arc<Replication>,
+    pub long_polls: LongPolls,
+    pub half_messages: Arc<HalfMessages>,
+    pub timer: Arc<TimerStatus>,
+    pub transactions: TransactionHandle,
+    pub maintenance: MaintenanceHandle,
+    pub promotion: PromotionHandle,
+    pub following: Arc<Following>,
+    /// The connections of the remoting protocol.
+    remoting: Arc<remoting::Connections>,
+}
+
+impl Backend {
+    /// The handles of actors are not bound yet.
+    pub(crate) fn new(node: Arc<Node>, log: Arc<Log>, tables: Arc<Tables>, replication: Arc<Replication>) -> Arc<Self> {
+        Arc::new(Backend {
+            following: Following::new(&node, &tables, &replication),
+            node,
+            log,
+            tables,
+            replication,
+            long_polls: LongPolls::default(),
+            half_messages: Arc::default(),
+            timer: Arc::default(),
+            transactions: TransactionHandle::default(),
+            maintenance: MaintenanceHandle::default(),
+            promotion: PromotionHandle::default(),
+            remoting: Arc::default(),
+        })
+    }
+
+    /// The clients of all front ends, for actors.
+    pub(crate) fn peers(&self) -> Peers {
+        Peers::new(vec![Arc::clone(&self.remoting) as _])
+    }
+
+    /// The remoting connections by id.
+    pub(crate) fn connections(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
+        self.remoting.all()
+    }
+}

@@ -1,0 +1,61 @@
+//! The open remoting connections, and the requests that actors send over them.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard};
+
+use crate::actors::state::{lock, BackCheck, FrontEnd};
+use crate::env::ConnectionId;
+use crate::net::{CallError, ConnectionHandle};
+use crate::proto::message::{ids, system};
+use crate::proto::remoting::requests::{CheckTransactionState, NotifyConsumerIdsChanged};
+use crate::proto::remoting::{request, Command};
+
+/// Its lock is taken after those of the tables.
+#[derive(Default)]
+pub(crate) struct Connections(Mutex<BTreeMap<ConnectionId, ConnectionHandle>>);
+
+impl Connections {
+    pub(crate) fn all(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
+        lock(&self.0)
+    }
+
+    fn push(&self, connection: ConnectionId, command: Command) -> Result<(), CallError> {
+        self.all().get(&connection).ok_or(CallError::Closed)?.send_one_way(command.oneway())
+    }
+}
+
+impl FrontEnd for Connections {
+    fn serves(&self, connection: ConnectionId) -> bool {
+        self.all().contains_key(&connection)
+    }
+
+    fn is_open(&self, connection: ConnectionId) -> bool {
+        self.all().get(&connection).is_some_and(|handle| !handle.is_closed())
+    }
+
+    fn close(&self, connection: ConnectionId) {
+        if let Some(handle) = self.all().get(&connection) {
+            handle.close();
+        }
+    }
+
+    fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError> {
+        let header = NotifyConsumerIdsChanged { consumer_group: group.into() };
+        self.push(connection, Command::request(request::NOTIFY_CONSUMER_IDS_CHANGED).with_ext(&header))
+    }
+
+    fn check_transaction(&self, connection: ConnectionId, check: &BackCheck<'_>) -> Result<(), CallError> {
+        let BackCheck { id, half, message, broker_name } = check;
+        let header = CheckTransactionState {
+            topic: Some(system::TRANS_HALF_TOPIC.into()),
+            tran_state_table_offset: half.queue_offset().0 as i64,
+            commit_log_offset: half.physical_offset().0 as i64,
+            msg_id: Some((*id).into()),
+            transaction_id: Some((*id).into()),
+            offset_msg_id: Some(ids::offset_message_id(half.store_host(), half.physical_offset()).into()),
+            broker_name: Some((*broker_name).into()),
+        };
+        let command = Command::request(request::CHECK_TRANSACTION_STATE).with_ext(&header);
+        self.push(connection, command.with_body(message.as_slice()))
+    }
+}

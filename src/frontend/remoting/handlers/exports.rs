@@ -1,0 +1,67 @@
+//! Whole tables, for slaves and tools. What they hand over is what the files in `config/` hold, of this moment; nodes of
+//! metaq ask for [`pages`](crate::proto::pages) of them, since a table may be longer than a frame.
+//!
+//! Tools newer than 5.3.3 ask for pages of another kind; an answer without a total counts as the last one.
+
+use serde::Serialize;
+
+use super::{Call, Refused};
+use crate::proto::body::to_vec;
+use crate::proto::pages::PAGE_BYTES;
+use crate::proto::remoting::requests::{NextPage, TablePage};
+use crate::proto::remoting::Response;
+
+/// 21
+pub fn topics(call: &Call) -> Result<Response, Refused> {
+    let topics = call.backend.tables.topics();
+    table(call, || topics.snapshot(), |after, bytes| topics.page(after, bytes))
+}
+
+/// 43
+pub fn consumer_offsets(call: &Call) -> Result<Response, Refused> {
+    let (mut offsets, wall) = (call.backend.tables.offsets(), call.backend.node.wall());
+    match asked(call)? {
+        None => Ok(body(&offsets.snapshot(wall))),
+        Some((after, bytes)) => Ok(page(offsets.page(after.as_deref(), bytes, wall))),
+    }
+}
+
+/// 45
+pub fn delay_offsets(call: &Call) -> Response {
+    body(&call.backend.tables.delays().snapshot(call.backend.node.wall()))
+}
+
+/// 201
+pub fn groups(call: &Call) -> Result<Response, Refused> {
+    let groups = call.backend.tables.groups();
+    table(call, || groups.snapshot(), |after, bytes| groups.page(after, bytes))
+}
+
+/// All of a table, or the page of it that was asked for.
+fn table<T: Serialize>(
+    call: &Call,
+    whole: impl FnOnce() -> T,
+    part: impl FnOnce(Option<&str>, usize) -> (T, Option<String>),
+) -> Result<Response, Refused> {
+    Ok(match asked(call)? {
+        None => body(&whole()),
+        Some((after, bytes)) => page(part(after.as_deref(), bytes)),
+    })
+}
+
+/// Behind which key, and how many bytes; `None` if all is wanted.
+pub fn asked(call: &Call) -> Result<Option<(Option<String>, usize)>, Refused> {
+    let ext = call.ext()?;
+    let TablePage { page_bytes, after } = TablePage::decode(&ext)?;
+    Ok(page_bytes
+        .map(|bytes| (after.map(|after| after.into_owned()), usize::try_from(bytes).unwrap_or(1).min(PAGE_BYTES))))
+}
+
+/// A page, and the key it ends with unless it is the last one.
+pub fn page<T: Serialize>((table, next): (T, Option<String>)) -> Response {
+    body(&table).with_ext(&NextPage { next_key: next.map(Into::into) })
+}
+
+fn body<T: Serialize>(table: &T) -> Response {
+    Response::success().with_body(to_vec(table))
+}

@@ -1,0 +1,204 @@
+//! What slaves ask of their master, a master that comes back of its slaves, and tools of both.
+
+use std::time::Duration;
+
+use futures::future::select;
+use futures::pin_mut;
+
+use super::exports::{asked, page};
+use super::{Call, Refused};
+use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
+use crate::actors::broker::slave_sync::{header, marks};
+use crate::actors::ha::FollowState;
+use crate::broker::metadata_sync::{tells_now, HOLD_MS, PROGRESS_EVERY_MS};
+use crate::broker::BrokerError;
+use crate::frontend::Backend;
+use crate::ha::group::ReplicaGroup;
+use crate::ha::replicas::SlaveId;
+use crate::proto::body::{
+    from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
+};
+use crate::proto::remoting::requests::{
+    ExchangeBrokerHaInfo, KeptOffsetsResponse, LeaveMasterResponse, MetadataMarks, PromoteBroker,
+    PromoteBrokerResponse, Standing, Supersede,
+};
+use crate::proto::remoting::{request, Response};
+use crate::store::parked;
+
+/// 70001. Answered when something has changed that the slave does not have.
+pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
+    let question = MetadataMarks::decode(&call.ext()?)?;
+    let (seen, seen_group) = (marks(&question), from_slice::<ReplicaGroup>(&call.command.body).ok());
+    let backend = &call.backend;
+    if backend.node.role.takes_writes() {
+        remember_slave(backend, question.broker_id.max(0) as u64).await;
+    }
+    let asked = backend.node.now();
+    loop {
+        // Registered before the tables are looked at: whatever changes from then on wakes.
+        let changed = backend.replication.metadata_changed.notified();
+        pin_mut!(changed);
+        changed.as_mut().enable();
+        if backend.node.role.is_slave() {
+            return Err(BrokerError::NotAMaster.into());
+        }
+        let (now, waited_ms) = (backend.tables.marks(), backend.node.now().since(asked) as i64);
+        let group = backend.replication.group.get();
+        let regrouped = seen_group.as_ref().is_some_and(|seen| *seen != group);
+        if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
+            let min_phy_offset = backend.log.store.min().0 as i64;
+            let marks = MetadataMarks { min_phy_offset, ..header(Some(now)) };
+            return Ok(Response::success().with_ext(&marks).with_body(to_vec(&group)));
+        }
+        let look_again = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
+        let pause = backend.node.env.clock.sleep(Duration::from_millis(look_again as u64));
+        select(changed, pause).await;
+    }
+}
+
+/// Brings a master's group up to date; its other slaves hear of a new one at once.
+async fn remember_slave(backend: &Backend, id: u64) {
+    let (nodes_needed, state_version) =
+        (backend.replication.ha.quorum().needed(), backend.tables.topics().version().state_version);
+    let changed = backend.replication.group.change(|group| {
+        (group.nodes_needed, group.state_version) = (nodes_needed, state_version);
+        group.add(id);
+    });
+    if changed.await {
+        backend.replication.metadata_changed.notify_waiters();
+    }
+}
+
+/// 70002
+pub fn kept_offsets(call: &Call) -> Result<Response, Refused> {
+    let backend = &call.backend;
+    let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
+    let kept = backend.tables.offsets().kept(after.as_deref(), bytes, backend.node.now());
+    // What the master has confirmed may still wait for a sync here.
+    let told = backend.replication.ha.status().master_confirmed.min(backend.log.store.end().0);
+    let answer = KeptOffsetsResponse {
+        confirmed: backend.log.store.confirmed().0.max(told) as i64,
+        epoch: backend.replication.ha.epochs().last().map_or(0, |epoch| epoch.number),
+        end: backend.log.store.end().0 as i64,
+    };
+    Ok(page(kept).with_ext(&answer))
+}
+
+/// 70005
+pub async fn deleted_topics(call: &Call) -> Result<Response, Refused> {
+    let backend = &call.backend;
+    if backend.node.role.is_slave() {
+        return Err(BrokerError::NotAMaster.into());
+    }
+    let (deleted, epoch) =
+        (backend.log.store.deletions().await, backend.replication.ha.epochs().last().map(|epoch| epoch.number));
+    let deleted = deleted.into_iter().map(|(topic, end)| (topic.to_string(), end.0)).collect();
+    Ok(Response::success().with_body(to_vec(&DeletedTopics { deleted, epoch })))
+}
+
+/// 70009
+pub fn expired_queues(call: &Call) -> Response {
+    Response::success().with_body(to_vec(&call.backend.log.store.expired_queues()))
+}
+
+/// 70003
+pub async fn promote(call: &Call) -> Result<Response, Refused> {
+    let header = PromoteBroker::decode(&call.ext()?)?;
+    let promoted = call.backend.promotion.promote(header.despite_master, header.despite_others).await?;
+    let answer = PromoteBrokerResponse { epoch: promoted.epoch, end: promoted.end.0 as i64 };
+    Ok(Response::success().with_ext(&answer))
+}
+
+/// 70004
+pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
+    let backend = &call.backend;
+    if backend.node.role.takes_writes() {
+        return Err("this broker is the master".to_owned().into());
+    }
+    let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
+    backend.following.leave_master_as_of(known.unwrap_or(0)).await;
+    let answer = LeaveMasterResponse { end: backend.log.store.end().0 as i64 };
+    Ok(Response::success().with_ext(&answer).with_body(backend.replication.ha.epochs().encode()))
+}
+
+/// 70006
+pub fn standing(call: &Call) -> Response {
+    let backend = &call.backend;
+    Response::success().with_ext(&Standing {
+        is_master: backend.node.role.takes_writes(),
+        is_changing: backend.node.role.is_changing(),
+        end: backend.log.store.end().0 as i64,
+        state_version: match backend.node.role.takes_writes() {
+            true => backend.tables.topics().version().state_version,
+            // Not that of its tables, which a promotion that came to nothing has raised as well.
+            false => backend.replication.group.get().state_version,
+        },
+    })
+}
+
+/// 70007. Success says that this broker takes no messages. What is under way here already may still be answered.
+pub fn supersede(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let by = Supersede::decode(&ext)?;
+    let backend = &call.backend;
+    let own = backend.tables.topics().version().state_version;
+    if backend.node.role.takes_writes() && by.state_version <= own {
+        return Err(format!("this broker is the master, with state version {own}").into());
+    }
+    backend.following.superseded(&by.address);
+    Ok(Response::success())
+}
+
+/// 906, as a slave asks it of its master. Who its master is a slave learns from the NameServers, not from this request.
+pub fn ha_info(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let asked = ExchangeBrokerHaInfo::decode(&ext)?;
+    let backend = &call.backend;
+    if asked.master_ha_address.is_some() || !backend.node.role.takes_writes() {
+        return Ok(Response::not_supported(request::EXCHANGE_BROKER_HA_INFO));
+    }
+    Ok(Response::success().with_ext(&ExchangeBrokerHaInfo {
+        master_ha_address: Some(backend.node.route_ha_address().into()),
+        master_flush_offset: Some(backend.log.store.flushed().0 as i64),
+        master_address: Some(backend.node.route_address().into()),
+    }))
+}
+
+/// 907
+pub fn ha_status(call: &Call) -> Response {
+    let status = call.backend.replication.ha.status();
+    let slaves = status.slaves.iter().map(|slave| HaConnectionRuntimeInfo {
+        addr: slave.address.clone(),
+        behind_millis: slave.behind.map(|_| slave.behind_ms as i64),
+        broker_id: match slave.id {
+            SlaveId::Broker(id) => Some(id as i64),
+            SlaveId::Machine(_) => None,
+        },
+        diff: slave.behind.map_or(-1, |behind| behind as i64),
+        in_sync: slave.in_sync,
+        slave_ack_offset: slave.acked.unwrap_or(0) as i64,
+        ..HaConnectionRuntimeInfo::default()
+    });
+    let refusal = match &status.following {
+        FollowState::Refusing(why) => Some(why.clone()),
+        _ => None,
+    };
+    let parked = parked::files(&*call.backend.node.env.disk, &call.backend.log.store.options().root);
+    Response::success().with_body(to_vec(&HaRuntimeInfo {
+        epochs: Some(call.backend.replication.ha.epochs().encode()),
+        nodes_needed: Some(status.needed as i32),
+        parked_files: parked.ok().map(|files| files.len() as i32),
+        master: !status.is_slave,
+        master_commit_log_max_offset: status.end as i64,
+        in_sync_slave_nums: if status.is_slave { 0 } else { status.in_sync.saturating_sub(1) as i32 },
+        ha_connection_info: slaves.collect(),
+        ha_client_runtime_info: HaClientRuntimeInfo {
+            activated: status.following == FollowState::Following,
+            master_addr: status.master,
+            master_flush_offset: status.master_confirmed as i64,
+            max_offset: status.end as i64,
+            refusal,
+            ..HaClientRuntimeInfo::default()
+        },
+    }))
+}

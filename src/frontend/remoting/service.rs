@@ -1,0 +1,260 @@
+//! What a broker does with requests: sends and pulls at once, everything else by a handler.
+
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::task::Context;
+use std::time::Duration;
+
+use super::handlers;
+use super::pull::Puller;
+use super::send::Sends;
+use crate::actors::state::QueueCache;
+use crate::broker::admin::statistics::{GroupCounters, Statistics};
+use crate::broker::directory::Cache;
+use crate::broker::flow::SessionFlow;
+use crate::broker::groups::GroupView;
+use crate::broker::pull::Expressions;
+use crate::broker::topics::TopicView;
+use crate::env::Canary;
+use crate::frontend::remoting::errors::refusal;
+use crate::frontend::Backend;
+use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service};
+use crate::proto::remoting::{encode_response, request, Command, Head, RawFrame, Response, Serialization};
+
+/// Serves the connections of one broker.
+pub struct BrokerService {
+    backend: Arc<Backend>,
+    budget: Arc<Budget>,
+    /// The lookup caches of all connections.
+    cached: Arc<Gauge>,
+}
+
+/// One connection and the handles it has looked up.
+pub struct BrokerConnection {
+    /// How to reach the peer.
+    pub handle: ConnectionHandle,
+    /// The peer's address.
+    pub peer: SocketAddr,
+    /// Topics it uses.
+    pub topics: Cache<TopicView>,
+    /// Groups it uses.
+    pub groups: Cache<GroupView>,
+    /// Queues it uses.
+    pub queues: QueueCache,
+    /// What is counted of the groups that pull over it.
+    pub consumed: ConsumedCache,
+    /// Filter expressions of its pulls.
+    pub expressions: Expressions,
+    /// Its budget of bytes of sends in flight.
+    pub flow: SessionFlow,
+    /// Its budget for other requests.
+    pub other_flow: SessionFlow,
+    /// Sends that are gathered or on their way.
+    pub sends: Sends,
+    /// What its lookup caches take of the memory for all.
+    charge: Option<Charge>,
+}
+
+/// Counters that one connection remembers; beyond, it begins anew.
+const CACHED_COUNTERS_MAX: usize = 1024;
+
+/// Counters of the groups that pull over one connection, by topic and group.
+#[derive(Default)]
+pub struct ConsumedCache {
+    topics: HashMap<Arc<str>, HashMap<Arc<str>, Arc<GroupCounters>>>,
+    /// Counters over all topics.
+    len: usize,
+}
+
+impl ConsumedCache {
+    /// The counters of a group in a topic.
+    pub fn get(&mut self, statistics: &Statistics, topic: &Arc<str>, group: &Arc<str>) -> Arc<GroupCounters> {
+        if let Some(counters) = self.topics.get(topic).and_then(|groups| groups.get(group)) {
+            return Arc::clone(counters);
+        }
+        if self.len >= CACHED_COUNTERS_MAX {
+            *self = ConsumedCache::default();
+        }
+        self.len += 1;
+        let counters = statistics.group(topic, group);
+        self.topics.entry(Arc::clone(topic)).or_default().insert(Arc::clone(group), Arc::clone(&counters));
+        counters
+    }
+}
+
+/// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
+const CACHED_BYTES_MAX: usize = 64 << 20;
+/// Enough for a client of a few topics.
+const CACHED_BYTES_ALWAYS: usize = 4 << 10;
+
+impl BrokerConnection {
+    /// Counts its lookup caches in `all`, or empties them if that is full. An empty cache costs only lookups.
+    fn bound_caches(&mut self, all: &Arc<Gauge>) {
+        /// A name and its handles, about.
+        const ENTRY_BYTES: usize = 192;
+        /// A compiled expression for each byte of its text, about.
+        const EXPRESSION_BYTES: usize = 16;
+        let entries = self.topics.capacity() + self.groups.capacity() + self.queues.capacity() + self.consumed.len;
+        let bytes = entries * ENTRY_BYTES + self.expressions.text_bytes() * EXPRESSION_BYTES;
+        if bytes > CACHED_BYTES_ALWAYS && all.is_full() {
+            (self.topics, self.groups, self.queues, self.consumed, self.expressions) = Default::default();
+            self.charge = None;
+        } else {
+            self.charge.get_or_insert_with(|| all.charge(0)).set(bytes.saturating_sub(CACHED_BYTES_ALWAYS));
+        }
+    }
+}
+
+/// How a request is to be answered.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplyTo {
+    /// The request's number.
+    pub opaque: i32,
+    /// The request's coding.
+    pub serialization: Serialization,
+    /// Nobody waits for an answer.
+    pub oneway: bool,
+}
+
+impl ReplyTo {
+    /// Of a request.
+    pub fn new(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
+        ReplyTo { opaque: head.opaque, serialization: frame.serialization, oneway: head.is_oneway() }
+    }
+
+    /// Writes the answer.
+    pub fn write(self, out: &mut Vec<u8>, response: &Response) {
+        if !self.oneway {
+            encode_response(out, self.serialization, self.opaque, response);
+        }
+    }
+
+    /// The answer for later.
+    pub fn answer(self, response: Response) -> Option<Answer> {
+        (!self.oneway).then(|| Box::new(move |out: &mut Vec<u8>| self.write(out, &response)) as Answer)
+    }
+}
+
+/// What a request under way costs besides its frame, about: its handler's state.
+const REQUEST_BYTES: usize = 1024;
+
+impl BrokerService {
+    pub(crate) fn serving(backend: Arc<Backend>) -> Self {
+        let extra = backend.node.extra();
+        let bounds = BudgetOptions {
+            unwritten_bytes_max: extra.unwritten_bytes_per_broker,
+            frame_bytes_max: backend.node.settings().config.in_flight_bytes_per_broker,
+            stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
+        };
+        let budget = Budget::new(&backend.node.env.clock, bounds);
+        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX) }
+    }
+}
+
+impl Service for BrokerService {
+    type Connection = BrokerConnection;
+
+    /// Other clients decide what is pushed to this one. More than its own answers can take.
+    const UNREAD_BYTES_MAX: usize = 32 << 20;
+
+    /// Producers go on, and consumers keep their queues, while pulls wait.
+    fn has_short_response(&self, code: i32) -> bool {
+        matches!(
+            code,
+            request::SEND_MESSAGE
+                | request::SEND_MESSAGE_V2
+                | request::SEND_BATCH_MESSAGE
+                | request::END_TRANSACTION
+                | request::CONSUMER_SEND_MSG_BACK
+                | request::HEART_BEAT
+                | request::UNREGISTER_CLIENT
+                | request::QUERY_CONSUMER_OFFSET
+                | request::UPDATE_CONSUMER_OFFSET
+                | request::LOCK_BATCH_MQ
+                | request::UNLOCK_BATCH_MQ
+        )
+    }
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        Some(Arc::clone(&self.budget))
+    }
+
+    fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {
+        self.backend.connections().insert(handle.id(), handle.clone());
+        let per_session = self.backend.node.settings().config.in_flight_bytes_per_session;
+        BrokerConnection {
+            handle,
+            peer,
+            topics: Cache::default(),
+            groups: Cache::default(),
+            queues: QueueCache::default(),
+            consumed: ConsumedCache::default(),
+            expressions: Expressions::default(),
+            flow: SessionFlow::new(per_session, self.backend.node.flow.clone()),
+            other_flow: SessionFlow::new(per_session, self.backend.node.other_flow.clone()),
+            sends: Sends::default(),
+            charge: None,
+        }
+    }
+
+    fn request(
+        &self,
+        connection: &mut Self::Connection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        let reply = ReplyTo::new(head, frame);
+        match head.code {
+            request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
+                super::send::take(&self.backend, connection, head, frame, reply, output);
+            }
+            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
+                Puller::take(&self.backend, connection, head, reply, output);
+            }
+            _ => {
+                let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
+                    Ok(permit) => permit,
+                    Err(error) => {
+                        reply.write(&mut output.bytes, &refusal(&error));
+                        return Ok(());
+                    }
+                };
+                let Ok(command) = Command::decode(frame) else { return Err("header cannot be read".to_owned()) };
+                let call = handlers::Call {
+                    backend: Arc::clone(&self.backend),
+                    connection: connection.handle.clone(),
+                    peer: connection.peer,
+                    command,
+                };
+                output.later(Box::pin(async move {
+                    let response = handlers::handle(call).await;
+                    drop(permit);
+                    reply.answer(response)
+                }));
+            }
+        }
+        Ok(())
+    }
+
+    fn submit(&self, connection: &mut Self::Connection, output: &mut Output) {
+        connection.sends.submit(&self.backend, output);
+        connection.bound_caches(&self.cached);
+    }
+
+    fn answer(&self, connection: &mut Self::Connection, cx: &mut Context<'_>, output: &mut Output) -> bool {
+        connection.sends.answer(&self.backend, cx, output)
+    }
+
+    fn disconnected(&self, connection: Self::Connection) {
+        let id = connection.handle.id();
+        let mut effects = Vec::new();
+        self.backend.connections().remove(&id);
+        if !self.backend.node.env.canary(Canary::DeadMemberStays) {
+            self.backend.tables.clients().on_connection_closed(id, &mut effects);
+        }
+        self.backend.tables.locks().on_connection_closed(id);
+        self.backend.tables.submit(effects);
+    }
+}

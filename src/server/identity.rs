@@ -1,0 +1,95 @@
+//! Who a broker is to others: its role and its addresses.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use anyhow::{Context, Result};
+
+use crate::actors::state::options::is_slave;
+use crate::broker::role::Role;
+use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::env::Env;
+
+/// The role that the settings ask for. A master's id is 0, whatever is set.
+pub(super) fn role_of(config: &mut BrokerConfig) -> Role {
+    if is_slave(config) {
+        return Role::slave(config.broker_id);
+    }
+    if config.broker_role == BrokerRole::SyncMaster && config.in_sync_replicas == 1 {
+        tracing::warn!("inSyncReplicas=1: this SYNC_MASTER does not wait for slaves");
+    }
+    if config.broker_id != 0 {
+        tracing::warn!(id = config.broker_id, "brokerId is 0 for every master");
+        config.broker_id = 0;
+    }
+    Role::master()
+}
+
+/// The IP addresses of `brokerIP1` and `brokerIP2`, where they are set. Records and message ids hold numbers, so a host name is
+/// looked up once, at the start.
+pub(crate) struct OwnHosts {
+    for_clients: Option<IpAddr>,
+    for_slaves: Option<IpAddr>,
+}
+
+impl OwnHosts {
+    pub(crate) async fn resolve(env: &Env, config: &BrokerConfig) -> Result<OwnHosts> {
+        Ok(OwnHosts {
+            for_clients: resolve(env, "brokerIP1", &config.broker_ip1, "clients").await?,
+            for_slaves: resolve(env, "brokerIP2", &config.broker_ip2, "slaves").await?,
+        })
+    }
+
+    /// Where a broker listens that is given no address: on `[::]`, which serves both families, if it advertises IPv6.
+    #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line chooses an address"))]
+    pub(crate) fn wildcard(&self, env: &Env) -> IpAddr {
+        let for_clients = self.for_clients.unwrap_or_else(|| env.net.own_address());
+        match for_clients.is_ipv6() || self.for_slaves.is_some_and(|ip| ip.is_ipv6()) {
+            true => Ipv6Addr::UNSPECIFIED.into(),
+            false => Ipv4Addr::UNSPECIFIED.into(),
+        }
+    }
+
+    /// The address clients dial of a broker that listens on `address`: `brokerIP1` or this machine's own, never a wildcard.
+    pub(super) fn advertised(&self, env: &Env, address: SocketAddr) -> SocketAddr {
+        let ip = self.for_clients.unwrap_or_else(|| match address.ip() {
+            ip if !ip.is_unspecified() => ip.to_canonical(),
+            IpAddr::V4(_) if env.net.own_address().is_ipv6() => {
+                tracing::warn!("this machine has no IPv4 address but loopback: listen on [::] to be reached by others");
+                Ipv4Addr::LOCALHOST.into()
+            }
+            _ => env.net.own_address(),
+        });
+        SocketAddr::new(ip, address.port())
+    }
+
+    /// The address slaves dial: `brokerIP2`, else the one clients dial, and the port for slaves, which is `taken` if it is open.
+    pub(super) fn ha_address(&self, config: &BrokerConfig, advertised: SocketAddr, taken: Option<u16>) -> SocketAddr {
+        SocketAddr::new(
+            self.for_slaves.unwrap_or(advertised.ip()),
+            taken.unwrap_or_else(|| ha_port(config, advertised)),
+        )
+    }
+}
+
+/// `None` if the setting is empty. Of a name's addresses, IPv4 goes first.
+async fn resolve(env: &Env, key: &str, host: &str, who: &str) -> Result<Option<IpAddr>> {
+    if host.is_empty() {
+        return Ok(None);
+    }
+    let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
+    let found = match bare.parse() {
+        Ok(ip) => Some(ip),
+        Err(_) => env.net.resolve(host).await.unwrap_or_default().into_iter().min_by_key(IpAddr::is_ipv6),
+    };
+    let ip = found.with_context(|| format!("{key} `{host}` is no IP address, and no host name that can be found"))?;
+    anyhow::ensure!(!ip.to_canonical().is_unspecified(), "{key} {ip} is a wildcard: {who} cannot dial it");
+    Ok(Some(ip.to_canonical()))
+}
+
+/// The port for slaves of a broker that clients reach at `address`.
+pub(super) fn ha_port(config: &BrokerConfig, address: SocketAddr) -> u16 {
+    match config.ha_listen_port {
+        0 => address.port().wrapping_add(1),
+        port => port,
+    }
+}

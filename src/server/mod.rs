@@ -1,0 +1,14 @@
+//! Opens a broker's files, wires its parts up, starts it and stops it.
+
+mod broker;
+mod children;
+mod embedded;
+mod identity;
+mod modules;
+mod opening;
+pub(crate) mod replication;
+
+pub use broker::BrokerHandle;
+pub use embedded::Embedded;
+#[cfg(feature = "tokio")]
+pub(crate) use identity::OwnHosts;

@@ -1,0 +1,147 @@
+//! The first half of a broker's start: its files are read and put right, while nobody else can touch them.
+
+use std::net::SocketAddr;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+
+use crate::actors::broker::log_repair::repair_at_start;
+use crate::actors::broker::members;
+use crate::actors::state::options::{is_slave, store_options};
+use crate::actors::state::{sent_lately, KnownGroup, Saved};
+use crate::broker::groups::GroupTable;
+use crate::broker::locks::QueueLocks;
+use crate::broker::offsets::{lower_to_ends, Lowered};
+use crate::broker::topics::{deduplication_ms, TopicTable};
+use crate::config::broker::BrokerConfig;
+use crate::env::{Canary, Env};
+use crate::proto::body::{
+    ConsumerOffsetSerializeWrapper, DelayOffsetSerializeWrapper, SubscriptionGroupWrapper, TopicConfig,
+    TopicConfigSerializeWrapper,
+};
+use crate::proto::message::system::TRANS_CONSUMER_GROUP;
+use crate::proto::PhysicalOffset;
+use crate::store::deduplication::Windows;
+use crate::store::epoch::EpochFile;
+use crate::store::recovery::{self, LogOwner};
+use crate::store::{paths, Opened};
+
+/// The config files, each with what it holds.
+pub(super) struct ConfigFiles {
+    pub topics: (Saved, TopicConfigSerializeWrapper),
+    pub groups: (Saved, SubscriptionGroupWrapper),
+    pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
+    pub delays: (Saved, DelayOffsetSerializeWrapper),
+    pub locks: (Saved, QueueLocks),
+    pub replica_group: KnownGroup,
+}
+
+/// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
+pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAddr) -> Result<(ConfigFiles, Opened)> {
+    let owner = if is_slave(config) { LogOwner::Slave } else { LogOwner::Master };
+    let admitted = recovery::admit(env, store_options(config, env), owner).await?;
+    let mut tables = ConfigFiles::load(env, config)?;
+    let mut opened = admitted.clone().open(env).await?;
+    let mended = repair_at_start(env, config, advertised, &opened).await;
+    if is_slave(config) {
+        remove_timer_log(env, opened.store.root()).await?;
+    }
+    let parked = is_slave(config) && park_surplus(env, config, &mut tables, &mut opened).await?;
+    if mended || parked {
+        drop(opened);
+        opened = admitted.open(env).await?;
+    }
+    let Opened { store, writer, report, .. } = &mut opened;
+    for repair in &report.repairs {
+        tracing::warn!("{repair}");
+    }
+    tracing::info!(exit = ?report.exit, records = report.records_read, end = report.log_end.0, "the store is open");
+    // Retention begins before it is known what waits for its time, here or at the master.
+    store.pin(Some(PhysicalOffset(0)));
+    if env.canary(Canary::SlaveDeletesFirst) && is_slave(config) {
+        store.pin(None);
+    }
+    // A slave takes no sends, and its queues lag behind its master's offsets all the time.
+    if !is_slave(config) {
+        let of_topic = |topic: &TopicConfig| deduplication_ms(topic, config.deduplication_window_ms as i64);
+        let table = &tables.topics.1.topic_config_table;
+        let windows = Windows {
+            of: |topic: &str| table.get(topic).map_or(0, of_topic),
+            longest_ms: table.values().map(of_topic).max().unwrap_or(0),
+        };
+        writer.set_deduplication(sent_lately(env, store, config, &windows)?);
+        writer.forget_sends_to_deleted_topics().await;
+        // After a clean stop too: it may have been that of a slave.
+        if !env.canary(Canary::OffsetsAboveEnd) {
+            tables.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
+        }
+    }
+    Ok((tables, opened))
+}
+
+impl ConfigFiles {
+    fn load(env: &Env, config: &BrokerConfig) -> Result<ConfigFiles> {
+        let root = Path::new(&config.store_path_root_dir);
+        let topics = Saved::open_journaled::<TopicTable>(env, root)?;
+        let groups = Saved::open_journaled::<GroupTable>(env, root)?;
+        let (offsets, delays) = (Saved::open(env, root)?, Saved::open(env, root)?);
+        let (locks_file, locks) = Saved::open(env, root)?;
+        let is_new = groups.1.subscription_group_table.is_empty();
+        let locks =
+            QueueLocks::load(locks, is_new, config.locks_max, env.clock.monotonic_ms()).with_canaries(env.canaries());
+        let replica_group = KnownGroup::open(env, root)?;
+        Ok(ConfigFiles { topics, groups, offsets, delays, locks: (locks_file, locks), replica_group })
+    }
+
+    /// No group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a crash does not
+    /// bring the old ones back.
+    async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
+        let (file, offsets) = &mut self.offsets;
+        let lowered = lower_to_ends(offsets, end_of);
+        for Lowered { key, queue_id, was, is } in &lowered {
+            crate::sometimes!("an offset stood above the end of its queue");
+            tracing::warn!(key, queue_id, was, is, "a group's offset stood above the end of its queue");
+        }
+        if !lowered.is_empty() {
+            file.save(offsets).await.map_err(anyhow::Error::msg)?;
+        }
+        Ok(())
+    }
+}
+
+/// A former master's timer log may tell of records that it cuts off as a slave. A promotion makes one from the commit log.
+async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
+    let folder = paths::timer_log_dir(root);
+    if env.disk.exists(&folder) {
+        let failed = || format!("cannot remove {}", folder.display());
+        env.disk.remove_dir_all(&folder).with_context(failed)?;
+        env.disk.sync_dir(folder.parent().unwrap_or(root)).await.with_context(failed)?;
+    }
+    Ok(())
+}
+
+/// A slave that has what a promotion left behind parks it, confirmed or not: a person has decided which log goes on. Only a
+/// start can do that, for readers and index rely on what is confirmed. `true` if it did; the store has to be opened anew.
+async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut ConfigFiles, opened: &mut Opened) -> Result<bool> {
+    let (store, root) = (&opened.store, Path::new(&config.store_path_root_dir));
+    if store.end() == store.min() {
+        return Ok(false);
+    }
+    let Some(master) = members::lineage_of_master(env, config).await else { return Ok(false) };
+    let own = EpochFile::open(&env.disk, root)?.epochs().up_to(store.end());
+    let Some(at) = own.left_behind_by(&master).filter(|at| *at >= store.min()) else { return Ok(false) };
+    crate::sometimes!("a start parked what a promotion left behind");
+    opened.writer.unconfirm(at)?;
+    // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of
+    // delays and of transactions again.
+    tables.lower_offsets(|topic, id| store.queue(topic, id as u32).map_or(0, |queue| queue.max().0 as i64)).await?;
+    let (file, offsets) = &mut tables.offsets;
+    let split = ConsumerOffsetSerializeWrapper::split_key;
+    offsets.offset_table.retain(|key, _| split(key).is_none_or(|(_, group)| group != TRANS_CONSUMER_GROUP));
+    file.save(offsets).await.map_err(anyhow::Error::msg)?;
+    let (file, delays) = &mut tables.delays;
+    *delays = DelayOffsetSerializeWrapper::default();
+    file.save(delays).await.map_err(anyhow::Error::msg)?;
+    opened.writer.truncate(at).await?;
+    Ok(true)
+}
