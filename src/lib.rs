@@ -21,6 +21,7 @@ pub mod nameserver;
 pub mod broker;
 mod net;
 pub mod actors;
+mod ops;
 mod frontend;
 mod server;
 mod compat;

@@ -192,6 +192,8 @@ pub enum BrokerError {
     ClientTimeout { group: String, client: String, timeout_ms: u64 },
     #[error("The Consumer <{client}> Version <{version}> too low to finish, please upgrade it to V3_1_8_SNAPSHOT")]
     ClientTooOld { client: String, version: String },
+    #[error("a topic, group or client id of {bytes} bytes: a lock's have {limit} at most")]
+    LockNameTooLong { bytes: usize, limit: usize },
     #[error("{what}")]
     ClientConfig { what: String },
 
@@ -222,6 +224,10 @@ pub enum BrokerError {
     NoMessageByKey,
     #[error("can not find message by the offset, {offset}")]
     NoMessageAtOffset { offset: i64 },
+    #[error("{queue_id}@{topic} is not exist!")]
+    NoQueue { topic: String, queue_id: i32 },
+    #[error("Index {index} of {queue_id}@{topic} is not exist!")]
+    NoQueueEntry { topic: String, queue_id: i32, index: i64 },
 }
 
 impl BrokerError {
@@ -235,6 +241,7 @@ impl BrokerError {
             | CommitOffsetMissing { .. }
             | CommitOffset { .. }
             | QueueId { .. }
+            | LockNameTooLong { .. }
             | SystemTopic { .. } => code::INVALID_PARAMETER,
             TopicForbidden { .. }
             | BrokerNotWritable { .. }
@@ -311,6 +318,8 @@ impl BrokerError {
             | GroupConfig { .. }
             | Setting { .. }
             | NotApplied { .. }
+            | NoQueue { .. }
+            | NoQueueEntry { .. }
             | NoMessageAtOffset { .. } => code::SYSTEM_ERROR,
         }
     }

@@ -17,7 +17,7 @@ use crate::actors::broker::timed::{self, TimerMessage};
 use crate::actors::broker::transaction_checker::{self, TransactionMessage};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{FlusherMessage, QueueCache, QueueHandles, Saved};
-use crate::broker::admin::runtime::DelayProgress;
+use crate::broker::admin::facts::DelayProgress;
 use crate::frontend::remoting::handlers::{self, Refused};
 use crate::frontend::remoting::service::BrokerService;
 use crate::net::ConnectionHandle;
@@ -84,7 +84,7 @@ adapter!(
         node: shared.backend.node.clone(),
         log: shared.backend.log.clone(),
         tables: shared.backend.tables.clone(),
-        peers: shared.backend.peers(),
+        peers: shared.backend.peers.clone(),
         half_messages: shared.backend.half_messages.clone(),
     }
 );
@@ -125,7 +125,7 @@ adapter!(
         node: given.shared.backend.node.clone(),
         log: given.shared.backend.log.clone(),
         tables: given.shared.backend.tables.clone(),
-        peers: given.shared.backend.peers(),
+        peers: given.shared.backend.peers.clone(),
         replication: given.shared.backend.replication.clone(),
         maintenance: given.shared.backend.maintenance.clone(),
         topics: given.topics,
@@ -255,8 +255,5 @@ pub async fn handle(Call { shared, connection, peer, command }: Call) -> Respons
 
 /// Refuses a change at a slave.
 pub fn only_on_master(call: &Call, what: &'static str) -> Result<(), Refused> {
-    match call.shared.role.takes_writes() {
-        true => Ok(()),
-        false => Err(crate::broker::BrokerError::ChangeOnSlave { what }.into()),
-    }
+    Ok(crate::ops::only_on_master(&call.shared.backend.node, what)?)
 }

@@ -16,7 +16,7 @@ pub mod due {
 /// Errors as responses.
 pub mod errors {
     pub use crate::actors::state::store_failure;
-    pub use crate::frontend::remoting::errors::{refusal, send_refusal};
+    pub use crate::frontend::remoting::responses::{refusal, send_refusal};
 }
 
 /// Requests other than sends and pulls.
@@ -78,7 +78,9 @@ pub mod saved {
 /// The remoting front end.
 pub mod service {
     pub use crate::actors::state::{QueueCache, QueueHandles};
-    pub use crate::frontend::remoting::service::{BrokerConnection, BrokerService, ConsumedCache, ReplyTo};
+    pub use crate::frontend::remoting::responses::ReplyTo;
+    pub use crate::frontend::remoting::service::{BrokerConnection, BrokerService};
+    pub use crate::ops::pull::ConsumedCache;
 }
 
 /// The state of a broker.

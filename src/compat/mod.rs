@@ -4,6 +4,7 @@
 //! `BrokerHandle::shared` hands out the [`Shared`] facade. `tests/released/` lists what has to stay.
 
 mod adapters;
+pub(crate) mod admin;
 pub(crate) mod broker;
 mod shared;
 

@@ -13,6 +13,9 @@ use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables};
 use crate::env::ConnectionId;
 use crate::net::ConnectionHandle;
+use crate::ops::admin::status::Status;
+use crate::ops::pull::Reader;
+use crate::ops::send::Writer;
 
 /// All that a front end can ask of a broker. It passes each operation the parts that this one needs.
 pub(crate) struct Backend {
@@ -20,6 +23,7 @@ pub(crate) struct Backend {
     pub log: Arc<Log>,
     pub tables: Arc<Tables>,
     pub replication: Arc<Replication>,
+    pub peers: Peers,
     pub long_polls: LongPolls,
     pub half_messages: Arc<HalfMessages>,
     pub timer: Arc<TimerStatus>,
@@ -34,6 +38,7 @@ pub(crate) struct Backend {
 impl Backend {
     /// The handles of actors are not bound yet.
     pub(crate) fn new(node: Arc<Node>, log: Arc<Log>, tables: Arc<Tables>, replication: Arc<Replication>) -> Arc<Self> {
+        let remoting = Arc::<remoting::Connections>::default();
         Arc::new(Backend {
             following: Following::new(&node, &tables, &replication),
             node,
@@ -46,13 +51,26 @@ impl Backend {
             transactions: TransactionHandle::default(),
             maintenance: MaintenanceHandle::default(),
             promotion: PromotionHandle::default(),
-            remoting: Arc::default(),
+            peers: Peers::new(vec![Arc::clone(&remoting) as _]),
+            remoting,
         })
     }
 
-    /// The clients of all front ends, for actors.
-    pub(crate) fn peers(&self) -> Peers {
-        Peers::new(vec![Arc::clone(&self.remoting) as _])
+    /// The parts that sends use.
+    fn writer(&self) -> Writer<'_> {
+        let Backend { node, log, tables, replication, half_messages, timer, .. } = self;
+        Writer { node, log, tables, quorum: replication.ha.quorum(), half_messages, timer }
+    }
+
+    /// The parts that pulls use.
+    fn reader(&self) -> Reader<'_> {
+        Reader { node: &self.node, log: &self.log, tables: &self.tables, long_polls: &self.long_polls }
+    }
+
+    /// The parts that report on the broker as a whole.
+    fn status(&self) -> Status<'_> {
+        let Backend { node, log, tables, replication, long_polls, half_messages, timer, .. } = self;
+        Status { node, log, tables, replication, long_polls, half_messages, timer }
     }
 
     /// The remoting connections by id.

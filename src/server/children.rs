@@ -53,7 +53,7 @@ impl Children {
             node: node.clone(),
             log: log.clone(),
             tables: tables.clone(),
-            peers: self.backend.peers(),
+            peers: self.backend.peers.clone(),
             replication: replication.clone(),
             maintenance: maintenance.clone(),
             topics: files.topics,
@@ -77,7 +77,7 @@ impl Children {
             node: node.clone(),
             log: log.clone(),
             tables: tables.clone(),
-            peers: self.backend.peers(),
+            peers: self.backend.peers.clone(),
             half_messages: self.backend.half_messages.clone(),
         };
         transactions.spawn(TransactionChecker, arguments, supervisor()).await?;

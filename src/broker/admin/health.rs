@@ -21,7 +21,7 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    pub(super) fn write_to(&self, table: &mut BTreeMap<String, String>) {
+    pub(crate) fn write_to(&self, table: &mut BTreeMap<String, String>) {
         for (prefix, texts) in [(ERROR_PREFIX, &self.errors), (WARNING_PREFIX, &self.warnings)] {
             table.extend(texts.iter().enumerate().map(|(at, text)| (format!("{prefix}{at:02}"), text.clone())));
         }

@@ -1,10 +1,9 @@
 //! RocketMQ's remoting protocol.
 
 mod connections;
-pub(crate) mod errors;
 pub(crate) mod handlers;
-mod health;
 mod pull;
+pub(crate) mod responses;
 mod send;
 pub(crate) mod service;
 

@@ -1,26 +1,24 @@
 //! What a broker does with requests: sends and pulls at once, everything else by a handler.
 
-use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
-use super::handlers;
-use super::pull::Puller;
-use super::send::Sends;
+use super::responses::{refusal, ReplyTo};
+use super::{handlers, pull, send};
 use crate::actors::state::QueueCache;
-use crate::broker::admin::statistics::{GroupCounters, Statistics};
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::topics::TopicView;
-use crate::env::Canary;
-use crate::frontend::remoting::errors::refusal;
 use crate::frontend::Backend;
-use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service};
-use crate::proto::remoting::{encode_response, request, Command, Head, RawFrame, Response, Serialization};
+use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service};
+use crate::ops;
+use crate::ops::pull::ConsumedCache;
+use crate::ops::send::Sends;
+use crate::proto::remoting::{request, Command, Head, RawFrame};
 
 /// Serves the connections of one broker.
 pub struct BrokerService {
@@ -51,36 +49,9 @@ pub struct BrokerConnection {
     /// Its budget for other requests.
     pub other_flow: SessionFlow,
     /// Sends that are gathered or on their way.
-    pub sends: Sends,
+    pub sends: Sends<ReplyTo>,
     /// What its lookup caches take of the memory for all.
     charge: Option<Charge>,
-}
-
-/// Counters that one connection remembers; beyond, it begins anew.
-const CACHED_COUNTERS_MAX: usize = 1024;
-
-/// Counters of the groups that pull over one connection, by topic and group.
-#[derive(Default)]
-pub struct ConsumedCache {
-    topics: HashMap<Arc<str>, HashMap<Arc<str>, Arc<GroupCounters>>>,
-    /// Counters over all topics.
-    len: usize,
-}
-
-impl ConsumedCache {
-    /// The counters of a group in a topic.
-    pub fn get(&mut self, statistics: &Statistics, topic: &Arc<str>, group: &Arc<str>) -> Arc<GroupCounters> {
-        if let Some(counters) = self.topics.get(topic).and_then(|groups| groups.get(group)) {
-            return Arc::clone(counters);
-        }
-        if self.len >= CACHED_COUNTERS_MAX {
-            *self = ConsumedCache::default();
-        }
-        self.len += 1;
-        let counters = statistics.group(topic, group);
-        self.topics.entry(Arc::clone(topic)).or_default().insert(Arc::clone(group), Arc::clone(&counters));
-        counters
-    }
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -95,7 +66,7 @@ impl BrokerConnection {
         const ENTRY_BYTES: usize = 192;
         /// A compiled expression for each byte of its text, about.
         const EXPRESSION_BYTES: usize = 16;
-        let entries = self.topics.capacity() + self.groups.capacity() + self.queues.capacity() + self.consumed.len;
+        let entries = self.topics.capacity() + self.groups.capacity() + self.queues.capacity() + self.consumed.len();
         let bytes = entries * ENTRY_BYTES + self.expressions.text_bytes() * EXPRESSION_BYTES;
         if bytes > CACHED_BYTES_ALWAYS && all.is_full() {
             (self.topics, self.groups, self.queues, self.consumed, self.expressions) = Default::default();
@@ -103,36 +74,6 @@ impl BrokerConnection {
         } else {
             self.charge.get_or_insert_with(|| all.charge(0)).set(bytes.saturating_sub(CACHED_BYTES_ALWAYS));
         }
-    }
-}
-
-/// How a request is to be answered.
-#[derive(Clone, Copy, Debug)]
-pub struct ReplyTo {
-    /// The request's number.
-    pub opaque: i32,
-    /// The request's coding.
-    pub serialization: Serialization,
-    /// Nobody waits for an answer.
-    pub oneway: bool,
-}
-
-impl ReplyTo {
-    /// Of a request.
-    pub fn new(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
-        ReplyTo { opaque: head.opaque, serialization: frame.serialization, oneway: head.is_oneway() }
-    }
-
-    /// Writes the answer.
-    pub fn write(self, out: &mut Vec<u8>, response: &Response) {
-        if !self.oneway {
-            encode_response(out, self.serialization, self.opaque, response);
-        }
-    }
-
-    /// The answer for later.
-    pub fn answer(self, response: Response) -> Option<Answer> {
-        (!self.oneway).then(|| Box::new(move |out: &mut Vec<u8>| self.write(out, &response)) as Answer)
     }
 }
 
@@ -208,10 +149,10 @@ impl Service for BrokerService {
         let reply = ReplyTo::new(head, frame);
         match head.code {
             request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
-                super::send::take(&self.backend, connection, head, frame, reply, output);
+                send::take(&self.backend, connection, head, frame, reply, output);
             }
             request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
-                Puller::take(&self.backend, connection, head, reply, output);
+                pull::take(&self.backend, connection, head, reply, output);
             }
             _ => {
                 let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
@@ -239,22 +180,17 @@ impl Service for BrokerService {
     }
 
     fn submit(&self, connection: &mut Self::Connection, output: &mut Output) {
-        connection.sends.submit(&self.backend, output);
+        output.outstanding += connection.sends.submit(&self.backend.node, &self.backend.log);
         connection.bound_caches(&self.cached);
     }
 
     fn answer(&self, connection: &mut Self::Connection, cx: &mut Context<'_>, output: &mut Output) -> bool {
-        connection.sends.answer(&self.backend, cx, output)
+        send::respond(&self.backend.node, &mut connection.sends, cx, output)
     }
 
     fn disconnected(&self, connection: Self::Connection) {
         let id = connection.handle.id();
-        let mut effects = Vec::new();
         self.backend.connections().remove(&id);
-        if !self.backend.node.env.canary(Canary::DeadMemberStays) {
-            self.backend.tables.clients().on_connection_closed(id, &mut effects);
-        }
-        self.backend.tables.locks().on_connection_closed(id);
-        self.backend.tables.submit(effects);
+        ops::groups::disconnected(&self.backend.node, &self.backend.tables, id);
     }
 }

@@ -18,7 +18,7 @@ use super::deliveries::{Deliveries, Outcome};
 use super::flushed_progress::FlushedProgress;
 use crate::actors::address::Address;
 use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
-use crate::broker::admin::runtime::DelayProgress;
+use crate::broker::admin::facts::DelayProgress;
 use crate::broker::delay::{
     due_message, saved_progress, to_timer, DelayEntry, DelayScheduler, Due, DueError, DueMessage, Now, QueueRange,
     BATCH_MAX, REPLACED_FOR_TIMER,

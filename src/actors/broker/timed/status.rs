@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use crate::broker::admin::runtime::TimerFacts;
+use crate::broker::admin::facts::TimerFacts;
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::env::Millis;

@@ -1,15 +1,14 @@
 //! Topics, groups and settings, administered. A change is saved before it is answered.
 
-use super::{only_on_master, Call, Refused};
+use super::{json, Call, Refused};
 use crate::actors::state::SettingsError;
-use crate::broker::{attributes, BrokerError, Effect};
+use crate::broker::{attributes, BrokerError};
 use crate::config::broker::UpdateError;
-use crate::env::Canary;
+use crate::ops::admin::changes;
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
-    from_slice, to_vec, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType,
+    from_slice, GroupForbidden, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicFilterType,
 };
-use crate::proto::message::names;
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, DeleteTopicInBroker, GetSubscriptionGroupConfig, GetTopicConfig, UpdateAndCreateTopic,
     UpdateAndGetGroupForbidden,
@@ -40,18 +39,7 @@ pub async fn update_topic_list(call: &Call) -> Result<Response, Refused> {
 }
 
 async fn update_topics(call: &Call, configs: Vec<TopicConfig>) -> Result<Response, Refused> {
-    only_on_master(call, "its topics are")?;
-    let mut effects = Vec::new();
-    call.backend.tables.topics().update(configs, call.backend.node.wall(), &mut effects)?;
-    answer_when_saved(call, effects, Effect::PersistTopics).await
-}
-
-/// A request that changes nothing may repeat one whose save has failed or is not over: its success tells of the disk too.
-async fn answer_when_saved(call: &Call, mut effects: Vec<Effect>, save: Effect) -> Result<Response, Refused> {
-    if !effects.contains(&save) && !call.backend.node.env.canary(Canary::RepeatedChangeNotSaved) {
-        effects.push(save);
-    }
-    call.backend.tables.apply(effects).await?;
+    changes::update_topics(&call.backend.node, &call.backend.tables, configs).await?;
     Ok(Response::success())
 }
 
@@ -59,10 +47,14 @@ async fn answer_when_saved(call: &Call, mut effects: Vec<Effect>, save: Effect) 
 pub async fn delete_topic(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteTopicInBroker::decode(&ext)?;
-    only_on_master(call, "its topics are")?;
-    let mut effects = Vec::new();
-    call.backend.tables.topics().delete(&header.topic, call.backend.node.wall(), &mut effects)?;
-    answer_when_saved(call, effects, Effect::PersistTopics).await
+    changes::delete_topic(&call.backend.node, &call.backend.tables, &header.topic).await?;
+    Ok(Response::success())
+}
+
+/// 316
+pub async fn clean_unused_topics(call: &Call) -> Result<Response, Refused> {
+    changes::delete_unused_queues(&call.backend.node, &call.backend.log, &call.backend.tables).await?;
+    Ok(Response::success())
 }
 
 /// 351
@@ -70,7 +62,7 @@ pub fn topic_config(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetTopicConfig::decode(&ext)?;
     match call.backend.tables.topic_directory.get(&header.topic) {
-        Some(topic) => Ok(Response::success().with_body(to_vec(topic.config()))),
+        Some(topic) => Ok(json(topic.config())),
         None => Err(BrokerError::TopicConfigMissing { topic: header.topic.into_owned() }.into()),
     }
 }
@@ -87,64 +79,33 @@ pub async fn update_group_list(call: &Call) -> Result<Response, Refused> {
 }
 
 async fn update_groups(call: &Call, configs: Vec<SubscriptionGroupConfig>) -> Result<Response, Refused> {
-    only_on_master(call, "its groups are")?;
-    let mut effects = Vec::new();
-    call.backend.tables.groups().update(configs, call.backend.node.wall(), &mut effects)?;
-    answer_when_saved(call, effects, Effect::PersistGroups).await
+    changes::update_groups(&call.backend.node, &call.backend.tables, configs).await?;
+    Ok(Response::success())
 }
 
 /// 207
 pub async fn delete_group(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = DeleteSubscriptionGroup::decode(&ext)?;
-    only_on_master(call, "its groups are")?;
-    let mut effects = Vec::new();
-    call.backend.tables.groups().delete(
-        &header.group_name,
-        header.clean_offset,
-        call.backend.node.wall(),
-        &mut effects,
-    );
-    answer_when_saved(call, effects, Effect::PersistGroups).await
+    changes::delete_group(&call.backend.node, &call.backend.tables, &header.group_name, header.clean_offset).await?;
+    Ok(Response::success())
 }
 
 /// 352
 pub async fn group_config(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetSubscriptionGroupConfig::decode(&ext)?;
-    let mut effects = Vec::new();
-    let group = call.backend.tables.groups().find_or_create(&header.group, call.backend.node.wall(), &mut effects);
-    call.backend.tables.apply(effects).await?;
-    match group {
-        Some(group) => Ok(Response::success().with_body(to_vec(group.config()))),
-        None => Err(BrokerError::GroupConfigMissing { group: header.group.into_owned() }.into()),
-    }
+    Ok(json(changes::find_or_create_group(&call.backend.node, &call.backend.tables, &header.group).await?.config()))
 }
 
 /// 353
 pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = UpdateAndGetGroupForbidden::decode(&ext)?;
-    if call.backend.tables.topic_directory.get(&header.topic).is_none() {
-        names::validate_topic(&header.topic).map_err(BrokerError::from)?;
-    }
-    if header.readable.is_some() {
-        only_on_master(call, "its groups are")?;
-    }
-    let mut effects = Vec::new();
-    let readable = call.backend.tables.groups().set_readable(
-        &header.group,
-        &header.topic,
-        header.readable,
-        call.backend.node.wall(),
-        &mut effects,
-    )?;
-    let answer = match header.readable {
-        Some(_) => answer_when_saved(call, effects, Effect::PersistGroups).await?,
-        None => Response::success(),
-    };
-    let body = GroupForbidden { group: header.group.into_owned(), readable, topic: header.topic.into_owned() };
-    Ok(answer.with_body(to_vec(&body)))
+    let (group, topic) = (header.group.into_owned(), header.topic.into_owned());
+    let readable =
+        changes::set_readable(&call.backend.node, &call.backend.tables, (&group, &topic), header.readable).await?;
+    Ok(json(&GroupForbidden { group, readable, topic }))
 }
 
 /// 25. Saved before it is answered.

@@ -1,18 +1,18 @@
-//! Stored messages, looked up by key or by id.
+//! Requests about one stored message: queries, send-backs and recalls.
 
 use super::{Call, Refused};
-use crate::actors::state::store_failure;
+use crate::broker::send_back::SendBackRequest;
 use crate::broker::BrokerError;
 use crate::env::Millis;
-use crate::frontend::remoting::errors::refusal;
-use crate::proto::remoting::requests::{QueryMessage, QueryMessageResponse, ViewMessageById};
+use crate::frontend::remoting::responses::refusal;
+use crate::frontend::Backend;
+use crate::ops::recall::Recall;
+use crate::ops::{self, messages};
+use crate::proto::remoting::requests::{
+    ConsumerSendMsgBack, QueryMessage, QueryMessageResponse, RecallMessage, ViewMessageById,
+};
 use crate::proto::remoting::{response, Response};
-use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;
-use crate::store::StoreError;
-
-/// Records that a query for a unique key returns at most (`defaultQueryMaxNum`).
-const UNIQUE_KEY_RECORDS_MAX: usize = 32;
 
 /// 12
 pub fn query(call: &Call) -> Result<Response, Refused> {
@@ -26,42 +26,68 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
     let query = KeyQuery {
         topic: &header.topic,
         key: &header.key,
-        max: match header.unique_key_query {
-            true => UNIQUE_KEY_RECORDS_MAX,
-            false => usize::try_from(header.max_num).unwrap_or(0),
-        },
+        max: usize::try_from(header.max_num).unwrap_or(0),
         begin: Millis(header.begin_timestamp),
         end: Millis(header.end_timestamp),
     };
     let mut records = Vec::new();
     let found = match header.unique_key_query {
-        // Clients take these times from the id, which the producer's clock made (IDX-3).
-        true => call.backend.log.store.query_by_key(&query, &mut records),
-        false => call.backend.log.store.query_by_key_and_time(&query, &mut records),
+        true => messages::by_unique_key(&call.backend.log, &query, &mut records),
+        false => messages::by_key(&call.backend.log, &query, &mut records),
     };
-    let found = found.map_err(|error| store_failure(&error))?;
-    if found.records == 0 {
-        // Clients read both fields from this answer too.
-        let nothing = QueryMessageResponse { index_last_update_timestamp: 0, index_last_update_phyoffset: 0 };
-        return Err(Refused(refusal(&BrokerError::NoMessageByKey).with_ext(&nothing)));
+    let index = |index_last_update_timestamp, index_last_update_phyoffset| QueryMessageResponse {
+        index_last_update_timestamp,
+        index_last_update_phyoffset,
+    };
+    match found {
+        Ok(found) => {
+            let index = index(found.last_update_timestamp.0, found.last_update_offset.0 as i64);
+            Ok(Response::success().with_ext(&index).with_body(records))
+        }
+        // Clients read both fields from this response too.
+        Err(error @ BrokerError::NoMessageByKey) => Err(Refused(refusal(&error).with_ext(&index(0, 0)))),
+        Err(error) => Err(error.into()),
     }
-    let index = QueryMessageResponse {
-        index_last_update_timestamp: found.last_update_timestamp.0,
-        index_last_update_phyoffset: found.last_update_offset.0 as i64,
-    };
-    Ok(Response::success().with_ext(&index).with_body(records))
 }
 
 /// 33
 pub fn view(call: &Call) -> Result<Response, Refused> {
-    let ext = call.ext()?;
-    let header = ViewMessageById::decode(&ext)?;
-    let offset = header.offset;
-    let at = u64::try_from(offset).map_err(|_| BrokerError::NoMessageAtOffset { offset })?;
+    let offset = ViewMessageById::decode(&call.ext()?)?.offset;
     let mut record = Vec::new();
-    call.backend.log.store.record_at(PhysicalOffset(at), &mut record).map_err(|error| match error {
-        StoreError::NoRecord { .. } => BrokerError::NoMessageAtOffset { offset },
-        error => store_failure(&error),
-    })?;
+    messages::record_at(&call.backend.log, offset, &mut record, BrokerError::NoMessageAtOffset { offset })?;
     Ok(Response::success().with_body(record))
+}
+
+/// 36
+pub async fn send_back(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let header = ConsumerSendMsgBack::decode(&ext)?;
+    let request = SendBackRequest {
+        offset: header.offset,
+        group: &header.group,
+        delay_level: header.delay_level,
+        max_reconsume_times: header.max_reconsume_times,
+        client_version: call.command.version,
+    };
+    let Backend { node, log, tables, .. } = &*call.backend;
+    ops::send_back::send_back(node, log, tables, &request, header.unit_mode).await?;
+    Ok(Response::success())
+}
+
+/// 370
+pub async fn recall(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let header = RecallMessage::decode(&ext)?;
+    let request = Recall {
+        topic: &header.topic,
+        handle: &header.recall_handle,
+        producer_group: header.producer_group.as_deref().unwrap_or_default(),
+        peer: call.peer,
+    };
+    let Backend { node, log, tables, timer, .. } = &*call.backend;
+    let response = match ops::recall::recall(node, log, tables, timer, &request).await {
+        Ok(unique_key) => Response::success().with("msgId", unique_key),
+        Err(error) => refusal(&error),
+    };
+    Ok(response.with("MSG_REGION", node.settings().send.region.clone()))
 }

@@ -1,5 +1,5 @@
-//! Requests other than sends and pulls. Each handler is an async function from a call to its answer; it may wait for
-//! files or for other actors, and holds no lock while it does.
+//! Requests other than sends and pulls. A handler decodes its request, calls an operation and encodes the result. Requests
+//! that only this protocol has (exports, those of slaves, relays) are served here.
 
 mod admin;
 mod clients;
@@ -7,13 +7,11 @@ mod exports;
 mod messages;
 mod modes;
 mod offsets;
-mod recall;
 mod relays;
 mod replies;
 mod resets;
-mod send_back;
 mod slaves;
-mod statistics;
+pub(crate) mod statistics;
 mod timers;
 mod transactions;
 
@@ -22,10 +20,11 @@ use std::sync::Arc;
 
 use crate::actors::address::Stopping;
 use crate::actors::state::NotApplied;
-use crate::broker::{BrokerError, Effect, Report};
-use crate::frontend::remoting::errors::refusal;
+use crate::broker::BrokerError;
+use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
 use crate::net::ConnectionHandle;
+use crate::proto::body::to_vec;
 use crate::proto::remoting::{own_request, request, response, Command, ExtFields, FieldError, HeadError, Response};
 
 /// A request and where it came from.
@@ -50,25 +49,9 @@ impl Call {
     }
 }
 
-/// Refuses on a slave what would be lost there when it next hears from its master.
-///
-/// # Errors
-/// [`BrokerError::ChangeOnSlave`]; `what` says what is the master's.
-pub(crate) fn only_on_master(call: &Call, what: &'static str) -> Result<(), Refused> {
-    match call.backend.node.role.takes_writes() {
-        true => Ok(()),
-        false => Err(BrokerError::ChangeOnSlave { what }.into()),
-    }
-}
-
-/// Refuses a request of which a table has not taken all, as its effects tell.
-fn found_room(effects: &[Effect]) -> Result<(), BrokerError> {
-    effects.iter().try_for_each(|effect| match *effect {
-        Effect::Report(Report::TableFull { setting, limit }) => {
-            Err(BrokerError::TableFull { what: "entries", setting, limit })
-        }
-        _ => Ok(()),
-    })
+/// Success with a JSON body.
+pub(crate) fn json(body: &impl serde::Serialize) -> Response {
+    Response::success().with_body(to_vec(body))
 }
 
 /// A request that is answered with an error.
@@ -120,8 +103,8 @@ impl From<String> for Refused {
 /// Answers a request.
 pub(crate) async fn handle(call: Call) -> Response {
     let answer = match call.command.code {
-        request::CONSUMER_SEND_MSG_BACK => send_back::send_back(&call).await,
-        request::RECALL_MESSAGE => recall::recall(&call).await,
+        request::CONSUMER_SEND_MSG_BACK => messages::send_back(&call).await,
+        request::RECALL_MESSAGE => messages::recall(&call).await,
         request::END_TRANSACTION => transactions::end(&call).await,
         request::RESUME_CHECK_HALF_MESSAGE => transactions::resume(&call).await,
         request::QUERY_MESSAGE => messages::query(&call),
@@ -190,8 +173,8 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::QUERY_CORRECTION_OFFSET => statistics::correction_offsets(&call),
         request::VIEW_BROKER_STATS_DATA => statistics::stats(&call),
         request::QUERY_CONSUME_QUEUE => statistics::queue_entries(&call),
-        request::CLONE_GROUP_OFFSET => statistics::clone_offsets(&call).await,
-        request::CLEAN_UNUSED_TOPIC => statistics::clean_unused_topics(&call).await,
+        request::CLONE_GROUP_OFFSET => resets::clone_offsets(&call).await,
+        request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
         code => Ok(Response::not_supported(code)),
     };
     answer.unwrap_or_else(|refused| refused.0)

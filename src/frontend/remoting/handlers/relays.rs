@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use super::{Call, Refused};
-use crate::actors::state::store_failure;
 use crate::broker::BrokerError;
 use crate::net::CallError;
+use crate::ops::messages::record_at;
 use crate::proto::message::ids;
 use crate::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
 use crate::proto::remoting::{request, response, version, Command, Response};
-use crate::store::StoreError;
 
 /// How long a client may take for its answer.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -33,10 +32,8 @@ pub async fn consume_directly(call: &Call) -> Result<Response, Refused> {
     if let Some(id) = &header.msg_id {
         let (_, at) = ids::parse_offset_message_id(id)
             .map_err(|error| Refused(Response::error(response::SYSTEM_ERROR, error.to_string())))?;
-        backend.log.store.record_at(at, &mut command.body).map_err(|error| match error {
-            StoreError::NoRecord { at } => BrokerError::NoRecord { offset: at.0 as i64 },
-            error => store_failure(&error),
-        })?;
+        let offset = at.0 as i64;
+        record_at(&backend.log, offset, &mut command.body, BrokerError::NoRecord { offset })?;
         command.ext.set("brokerName", &backend.node.settings().config.broker_name);
     }
     if let Some(topic) = header.topic.as_deref().and_then(|topic| backend.tables.topic_directory.get(topic)) {

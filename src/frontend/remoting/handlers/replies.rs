@@ -7,12 +7,12 @@ use futures::future::{join, OptionFuture};
 
 use super::{Call, Refused};
 use crate::actors::state::{store_failure, Settings};
-use crate::broker::send::SendRequest;
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
 use crate::env::{Canary, Millis};
-use crate::frontend::remoting::errors::send_refusal;
-use crate::frontend::remoting::send::tags_code;
+use crate::frontend::remoting::responses::send_refusal;
+use crate::frontend::remoting::send::message;
+use crate::ops::send::tags_code;
 use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::{encode_record, ids, NewRecord};
 use crate::proto::remoting::requests::{PushReplyMessage, SendHeader, SendResponse};
@@ -66,17 +66,7 @@ fn encode(
     effects: &mut Vec<Effect>,
 ) -> Result<(AppendBatch, i32), BrokerError> {
     let backend = &call.backend;
-    let request = SendRequest {
-        topic: &header.topic,
-        queue_id: header.queue_id,
-        sys_flag: header.sys_flag,
-        properties: text,
-        reconsume_times: header.reconsume_times,
-        max_reconsume_times: header.max_reconsume_times,
-        body: &call.command.body,
-        client_version: call.command.version,
-        peer: call.peer,
-    };
+    let request = message(header, text, &call.command.body, call.command.version, call.peer).request;
     settings.send.precheck(&request, || backend.node.wall())?;
     let first_send = FirstSend {
         topic: request.topic,
@@ -115,9 +105,10 @@ async fn push(call: &Call, header: &SendHeader<'_>, text: &str) -> Result<(), St
     let Some(client) = properties::find(text, properties::REPLY_TO_CLIENT) else {
         return Err(format!("reply message properties[{}] is null", properties::REPLY_TO_CLIENT));
     };
-    let connection = backend.tables.clients().producers.connection_of(client);
-    let connection =
-        if backend.node.env.canary(Canary::ReplyGoesBack) { Some(call.connection.id()) } else { connection };
+    let mut connection = backend.tables.clients().producers.connection_of(client);
+    if backend.node.env.canary(Canary::ReplyGoesBack) {
+        connection = Some(call.connection.id());
+    }
     let handle = connection.and_then(|connection| backend.connections().get(&connection).cloned());
     let Some(handle) = handle else { return Err(format!("push reply message fail, channel of <{client}> not found.")) };
     let now = backend.node.wall();

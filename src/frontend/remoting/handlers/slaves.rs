@@ -60,13 +60,11 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
 async fn remember_slave(backend: &Backend, id: u64) {
     let (nodes_needed, state_version) =
         (backend.replication.ha.quorum().needed(), backend.tables.topics().version().state_version);
-    let changed = backend.replication.group.change(|group| {
+    let change = |group: &mut ReplicaGroup| {
         (group.nodes_needed, group.state_version) = (nodes_needed, state_version);
         group.add(id);
-    });
-    if changed.await {
-        backend.replication.metadata_changed.notify_waiters();
-    }
+    };
+    backend.replication.change_group(change).await;
 }
 
 /// 70002

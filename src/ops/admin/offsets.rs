@@ -1,4 +1,4 @@
-//! Offsets of groups beside each other: QUERY_CORRECTION_OFFSET (308), CLONE_GROUP_OFFSET (314).
+//! Offsets of groups beside each other.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,12 +12,17 @@ use crate::proto::body::offsets::QueryCorrectionOffsetBody;
 use crate::store::Store;
 
 use super::progress::{progress, Wanted};
-use super::{json, Answer};
 
-/// 308: per queue the smallest offset of all groups but those of `filter`, which has commas between them. Where
+/// Per queue the smallest offset of all groups but those of `filter`, which has commas between them. Where
 /// `compare` itself is behind that, there is nothing to correct: the largest number. Offsets below a queue's beginning
 /// are of groups that went away and do not count.
-pub fn correction_offsets(topic: &str, compare: &str, filter: &str, offsets: &OffsetTable, store: &Store) -> Answer {
+pub(crate) fn correction_offsets(
+    topic: &str,
+    compare: &str,
+    filter: &str,
+    offsets: &OffsetTable,
+    store: &Store,
+) -> QueryCorrectionOffsetBody {
     let filtered = |group: &str| filter.split(',').any(|name| name.trim() == group);
     let mut smallest: BTreeMap<i32, i64> = BTreeMap::new();
     for group in offsets.groups_of(topic).filter(|group| !filtered(group)) {
@@ -32,10 +37,10 @@ pub fn correction_offsets(topic: &str, compare: &str, filter: &str, offsets: &Of
         let corrected = smallest.get(&queue).copied().filter(|smallest| *smallest <= own);
         smallest.insert(queue, corrected.unwrap_or(i64::MAX));
     }
-    Ok(json(&QueryCorrectionOffsetBody { correction_offsets: smallest }))
+    QueryCorrectionOffsetBody { correction_offsets: smallest }
 }
 
-/// 314: `destination` goes on where `source` is, in one topic or all of them. Unless `offline`, topics that the members
+/// `destination` goes on where `source` is, in one topic or all of them. Unless `offline`, topics that the members
 /// of `source` do not subscribe to are left out. Answers the number of queues copied.
 pub fn clone_offsets(
     source: &str,

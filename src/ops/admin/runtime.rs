@@ -1,49 +1,15 @@
-//! The broker as a whole: GET_BROKER_CONFIG (26), GET_BROKER_RUNTIME_INFO (28), VIEW_BROKER_STATS_DATA (315).
+//! The broker as a whole, as keys and values.
 
 use std::collections::BTreeMap;
 
-use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::broker::admin::facts::{DelayProgress, TimerFacts};
+use crate::broker::admin::health::Health;
+use crate::broker::admin::statistics::{DayTotals, Statistics};
+use crate::config::broker::BrokerConfig;
 use crate::env::{Millis, Space};
-use crate::proto::body::{DataVersion, KvTable};
 use crate::proto::message::record::{self, BodyCrc, Parsed};
-use crate::proto::remoting::requests::GetBrokerConfigResponse;
-use crate::proto::remoting::{response, version, Response};
 use crate::proto::PhysicalOffset;
 use crate::store::Store;
-
-use super::health::Health;
-use super::statistics::{DayTotals, Statistics};
-use super::{json, Answer};
-
-/// 26
-pub fn broker_config(config: &BrokerConfig, version: &DataVersion) -> Answer {
-    broker_settings(&config.clone().into(), version)
-}
-
-/// 26, with all settings.
-pub(crate) fn broker_settings(settings: &BrokerSettings, version: &DataVersion) -> Answer {
-    let version = GetBrokerConfigResponse { version: version.to_text().into() };
-    Ok(Response::success().with_ext(&version).with_body(settings.to_properties()))
-}
-
-/// 315
-pub fn stats_data(name: &str, key: &str, cluster: &str, statistics: &Statistics) -> Answer {
-    Ok(match statistics.view(name, key, cluster) {
-        Some(data) => json(&data),
-        None => Response::error(response::SYSTEM_ERROR, format!("The stats <{name}> <{key}> not exist")),
-    })
-}
-
-/// How far the delivery of one delay level is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DelayProgress {
-    /// The level, from 1 on.
-    pub level: i32,
-    /// The next entry to deliver.
-    pub delivered: u64,
-    /// Behind the last entry.
-    pub max: u64,
-}
 
 /// How replication stands.
 #[derive(Clone, Copy, Debug)]
@@ -90,30 +56,14 @@ pub struct RuntimeFacts<'a> {
     pub timer: TimerFacts,
 }
 
-/// How far the timer is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TimerFacts {
-    /// Seconds that it is late with what waits.
-    pub seconds_behind: i64,
-    /// Messages with a time that it has not taken in.
-    pub not_taken_in: u64,
-    /// Messages that it is delivering.
-    pub under_way: u64,
-}
-
-/// 28: every key that tools read without looking whether it is there. What this broker does not have (thread pools, a page
-/// cache lock) is 0.
-pub fn runtime_info(facts: &RuntimeFacts<'_>, store: &Store, statistics: &Statistics) -> Answer {
-    runtime_info_with(facts, store, statistics, &Health::default())
-}
-
-/// The same with the keys that `metaq cluster health` reads.
-pub(crate) fn runtime_info_with(
+/// RocketMQ's runtime information: every key that tools read without checking that it is there, and those that
+/// `metaq cluster health` reads. What this broker does not have (thread pools, a page cache lock) is 0.
+pub(crate) fn runtime_info(
     facts: &RuntimeFacts<'_>,
     store: &Store,
     statistics: &Statistics,
     health: &Health,
-) -> Answer {
+) -> BTreeMap<String, String> {
     let mut table = Table::default();
     health.write_to(&mut table.0);
     table.identity(facts);
@@ -125,7 +75,7 @@ pub(crate) fn runtime_info_with(
     table.queues(facts);
     table.copies(facts.copies);
     table.timer(facts.timer, statistics);
-    Ok(json(&KvTable { table: table.0 }))
+    table.0
 }
 
 /// Names and texts being gathered.
@@ -138,8 +88,6 @@ impl Table {
     }
 
     fn identity(&mut self, facts: &RuntimeFacts<'_>) {
-        self.put("brokerVersionDesc", version::name(version::CURRENT));
-        self.put("brokerVersion", version::CURRENT);
         self.put("brokerActive", true);
         self.put("bootTimestamp", facts.started.0);
         self.put("runtime", uptime(facts.wall.since(facts.started)));

@@ -1,8 +1,39 @@
-//! Errors as answers.
+//! Where a response goes, and errors as responses.
 
 use crate::broker::send::SendRules;
 use crate::broker::BrokerError;
-use crate::proto::remoting::Response;
+use crate::net::Answer;
+use crate::proto::remoting::{encode_response, Head, RawFrame, Response, Serialization};
+
+/// How a request is to be answered.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplyTo {
+    /// The request's number.
+    pub opaque: i32,
+    /// The request's coding.
+    pub serialization: Serialization,
+    /// Nobody waits for an answer.
+    pub oneway: bool,
+}
+
+impl ReplyTo {
+    /// Of a request.
+    pub fn new(head: &Head<'_>, frame: &RawFrame<'_>) -> Self {
+        ReplyTo { opaque: head.opaque, serialization: frame.serialization, oneway: head.is_oneway() }
+    }
+
+    /// Writes the answer.
+    pub fn write(self, out: &mut Vec<u8>, response: &Response) {
+        if !self.oneway {
+            encode_response(out, self.serialization, self.opaque, response);
+        }
+    }
+
+    /// The answer for later.
+    pub fn answer(self, response: Response) -> Option<Answer> {
+        (!self.oneway).then(|| Box::new(move |out: &mut Vec<u8>| self.write(out, &response)) as Answer)
+    }
+}
 
 /// An error as the answer to a request.
 pub fn refusal(error: &BrokerError) -> Response {

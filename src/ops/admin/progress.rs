@@ -1,4 +1,4 @@
-//! How far groups are: GET_CONSUME_STATS (208), GET_BROKER_CONSUME_STATS (317), QUERY_CONSUME_TIME_SPAN (303).
+//! How far groups are.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,8 +14,9 @@ use crate::proto::body::{ConsumeStats, MessageQueue};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, Store};
 
-use super::statistics::Statistics;
-use super::{json, unreadable, Answer};
+use super::unreadable;
+use crate::actors::state::Tables;
+use crate::broker::admin::statistics::Statistics;
 
 /// Which topics of a group are asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,24 +96,34 @@ pub fn progress(
     existing.map(|topic| Progress::of(topic, group, offsets)).collect()
 }
 
-/// 208
-pub fn consume_stats(broker: &str, store: &Store, statistics: &Statistics, progress: &[Progress]) -> Answer {
+/// [`progress`] by a broker's tables.
+pub(crate) fn progress_of(tables: &Tables, group: &str, wanted: Wanted<'_>) -> Vec<Progress> {
+    progress(group, wanted, &tables.topic_directory, &tables.clients(), &tables.offsets())
+}
+
+/// The offsets and the lag of each read queue.
+pub(crate) fn consume_stats(
+    broker: &str,
+    store: &Store,
+    statistics: &Statistics,
+    progress: &[Progress],
+) -> Result<ConsumeStats, BrokerError> {
     let mut stats = ConsumeStats::default();
     for one in progress {
         add(&mut stats, broker, store, statistics, one, one.topic.read_queues())?;
     }
-    Ok(json(&stats))
+    Ok(stats)
 }
 
-/// 317: one entry per group, with one entry per topic; with `ordered_only` of ordered topics only.
-pub fn broker_consume_stats(
+/// One entry per group, with one entry per topic; with `ordered_only` of ordered topics only.
+pub(crate) fn broker_consume_stats(
     broker: &str,
     address: &str,
     store: &Store,
     statistics: &Statistics,
     progress: &[Progress],
     ordered_only: bool,
-) -> Answer {
+) -> Result<ConsumeStatsList, BrokerError> {
     let mut list = ConsumeStatsList { broker_addr: address.to_owned(), ..ConsumeStatsList::default() };
     let mut groups: BTreeMap<&str, Vec<ConsumeStats>> = BTreeMap::new();
     for one in progress.iter().filter(|one| !ordered_only || one.topic.is_order()) {
@@ -124,7 +135,7 @@ pub fn broker_consume_stats(
     }
     list.consume_stats_list =
         groups.into_iter().map(|(group, stats)| BTreeMap::from([(group.to_owned(), stats)])).collect();
-    Ok(json(&list))
+    Ok(list)
 }
 
 fn add(
@@ -150,9 +161,14 @@ fn add(
     Ok(())
 }
 
-/// 303: per write queue the times of its oldest and newest message and of the group's last one, and how long the group's
+/// Per write queue the times of its oldest and newest message and of the group's last one, and how long the group's
 /// next message has waited. What is not there has the time −1, as in RocketMQ.
-pub fn consume_time_span(broker: &str, store: &Store, progress: &Progress, wall: Millis) -> Answer {
+pub(crate) fn consume_time_span(
+    broker: &str,
+    store: &Store,
+    progress: &Progress,
+    wall: Millis,
+) -> Result<QueryConsumeTimeSpanBody, BrokerError> {
     let topic = progress.topic.name();
     let mut body = QueryConsumeTimeSpanBody::default();
     for (id, (committed, _)) in (0..progress.topic.write_queues()).zip(&progress.queues) {
@@ -170,7 +186,7 @@ pub fn consume_time_span(broker: &str, store: &Store, progress: &Progress, wall:
             min_time_stamp,
         });
     }
-    Ok(json(&body))
+    Ok(body)
 }
 
 /// When the message `offset` of a queue was stored; nothing if it is not there.

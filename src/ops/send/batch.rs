@@ -4,25 +4,22 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::{tags_code, Incoming};
-use crate::actors::state::{store_failure, QueueCache, QueueHandles, Settings};
+use super::{tags_code, Message, ReplyToken, Writer};
+use crate::actors::state::{store_failure, Node, QueueCache, QueueHandles, Settings};
 use crate::broker::admin::statistics::TopicCounters;
 use crate::broker::flow::Permit;
 use crate::broker::send::{check_immunity, RetryFacts, SendPlan, SendRequest, Target};
 use crate::broker::timer::DueSecond;
 use crate::broker::topics::TopicView;
 use crate::broker::BrokerError;
-use crate::env::{Canary, Millis};
-use crate::frontend::remoting::service::ReplyTo;
-use crate::frontend::Backend;
+use crate::env::Canary;
 use crate::proto::message::{batch, encode_record, names, properties, NewRecord, RecallHandle};
 use crate::store::{key_hashes, AppendBatch, AppendResult, KeyHasher, KeyHashes, UniqueSend};
 
 /// Sends that are answered together.
-#[derive(Default)]
-pub(super) struct SendBatch {
+pub(super) struct SendBatch<R> {
     pub records: AppendBatch,
-    pub answers: Vec<SendAnswer>,
+    pub answers: Vec<SendAnswer<R>>,
     /// UNIQ_KEYs of all answers, one behind the other.
     pub unique_keys: String,
     /// Room for what became of the records.
@@ -31,9 +28,8 @@ pub(super) struct SendBatch {
 }
 
 /// Answered batches whose buffers wait for the next ones.
-#[derive(Default)]
-struct Spare {
-    batches: Vec<SendBatch>,
+pub(crate) struct Spare<R> {
+    batches: Vec<SendBatch<R>>,
     /// Room for records in all of them.
     bytes: usize,
 }
@@ -46,13 +42,22 @@ const SPARE_BATCHES_MAX: usize = 256;
 /// Bytes of their records' buffers, at most.
 const SPARE_BYTES_MAX: usize = 1024 * 1024;
 
-thread_local! {
-    static SPARE: RefCell<Spare> = RefCell::default();
+impl<R> Spare<R> {
+    pub(crate) const fn new() -> RefCell<Spare<R>> {
+        RefCell::new(Spare { batches: Vec::new(), bytes: 0 })
+    }
+}
+
+impl<R> Default for SendBatch<R> {
+    fn default() -> Self {
+        let (records, answers, unique_keys, results, permit) = Default::default();
+        SendBatch { records, answers, unique_keys, results, permit }
+    }
 }
 
 /// What a send's answer needs besides its offsets.
-pub(super) struct SendAnswer {
-    pub reply: ReplyTo,
+pub(super) struct SendAnswer<R> {
+    pub reply: R,
     /// Its records in the batch: one, or those of a client batch.
     pub records: Range<usize>,
     pub queue_id: i32,
@@ -72,10 +77,10 @@ struct Added {
     recall_handle: Option<Box<str>>,
 }
 
-impl SendBatch {
+impl<R: ReplyToken> SendBatch<R> {
     /// An empty batch, with the buffers of one that has been answered if there is one.
-    pub(super) fn reused() -> SendBatch {
-        SPARE.with_borrow_mut(|spare| {
+    pub(super) fn reused() -> Self {
+        R::spare().with_borrow_mut(|spare| {
             let batch = spare.batches.pop().unwrap_or_default();
             spare.bytes -= batch.records.bytes.capacity();
             batch
@@ -89,7 +94,7 @@ impl SendBatch {
         self.unique_keys.clear();
         self.results.clear();
         self.permit = None;
-        SPARE.with_borrow_mut(|spare| {
+        R::spare().with_borrow_mut(|spare| {
             let bytes = spare.bytes + self.records.bytes.capacity();
             if bytes <= SPARE_BYTES_MAX && spare.batches.len() < SPARE_BATCHES_MAX {
                 spare.bytes = bytes;
@@ -99,22 +104,20 @@ impl SendBatch {
     }
 
     /// Encodes a send's records. On an error the batch is as before.
-    #[allow(clippy::too_many_arguments)]
     pub(super) fn add(
         &mut self,
-        backend: &Backend,
+        writer: &Writer<'_>,
         settings: &Settings,
         queues: &mut QueueCache,
-        incoming: &Incoming<'_>,
-        topic: &TopicView,
-        retry: Option<RetryFacts<'_>>,
-        reply: ReplyTo,
+        message: &Message<'_>,
+        (topic, retry): (&TopicView, Option<RetryFacts<'_>>),
+        reply: R,
     ) -> Result<(), BrokerError> {
         let (bytes, items) = (self.records.bytes.len(), self.records.items.len());
-        let added = if incoming.header.batch {
-            self.add_batch(backend, settings, queues, incoming, topic)
+        let added = if message.batch {
+            self.add_batch(writer, settings, queues, message, topic)
         } else {
-            self.add_single(backend, settings, queues, incoming, topic, retry)
+            self.add_single(writer, settings, queues, message, topic, retry)
         };
         match added {
             Ok(Added { queue_id, unique_key, counters, recall_handle }) => {
@@ -132,40 +135,40 @@ impl SendBatch {
 
     fn add_single(
         &mut self,
-        backend: &Backend,
+        writer: &Writer<'_>,
         settings: &Settings,
         queues: &mut QueueCache,
-        incoming: &Incoming<'_>,
+        message: &Message<'_>,
         topic: &TopicView,
         retry: Option<RetryFacts<'_>>,
     ) -> Result<Added, BrokerError> {
-        let request = incoming.request();
-        let random = if request.queue_id < 0 { backend.node.env.rng.next_u64() } else { 0 };
-        let plan = settings.send.plan(&request, topic, retry, random, || backend.node.wall())?;
+        let (node, request) = (writer.node, &message.request);
+        let random = if request.queue_id < 0 { node.env.rng.next_u64() } else { 0 };
+        let plan = settings.send.plan(request, topic, retry, random, || node.wall())?;
         if let Target::Timed { due, recalls: true } = &plan.target {
-            backend.timer.reserve_recall(*due)?;
+            writer.timer.reserve_recall(*due)?;
         }
-        let unique_key = self.unique_key(backend, plan.unique_key);
+        let unique_key = self.unique_key(node, plan.unique_key);
         let made = &self.unique_keys[unique_key.clone()];
         let (target, queue_id) = plan.target.place();
         let QueueHandles { queue, counters } =
-            queues.handles(&backend.log, target, queue_id as u32).map_err(|error| store_failure(&error))?;
+            queues.handles(writer.log, target, queue_id as u32).map_err(|error| store_failure(&error))?;
         if plan.target == Target::Half {
             check_immunity(request.properties, settings.config.file_reserved_time)?;
-            backend.half_messages.check_room(queue.max(), settings.config.half_messages_max)?;
+            writer.half_messages.check_room(queue.max(), settings.config.half_messages_max)?;
         }
         let record = NewRecord {
             topic: target,
             queue_id,
-            flag: incoming.header.flag,
+            flag: message.flag,
             sys_flag: plan.sys_flag,
-            born_timestamp: Millis(incoming.header.born_timestamp),
-            born_host: incoming.peer,
-            store_host: backend.node.advertised,
-            reconsume_times: incoming.header.reconsume_times,
+            born_timestamp: message.born_timestamp,
+            born_host: request.peer,
+            store_host: node.advertised,
+            reconsume_times: request.reconsume_times,
             prepared_transaction_offset: 0,
-            body: incoming.body,
-            properties: incoming.properties,
+            body: request.body,
+            properties: request.properties,
             edits: &plan.edits(&settings.send, made),
         };
         let start = self.records.bytes.len();
@@ -179,7 +182,7 @@ impl SendBatch {
         item.keys = Some(key_hashes(target, Some(made), plan.keys));
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
         if window_ms > 0 && request.reconsume_times == 0 {
-            item.unique = unique_send(&plan, &request, window_ms);
+            item.unique = unique_send(&plan, request, window_ms);
         }
         let recall_handle = match plan.target {
             Target::Timed { due, recalls: false } => recall_handle(settings, request.topic, due, made),
@@ -191,27 +194,27 @@ impl SendBatch {
     /// A client batch: its records stay together, all or none.
     fn add_batch(
         &mut self,
-        backend: &Backend,
+        writer: &Writer<'_>,
         settings: &Settings,
         queues: &mut QueueCache,
-        incoming: &Incoming<'_>,
+        message: &Message<'_>,
         topic: &TopicView,
     ) -> Result<Added, BrokerError> {
-        let request = incoming.request();
-        let plan = settings.send.plan_batch(&request, topic, backend.node.env.rng.next_u64())?;
+        let (node, request) = (writer.node, &message.request);
+        let plan = settings.send.plan_batch(request, topic, node.env.rng.next_u64())?;
         let QueueHandles { queue, counters } =
-            queues.handles(&backend.log, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
-        let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + incoming.body.len());
+            queues.handles(writer.log, plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
+        let (group, as_sent) = (self.records.next_group(), self.records.bytes.len() + request.body.len());
         let window_ms = topic.deduplication_ms(settings.config.deduplication_window_ms as i64);
-        let (hasher, has_keys) = (KeyHasher::new(plan.topic), !backend.node.env.canary(Canary::BatchItemsUnindexed));
-        for item in batch::items(incoming.body) {
+        let hasher = KeyHasher::new(plan.topic);
+        for item in batch::items(request.body) {
             let item = item.map_err(|error| BrokerError::BatchBody { what: error.to_string() })?;
             settings.send.check_body(item.body)?;
             settings.send.check_properties(item.properties)?;
             let mut made = String::new();
             let made = &mut made;
             let planned = plan.checked_item(&settings.send, item.properties, move || {
-                *made = backend.node.unique_keys.next(backend.node.wall());
+                *made = node.unique_keys.next(node.wall());
                 made
             })?;
             let record = NewRecord {
@@ -219,9 +222,9 @@ impl SendBatch {
                 queue_id: plan.queue_id,
                 flag: item.flag,
                 sys_flag: plan.sys_flag,
-                born_timestamp: Millis(incoming.header.born_timestamp),
-                born_host: incoming.peer,
-                store_host: backend.node.advertised,
+                born_timestamp: message.born_timestamp,
+                born_host: request.peer,
+                store_host: node.advertised,
                 reconsume_times: 0,
                 prepared_transaction_offset: 0,
                 body: item.body,
@@ -239,8 +242,10 @@ impl SendBatch {
                 return Err(BrokerError::Unstorable { what });
             }
             let item = self.records.push_to_group(start, Arc::clone(&queue), tags_code(planned.entry_code), group);
-            let keys = if has_keys { hasher.hashes(Some(planned.unique_key), planned.keys) } else { KeyHashes::new() };
-            (item.unique, item.keys) = (unique, Some(keys));
+            (item.unique, item.keys) = (unique, Some(hasher.hashes(Some(planned.unique_key), planned.keys)));
+            if node.env.canary(Canary::BatchItemsUnindexed) {
+                item.keys = Some(KeyHashes::new());
+            }
         }
         if let Some(permit) = &mut self.permit {
             permit.overdraw(self.records.bytes.len().saturating_sub(as_sent));
@@ -252,11 +257,11 @@ impl SendBatch {
     }
 
     /// Remembers the message's own key, or makes one.
-    fn unique_key(&mut self, backend: &Backend, own: Option<&str>) -> Range<usize> {
+    fn unique_key(&mut self, node: &Node, own: Option<&str>) -> Range<usize> {
         let start = self.unique_keys.len();
         match own {
             Some(own) => self.unique_keys.push_str(own),
-            None => self.unique_keys.push_str(&backend.node.unique_keys.next(backend.node.wall())),
+            None => self.unique_keys.push_str(&node.unique_keys.next(node.wall())),
         }
         start..self.unique_keys.len()
     }

@@ -1,14 +1,14 @@
-//! The entries of a queue: QUERY_CONSUME_QUEUE (321).
+//! The entries of a queue.
 
 use serde::Serialize;
 
 use crate::broker::clients::Clients;
+use crate::broker::BrokerError;
 use crate::proto::filter::{ExpressionType, SubscriptionData};
-use crate::proto::remoting::{response, Response};
 use crate::proto::QueueOffset;
 use crate::store::{EntryForFilter, ReadLimits, Store};
 
-use super::{json, unreadable, Answer};
+use super::unreadable;
 
 /// Most entries of one answer.
 pub const ENTRIES_MAX: i32 = 1024;
@@ -28,10 +28,10 @@ pub struct EntryQuery<'a> {
     pub group: Option<&'a str>,
 }
 
-/// The answer's body.
+/// Entries of one queue, under the names that RocketMQ gives them.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Body {
+pub(crate) struct QueueEntries {
     filter_data: Option<String>,
     max_queue_index: i64,
     min_queue_index: i64,
@@ -54,16 +54,19 @@ pub fn asked_subscription(query: &EntryQuery<'_>, clients: &Clients) -> Option<S
     info.subscriptions.into_iter().find(|data| data.topic == query.topic).cloned()
 }
 
-/// 321: entries, and which of them the group's tags choose.
-pub fn entries(query: &EntryQuery<'_>, subscription: Option<SubscriptionData>, store: &Store) -> Answer {
-    let missing = |what: String| Ok(Response::error(response::SYSTEM_ERROR, what));
+/// Entries, and which of them the group's tags choose.
+pub(crate) fn entries(
+    query: &EntryQuery<'_>,
+    subscription: Option<SubscriptionData>,
+    store: &Store,
+) -> Result<QueueEntries, BrokerError> {
     let EntryQuery { topic, queue_id, index, .. } = *query;
     let queue = u32::try_from(queue_id).ok().and_then(|id| store.queue(topic, id));
-    let Some(queue) = queue else { return missing(format!("{queue_id}@{topic} is not exist!")) };
+    let Some(queue) = queue else { return Err(BrokerError::NoQueue { topic: topic.to_owned(), queue_id }) };
     let (min, max) = (queue.min(), queue.max());
     let inside = |offset: u64| (min.0..max.0).contains(&offset);
     let Some(from) = u64::try_from(index).ok().filter(|offset| inside(*offset)) else {
-        return missing(format!("Index {index} of {queue_id}@{topic} is not exist!"));
+        return Err(BrokerError::NoQueueEntry { topic: topic.to_owned(), queue_id, index });
     };
     let tags = subscription.as_ref().filter(|data| data.expression_type == ExpressionType::Tag);
     let chosen = tags.map(SubscriptionData::tag_filter);
@@ -90,11 +93,11 @@ pub fn entries(query: &EntryQuery<'_>, subscription: Option<SubscriptionData>, s
     }
     found.truncate(count);
     let offline = query.group.filter(|_| subscription.is_none());
-    Ok(json(&Body {
+    Ok(QueueEntries {
         filter_data: offline.map(|group| format!("{group}@{topic} is not online!")),
         max_queue_index: max.0 as i64,
         min_queue_index: min.0 as i64,
         queue_data: found,
         subscription_data: subscription,
-    }))
+    })
 }

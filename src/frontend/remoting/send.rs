@@ -1,0 +1,152 @@
+//! Decodes sends and encodes their responses.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use std::task::Context;
+use std::thread::LocalKey;
+
+use super::responses::{send_refusal, ReplyTo};
+use super::service::BrokerConnection;
+use crate::actors::log_writer::Durability;
+use crate::actors::state::{Node, Settings};
+use crate::broker::send::SendRequest;
+use crate::broker::BrokerError;
+use crate::env::Millis;
+use crate::frontend::Backend;
+use crate::net::{Answer, Output};
+use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
+use crate::proto::message::ids;
+use crate::proto::remoting::requests::SendHeader;
+use crate::proto::remoting::{response, ExtSink, Head, RawFrame, Response, ResponseFrame};
+
+thread_local! {
+    /// The properties of the send at hand, their JSON escapes undone.
+    static UNESCAPED: RefCell<String> = const { RefCell::new(String::new()) };
+    /// The message ids of the response being written.
+    static MESSAGE_IDS: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static SPARE: RefCell<Spare<ReplyTo>> = const { Spare::new() };
+}
+
+impl ReplyToken for ReplyTo {
+    fn wants_response(&self) -> bool {
+        !self.oneway
+    }
+
+    fn spare() -> &'static LocalKey<RefCell<Spare<ReplyTo>>> {
+        &SPARE
+    }
+}
+
+/// Takes a send. It gets its response with its batch, or is refused at once.
+pub(super) fn take(
+    backend: &Backend,
+    connection: &mut BrokerConnection,
+    head: &Head<'_>,
+    frame: &RawFrame<'_>,
+    reply: ReplyTo,
+    output: &mut Output,
+) {
+    let header = match SendHeader::decode(head.code, &head.ext) {
+        Ok(header) => header,
+        Err(error) => return reply.write(&mut output.bytes, &Response::from(error)),
+    };
+    let BrokerConnection { topics, queues, flow, sends, peer, .. } = connection;
+    let taken = UNESCAPED.with_borrow_mut(|unescaped| {
+        let message = message(&header, header.properties.str_in(unescaped), frame.body, head.version, *peer);
+        sends.take(&backend.writer(), Session { topics, queues, flow }, &message, reply)
+    });
+    match taken {
+        Ok(Taken::Batched) => {}
+        Ok(Taken::Alone(finished)) => {
+            let node = Arc::clone(&backend.node);
+            output.later(Box::pin(async move {
+                match finished.await {
+                    Ok(finished) => Some(Box::new(move |out: &mut Vec<u8>| {
+                        let ids = &mut Vec::new();
+                        finished.respond(&node, |reply, settings, sent| write(out, ids, &node, settings, reply, sent));
+                    }) as Answer),
+                    Err(error) => reply.answer(send_refusal(&node.settings().send, &error)),
+                }
+            }));
+        }
+        Err(error) => reply.write(&mut output.bytes, &send_refusal(&backend.node.settings().send, &error)),
+    }
+}
+
+/// The send that a header describes.
+#[inline]
+pub(super) fn message<'a>(
+    header: &'a SendHeader<'_>,
+    properties: &'a str,
+    body: &'a [u8],
+    client_version: i32,
+    peer: std::net::SocketAddr,
+) -> Message<'a> {
+    Message {
+        request: SendRequest {
+            topic: &header.topic,
+            queue_id: header.queue_id,
+            sys_flag: header.sys_flag,
+            properties,
+            reconsume_times: header.reconsume_times,
+            max_reconsume_times: header.max_reconsume_times,
+            body,
+            client_version,
+            peer,
+        },
+        flag: header.flag,
+        born_timestamp: Millis(header.born_timestamp),
+        batch: header.batch,
+        default_topic: &header.default_topic,
+        default_topic_queue_nums: header.default_topic_queue_nums,
+        unit_mode: header.unit_mode,
+    }
+}
+
+/// Writes the responses of the batches that the log writer is done with; `false` if there is none.
+pub(super) fn respond(node: &Node, sends: &mut Sends<ReplyTo>, cx: &mut Context<'_>, output: &mut Output) -> bool {
+    let out = &mut output.bytes;
+    let batches = MESSAGE_IDS.with_borrow_mut(|ids| {
+        sends.poll(node, cx, |reply, settings, sent| write(out, ids, node, settings, reply, sent))
+    });
+    output.outstanding -= batches;
+    batches > 0
+}
+
+/// `scratch` is room for the message ids.
+#[inline]
+fn write(
+    out: &mut Vec<u8>,
+    scratch: &mut Vec<u8>,
+    node: &Node,
+    settings: &Settings,
+    reply: ReplyTo,
+    sent: Result<Sent<'_>, BrokerError>,
+) {
+    let sent = match sent {
+        Ok(sent) => sent,
+        Err(error) => return reply.write(out, &send_refusal(&settings.send, &error)),
+    };
+    let code = match sent.durability {
+        Durability::AsPromised => response::SUCCESS,
+        Durability::SyncTimedOut => response::FLUSH_DISK_TIMEOUT,
+        Durability::ReplicationTimedOut => response::FLUSH_SLAVE_TIMEOUT,
+        Durability::NotReplicated => response::SLAVE_NOT_AVAILABLE,
+        Durability::SyncFailed => response::SYSTEM_ERROR,
+    };
+    let message_ids = ids::offset_message_ids(scratch, node.advertised, sent.positions());
+    let frame = ResponseFrame::begin(out, reply.serialization, reply.opaque, code, None, |ext| {
+        ext.put_plain("msgId", message_ids);
+        ext.put_i64("queueId", sent.queue_id);
+        ext.put_i64("queueOffset", sent.queue_offset.0 as i64);
+        if !sent.unique_key.is_empty() {
+            ext.put_str("transactionId", sent.unique_key);
+        }
+        if let Some(handle) = &sent.recall_handle {
+            ext.put_str("recallHandle", handle);
+        }
+        ext.put_str("MSG_REGION", &settings.send.region);
+        ext.put_bool("TRACE_ON", settings.send.trace_on);
+    });
+    frame.finish(out);
+}

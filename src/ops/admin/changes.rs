@@ -1,0 +1,105 @@
+//! Changes of topics and groups. Each is saved when its operation returns.
+
+use std::sync::Arc;
+
+use super::topics::unused_topics;
+use crate::actors::state::{Log, Node, Tables};
+use crate::broker::groups::GroupView;
+use crate::broker::{BrokerError, Effect};
+use crate::env::Canary;
+use crate::ops::only_on_master;
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use crate::proto::message::names;
+
+/// Creates or changes topics: all of them or none.
+pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<TopicConfig>) -> Result<(), BrokerError> {
+    only_on_master(node, "its topics are")?;
+    let mut effects = Vec::new();
+    tables.topics().update(configs, node.wall(), &mut effects)?;
+    save(node, tables, effects, Effect::PersistTopics).await
+}
+
+/// Deletes a topic with its queues and all offsets in it.
+pub(crate) async fn delete_topic(node: &Node, tables: &Tables, topic: &str) -> Result<(), BrokerError> {
+    only_on_master(node, "its topics are")?;
+    let mut effects = Vec::new();
+    tables.topics().delete(topic, node.wall(), &mut effects)?;
+    save(node, tables, effects, Effect::PersistTopics).await
+}
+
+/// Deletes the queues of topics that have no configuration.
+pub(crate) async fn delete_unused_queues(node: &Node, log: &Log, tables: &Tables) -> Result<(), BrokerError> {
+    // A slave may have messages of topics that it has not heard of yet.
+    only_on_master(node, "its topics are")?;
+    let stored = log.store.topics();
+    let unused = unused_topics(&stored, &tables.topics());
+    Ok(tables.apply(unused.into_iter().map(|topic| Effect::DropQueues { topic }).collect()).await?)
+}
+
+/// Creates or changes groups: all of them or none.
+pub(crate) async fn update_groups(
+    node: &Node,
+    tables: &Tables,
+    configs: Vec<SubscriptionGroupConfig>,
+) -> Result<(), BrokerError> {
+    only_on_master(node, "its groups are")?;
+    let mut effects = Vec::new();
+    tables.groups().update(configs, node.wall(), &mut effects)?;
+    save(node, tables, effects, Effect::PersistGroups).await
+}
+
+pub(crate) async fn delete_group(
+    node: &Node,
+    tables: &Tables,
+    group: &str,
+    with_offsets: bool,
+) -> Result<(), BrokerError> {
+    only_on_master(node, "its groups are")?;
+    let mut effects = Vec::new();
+    tables.groups().delete(group, with_offsets, node.wall(), &mut effects);
+    save(node, tables, effects, Effect::PersistGroups).await
+}
+
+/// The group, which is created if the settings allow it.
+pub(crate) async fn find_or_create_group(
+    node: &Node,
+    tables: &Tables,
+    name: &str,
+) -> Result<Arc<GroupView>, BrokerError> {
+    let mut effects = Vec::new();
+    let group = tables.groups().find_or_create(name, node.wall(), &mut effects);
+    tables.apply(effects).await?;
+    group.ok_or_else(|| BrokerError::GroupConfigMissing { group: name.to_owned() })
+}
+
+/// Whether a group may read a topic, after changing that to `readable` if it is given.
+pub(crate) async fn set_readable(
+    node: &Node,
+    tables: &Tables,
+    (group, topic): (&str, &str),
+    readable: Option<bool>,
+) -> Result<bool, BrokerError> {
+    if tables.topic_directory.get(topic).is_none() {
+        names::validate_topic(topic)?;
+    }
+    if readable.is_some() {
+        only_on_master(node, "its groups are")?;
+    }
+    let mut effects = Vec::new();
+    let is_readable = tables.groups().set_readable(group, topic, readable, node.wall(), &mut effects)?;
+    if readable.is_some() {
+        save(node, tables, effects, Effect::PersistGroups).await?;
+    }
+    Ok(is_readable)
+}
+
+/// A request that changes nothing may repeat one whose save has failed or is not over. So it saves `table` too.
+async fn save(node: &Node, tables: &Tables, mut effects: Vec<Effect>, table: Effect) -> Result<(), BrokerError> {
+    if node.env.canary(Canary::RepeatedChangeNotSaved) {
+        return Ok(tables.apply(effects).await?);
+    }
+    if !effects.contains(&table) {
+        effects.push(table);
+    }
+    Ok(tables.apply(effects).await?)
+}

@@ -1,0 +1,21 @@
+//! Operations for tools: changes of topics and groups, and reports of what a broker has and how far its groups are.
+//!
+//! A report that reads the store first takes what it needs out of the tables (`progress`, for one), so that no table's
+//! lock is held while a disk is read.
+
+pub(crate) mod changes;
+pub(crate) mod clients;
+pub(crate) mod offsets;
+pub(crate) mod progress;
+pub(crate) mod queues;
+pub(crate) mod runtime;
+pub(crate) mod status;
+pub(crate) mod topics;
+
+use crate::broker::BrokerError;
+use crate::store::StoreError;
+
+/// The error for a tool when the store cannot be read.
+fn unreadable(error: StoreError) -> BrokerError {
+    BrokerError::StoreFailed { what: error.to_string() }
+}

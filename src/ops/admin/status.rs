@@ -1,0 +1,84 @@
+//! The state of the broker as a whole, for monitoring.
+
+use std::collections::BTreeMap;
+
+use super::runtime::{runtime_info, Copies, Copy, RuntimeFacts};
+use crate::actors::broker::delayed;
+use crate::actors::broker::timed::TimerStatus;
+use crate::actors::broker::transaction_checker::HalfMessages;
+use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
+use crate::broker::admin::health::Health;
+use crate::broker::timer::record::TIMER_QUEUE;
+use crate::broker::BrokerError;
+use crate::ha::replicas::{SlaveId, SlaveView};
+use crate::ops::offsets;
+use crate::proto::message::system::{TIMER_TOPIC, TRANS_HALF_TOPIC};
+
+/// The parts of a broker that report on it.
+pub(crate) struct Status<'a> {
+    pub node: &'a Node,
+    pub log: &'a Log,
+    pub tables: &'a Tables,
+    pub replication: &'a Replication,
+    pub long_polls: &'a LongPolls,
+    pub half_messages: &'a HalfMessages,
+    pub timer: &'a TimerStatus,
+}
+
+impl Status<'_> {
+    /// See [`runtime_info`].
+    pub(crate) fn runtime_info(&self) -> BTreeMap<String, String> {
+        let Status { node, log, tables, .. } = *self;
+        let settings = node.settings();
+        let space = |path: &std::path::Path| node.env.disk.space(path).ok();
+        let status = self.replication.ha.status();
+        let slaves: Vec<Copy> = status.slaves.into_iter().map(copy).collect();
+        let copies = Copies { needed: status.needed, in_sync: status.in_sync, slaves: &slaves };
+        let facts = RuntimeFacts {
+            config: &settings.config,
+            started: node.started,
+            wall: node.wall(),
+            space: (space(&log.store.options().commit_log_dir), space(log.store.root())),
+            delays: &delayed::progress(node, log, tables),
+            parked_pulls: self.long_polls.waiting(),
+            copies: (!status.is_slave).then_some(copies),
+            timer: self.timer.facts(node.wall(), offsets::max(log, TIMER_TOPIC, TIMER_QUEUE as i32)),
+        };
+        runtime_info(&facts, &log.store, &node.statistics, &self.health())
+    }
+
+    /// Checks every condition that a send has to pass, whatever its topic, and adds the background work that fails.
+    fn health(&self) -> Health {
+        let Status { node, log, replication, half_messages, .. } = self;
+        let settings = node.settings();
+        let mut health = Health { fenced: node.role.is_fenced(), ..Health::default() };
+        if health.fenced {
+            health.errors.push("fenced: it takes no messages; see its log".to_owned());
+        }
+        health.errors.extend(log.store.refusal().map(|refusal| refusal.to_string()));
+        if node.role.takes_writes() {
+            health.known_slaves = replication.group.get().slaves;
+            health.errors.extend(replication.ha.quorum().refusal().map(|refusal| refusal.to_string()));
+            if node.wall() < settings.send.accept_from {
+                health.errors.push(BrokerError::NotAcceptingYet { until_ms: settings.send.accept_from.0 }.to_string());
+            }
+            if !settings.send.writable {
+                health.warnings.push("brokerPermission allows no writes".to_owned());
+            }
+            if let Some(halves) = log.store.queue(TRANS_HALF_TOPIC, 0) {
+                let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);
+                health.warnings.extend(room.err().map(|full| full.to_string()));
+            }
+        }
+        health.errors.extend(node.env.failures.current());
+        health
+    }
+}
+
+fn copy(slave: SlaveView) -> Copy {
+    let name = match slave.id {
+        SlaveId::Broker(id) => id.to_string(),
+        SlaveId::Machine(address) => address.to_string(),
+    };
+    Copy { name, behind: slave.behind, behind_ms: slave.behind_ms, in_sync: slave.in_sync }
+}

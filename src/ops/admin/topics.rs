@@ -1,0 +1,60 @@
+//! Reports on single topics and groups.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::broker::clients::Clients;
+use crate::broker::offsets::OffsetTable;
+use crate::broker::topics::{TopicTable, TopicView};
+use crate::broker::BrokerError;
+use crate::proto::body::stats::TopicOffset;
+use crate::proto::body::{GroupList, TopicList, TopicStatsTable};
+use crate::store::Store;
+
+use super::progress::{message_queue, stored_at};
+use crate::broker::admin::statistics::Statistics;
+
+/// Every queue of the topic, those never written included.
+pub(crate) fn topic_stats(
+    broker: &str,
+    topic: &str,
+    view: Option<&TopicView>,
+    store: &Store,
+    statistics: &Statistics,
+) -> Result<TopicStatsTable, BrokerError> {
+    let view = view.ok_or_else(|| BrokerError::StatsTopicNotExist { topic: topic.to_owned() })?;
+    let mut stats = TopicStatsTable { topic_put_tps: statistics.put_rate(topic), ..TopicStatsTable::default() };
+    for id in 0..view.queues() {
+        let queue = store.queue(topic, id as u32);
+        let (min, max) = queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+        let newest = stored_at(store, queue.as_deref(), max - 1)?;
+        let offset =
+            TopicOffset { last_update_timestamp: newest.map_or(0, |time| time.0), max_offset: max, min_offset: min };
+        stats.offset_table.insert(message_queue(broker, topic, id), offset);
+    }
+    Ok(stats)
+}
+
+/// Groups with a member that subscribes to the topic, and groups that have committed an offset in it.
+pub(crate) fn groups_of_topic(topic: &str, clients: &Clients, offsets: &OffsetTable) -> GroupList {
+    let known = clients.consumers.groups_of(topic).chain(offsets.groups_of(topic));
+    GroupList { group_list: known.map(|group| group.to_string()).collect() }
+}
+
+/// The topics a group has offsets of.
+pub(crate) fn topics_of_group(group: &str, address: &str, offsets: &OffsetTable) -> TopicList {
+    let topic_list = offsets.topics_of(group).map(|topic| topic.to_string()).collect();
+    TopicList { broker_addr: Some(address.to_owned()), topic_list }
+}
+
+pub(crate) fn system_topics(topics: &TopicTable) -> TopicList {
+    let system = topics.iter().map(|view| view.name()).filter(|name| topics.is_system(name));
+    TopicList { topic_list: system.map(|name| name.to_string()).collect(), broker_addr: None }
+}
+
+/// Topics that have queues and no configuration. The caller deletes them, as it does a topic that is deleted by
+/// request. Queues of the system's topics stay, whatever the configuration says.
+pub fn unused_topics(stored: &[Arc<str>], topics: &TopicTable) -> BTreeSet<Arc<str>> {
+    let unused = |topic: &&Arc<str>| topics.get(topic).is_none() && !topics.is_system(topic);
+    stored.iter().filter(unused).cloned().collect()
+}

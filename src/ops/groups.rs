@@ -1,0 +1,126 @@
+//! Group membership and queue locks.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::found_room;
+use crate::actors::broker::role::lease::is_still_master;
+use crate::actors::state::{Node, Peers, Replication, Tables};
+use crate::broker::clients::{on_heartbeat, Connection, HeartbeatReply, HeartbeatTables};
+use crate::broker::pull::check_expression;
+use crate::broker::{BrokerError, Effect, QueueKey};
+use crate::env::{Canary, ConnectionId};
+use crate::proto::body::{ConsumerData, HeartbeatData};
+use crate::proto::filter::SubscriptionData;
+
+/// `locksMax` counts locks; this bounds what each of them takes, in memory and in its file.
+const LOCK_NAME_BYTES_MAX: usize = 512;
+
+/// Registers a client's producers and consumers; `None` if its connection has closed. A new group and its retry topic are
+/// saved when this returns, since the client goes on to ask for their route.
+pub(crate) async fn heartbeat(
+    node: &Node,
+    tables: &Tables,
+    peers: &Peers,
+    connection: Connection,
+    data: &HeartbeatData,
+) -> Result<Option<HeartbeatReply>, BrokerError> {
+    let mut effects = Vec::new();
+    let reply = {
+        let settings = node.settings();
+        let (mut topics, mut groups, mut clients) = (tables.topics(), tables.groups(), tables.clients());
+        // The connection may have closed while this request waited its turn: then nobody would take it out again.
+        if !peers.is_open(connection.id) {
+            return Ok(None);
+        }
+        let is_member = |of: &ConsumerData| clients.consumers.client_of(&of.group_name, connection.id).is_some();
+        if node.env.canary(Canary::MemberHeartbeatIgnored) && data.consumer_data_set.iter().any(is_member) {
+            return Ok(None);
+        }
+        let mut tables = HeartbeatTables {
+            topics: &mut topics,
+            groups: &mut groups,
+            clients: &mut clients,
+            reject_pull_consumers: settings.config.reject_pull_consumer_enable,
+        };
+        on_heartbeat(&mut tables, connection, data, (node.now(), node.wall()), &mut effects)
+    };
+    let room = found_room(&effects);
+    tables.apply(effects).await?;
+    room.map(|()| Some(reply))
+}
+
+/// Takes a client out of a producer group, a consumer group or both; an empty name is none. Its queue locks are released.
+pub(crate) async fn unregister(
+    tables: &Tables,
+    connection: ConnectionId,
+    producer_group: &str,
+    consumer_group: &str,
+) -> Result<(), BrokerError> {
+    let mut effects = Vec::new();
+    let left = tables.clients().unregister(connection, producer_group, consumer_group, &mut effects);
+    if let Some(client) = left {
+        tables.locks().on_unregistered_over(connection, consumer_group, &client);
+    }
+    Ok(tables.apply(effects).await?)
+}
+
+/// Takes the clients of a closed connection out of their groups.
+pub(crate) fn disconnected(node: &Node, tables: &Tables, connection: ConnectionId) {
+    let mut effects = Vec::new();
+    if !node.env.canary(Canary::DeadMemberStays) {
+        tables.clients().on_connection_closed(connection, &mut effects);
+    }
+    tables.locks().on_connection_closed(connection);
+    tables.submit(effects);
+}
+
+/// The client ids of a consumer group, from which each member computes the same assignment.
+pub(crate) fn members(tables: &Tables, group: &str) -> Result<BTreeSet<Arc<str>>, BrokerError> {
+    let members = tables.clients().consumers.client_ids(group);
+    match members.is_empty() {
+        true => Err(BrokerError::NoConsumer { group: group.to_owned() }),
+        false => Ok(members),
+    }
+}
+
+/// Queues that one member of a group locks or unlocks.
+pub(crate) struct Locks<'a> {
+    pub group: &'a str,
+    pub client: &'a str,
+    pub connection: ConnectionId,
+    pub queues: Vec<QueueKey>,
+}
+
+/// Grants or renews locks, and returns the queues that the client holds. A new lock is saved when this returns. Only a master
+/// grants any.
+pub(crate) async fn lock(
+    node: &Node,
+    tables: &Tables,
+    replication: &Replication,
+    Locks { group, client, connection, queues }: Locks<'_>,
+) -> Result<Vec<QueueKey>, BrokerError> {
+    let topics = queues.iter().map(|queue| queue.topic.len());
+    if let Some(bytes) = topics.chain([group.len(), client.len()]).find(|bytes| *bytes > LOCK_NAME_BYTES_MAX) {
+        return Err(BrokerError::LockNameTooLong { bytes, limit: LOCK_NAME_BYTES_MAX });
+    }
+    if !node.role.takes_writes() || !is_still_master(node, tables, replication).await {
+        return Ok(Vec::new());
+    }
+    let held = tables.locks().lock_batch(group, client, connection, queues, node.now());
+    let is_saved = tables.locks().is_saved(held.change);
+    if !is_saved {
+        tables.apply(vec![Effect::PersistLocks]).await?;
+    }
+    Ok(held.queues)
+}
+
+pub(crate) fn unlock(tables: &Tables, locks: &Locks<'_>) {
+    tables.locks().unlock_over(locks.connection, locks.group, locks.client, &locks.queues);
+}
+
+/// Whether pulls with this subscription can be served.
+pub(crate) fn check_subscription(node: &Node, subscription: &SubscriptionData) -> Result<(), BrokerError> {
+    let filter = check_expression(&node.settings().pull, &subscription.expression_type, &subscription.sub_string)?;
+    node.modules.of(&filter).map(drop)
+}

@@ -1,0 +1,38 @@
+//! Stored messages, looked up by key or by position.
+
+use crate::actors::state::{store_failure, Log};
+use crate::broker::BrokerError;
+use crate::proto::PhysicalOffset;
+use crate::store::index::KeyQuery;
+use crate::store::{QueryAnswer, StoreError};
+
+/// Records that a query for a unique key returns at most (`defaultQueryMaxNum`).
+const UNIQUE_KEY_RECORDS_MAX: usize = 32;
+
+/// Appends the newest records that have this key and were stored within the query's times.
+pub(crate) fn by_key(log: &Log, query: &KeyQuery<'_>, records: &mut Vec<u8>) -> Result<QueryAnswer, BrokerError> {
+    found(log.store.query_by_key_and_time(query, records))
+}
+
+/// The same for a UNIQ_KEY. The times count only roughly: clients take them from the id, which the producer's clock made (IDX-3).
+pub(crate) fn by_unique_key(
+    log: &Log,
+    query: &KeyQuery<'_>,
+    records: &mut Vec<u8>,
+) -> Result<QueryAnswer, BrokerError> {
+    found(log.store.query_by_key(&KeyQuery { max: UNIQUE_KEY_RECORDS_MAX, ..*query }, records))
+}
+
+fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerError> {
+    let answer = answer.map_err(|error| store_failure(&error))?;
+    (answer.records > 0).then_some(answer).ok_or(BrokerError::NoMessageByKey)
+}
+
+/// Appends the record at a commit log offset. RocketMQ's error for a `missing` one differs by request.
+pub(crate) fn record_at(log: &Log, offset: i64, out: &mut Vec<u8>, missing: BrokerError) -> Result<(), BrokerError> {
+    let Ok(at) = u64::try_from(offset) else { return Err(missing) };
+    log.store.record_at(PhysicalOffset(at), out).map_err(|error| match error {
+        StoreError::NoRecord { .. } => missing,
+        error => store_failure(&error),
+    })
+}

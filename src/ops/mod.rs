@@ -1,0 +1,36 @@
+//! What a broker does for its clients, whatever protocol they speak.
+//!
+//! An operation takes the parts of the broker's state that it needs and typed values. It returns a typed result or a
+//! [`BrokerError`]. It names no frame, header or response, and it holds no lock while it waits.
+
+pub(crate) mod admin;
+pub(crate) mod groups;
+pub(crate) mod messages;
+pub(crate) mod offsets;
+pub(crate) mod pull;
+pub(crate) mod recall;
+pub(crate) mod resets;
+pub(crate) mod send;
+pub(crate) mod send_back;
+pub(crate) mod transactions;
+
+use crate::actors::state::Node;
+use crate::broker::{BrokerError, Effect, Report};
+
+/// Refuses a change at a slave, whose next copy of the master's tables would undo it. `what` names the table.
+pub(crate) fn only_on_master(node: &Node, what: &'static str) -> Result<(), BrokerError> {
+    match node.role.takes_writes() {
+        true => Ok(()),
+        false => Err(BrokerError::ChangeOnSlave { what }),
+    }
+}
+
+/// Refuses a request that a full table has not taken whole, as its effects show.
+fn found_room(effects: &[Effect]) -> Result<(), BrokerError> {
+    effects.iter().try_for_each(|effect| match *effect {
+        Effect::Report(Report::TableFull { setting, limit }) => {
+            Err(BrokerError::TableFull { what: "entries", setting, limit })
+        }
+        _ => Ok(()),
+    })
+}

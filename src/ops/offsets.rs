@@ -1,0 +1,106 @@
+//! Consumer offsets, and the offsets that queues hold.
+
+use super::found_room;
+use crate::actors::state::{store_failure, Log, Node, Tables};
+use crate::broker::offsets::{check_commit, Commit, QueueFacts, Who};
+use crate::broker::{BrokerError, QueueKey};
+use crate::env::{ConnectionId, Millis};
+use crate::proto::QueueOffset;
+use crate::store::Boundary;
+
+/// One group in one queue.
+#[derive(Clone, Copy)]
+pub(crate) struct GroupQueue<'a> {
+    pub group: &'a str,
+    pub topic: &'a str,
+    pub queue_id: i32,
+}
+
+/// Where a group goes on. With `zero_if_none`, a group without an offset starts at the beginning of a young queue.
+pub(crate) fn query(log: &Log, tables: &Tables, of: GroupQueue<'_>, zero_if_none: bool) -> Result<i64, BrokerError> {
+    let GroupQueue { group, topic, queue_id } = of;
+    let queue = log.queue(topic, queue_id);
+    let view = tables.topic_directory.get(topic);
+    let facts = QueueFacts {
+        topic_exists: view.is_some_and(|topic| topic.has_queue(queue_id) || queue.is_some()),
+        min: queue.as_ref().map_or(0, |queue| queue.min().0 as i64),
+        max: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
+        first_is_recent: queue.as_ref().is_some_and(|queue| log.store.is_recent(queue, QueueOffset(0))),
+    };
+    let offsets = tables.offsets();
+    if offsets.committed_offset(group, topic, queue_id).is_none() && !offsets.knows_who_is_new() {
+        // Whoever took this for "none" would begin at its start policy (OTH-6).
+        return Err(BrokerError::NotSyncedYet);
+    }
+    let missing = if zero_if_none { BrokerError::OffsetNotFound } else { BrokerError::OffsetNotFoundNotZero };
+    offsets.query(group, (topic, queue_id), zero_if_none, facts).ok_or(missing)
+}
+
+/// Commits an offset for the client on `connection`, and says whether it counted. It is saved with the next periodic save.
+pub(crate) fn commit(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    GroupQueue { group, topic, queue_id }: GroupQueue<'_>,
+    offset: i64,
+    connection: ConnectionId,
+) -> Result<Commit, BrokerError> {
+    let max = match node.role.is_slave() {
+        // A slave's queue may lag behind what its groups have consumed at the master.
+        true => Some(i64::MAX),
+        false => log.queue(topic, queue_id).map(|queue| queue.stored_end().0 as i64),
+    };
+    check(tables, group, topic, (queue_id, max), offset)?;
+    let (client, holder) = tables.committer(group, &QueueKey::new(topic, queue_id), connection);
+    let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref());
+    let mut effects = Vec::new();
+    let commit = tables.offsets().commit(group, (topic, queue_id), offset, by, node.now(), &mut effects);
+    let room = found_room(&effects);
+    tables.submit(effects);
+    room?;
+    match holder.filter(|_| matches!(commit, Commit::Locked)) {
+        Some(holder) => {
+            Err(BrokerError::CommitLocked { topic: topic.to_owned(), queue_id, holder: holder.to_string() })
+        }
+        None => Ok(commit),
+    }
+}
+
+/// Why a commit without a queue or an offset is refused. An unknown group or topic is named first.
+pub(crate) fn incomplete_commit(tables: &Tables, group: &str, topic: &str) -> BrokerError {
+    let unknown = check(tables, group, topic, (0, Some(0)), 0).err();
+    unknown.unwrap_or_else(|| BrokerError::CommitOffsetMissing { topic: topic.to_owned() })
+}
+
+fn check(tables: &Tables, group: &str, topic: &str, queue: (i32, Option<i64>), offset: i64) -> Result<(), BrokerError> {
+    let (view, group_known) = (tables.topic_directory.get(topic), tables.group_directory.get(group).is_some());
+    check_commit((group, group_known), (topic, view.as_deref()), queue, offset)
+}
+
+/// The offset after the last message that consumers may read.
+pub(crate) fn max(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
+    log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| queue.max())
+}
+
+/// The offset of the oldest message.
+pub(crate) fn min(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
+    log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| queue.min())
+}
+
+/// The offset of the message stored at `time`, or of its neighbour on the side of `boundary`.
+pub(crate) fn at_time(
+    log: &Log,
+    topic: &str,
+    queue_id: i32,
+    time: Millis,
+    boundary: Boundary,
+) -> Result<QueueOffset, BrokerError> {
+    let Some(queue) = log.queue(topic, queue_id) else { return Ok(QueueOffset(0)) };
+    log.store.offset_by_time(&queue, time, boundary).map_err(|error| store_failure(&error))
+}
+
+/// When the oldest message of a queue was stored.
+pub(crate) fn earliest_store_time(log: &Log, topic: &str, queue_id: i32) -> Result<Option<Millis>, BrokerError> {
+    let Some(queue) = log.queue(topic, queue_id) else { return Ok(None) };
+    log.store.earliest_store_time(&queue).map_err(|error| store_failure(&error))
+}

@@ -1,0 +1,147 @@
+//! The checks of a pull, and the commit that it may carry.
+
+use std::sync::Arc;
+
+use super::{ConsumedCache, Pull, Reader};
+use crate::actors::state::{Node, Tables};
+use crate::broker::directory::Cache;
+use crate::broker::groups::GroupView;
+use crate::broker::offsets::{PullStep, Who};
+use crate::broker::pull::{self, Expressions, PullRequest};
+use crate::broker::topics::TopicView;
+use crate::broker::{BrokerError, QueueKey};
+use crate::config::broker::BrokerConfig;
+use crate::env::BuggifySite;
+use crate::store::{ConsumeQueue, Portion, ReadLimits};
+
+/// The longest a pull is held, whatever it asks for, in ms.
+const HOLD_MS_MAX: i64 = 300_000;
+
+/// What a consumer asks for.
+pub(crate) struct Wanted<'a> {
+    pub request: PullRequest<'a>,
+    /// The first queue offset to read.
+    pub from: i64,
+    /// The offset to commit, if the request says so.
+    pub commit_offset: i64,
+    /// How long to wait for messages, if the request allows it.
+    pub hold_ms: i64,
+    pub records_max: i32,
+    pub bytes_max: Option<i32>,
+}
+
+/// What a connection remembers between pulls.
+pub(crate) struct Lookups<'a> {
+    pub topics: &'a mut Cache<TopicView>,
+    pub groups: &'a mut Cache<GroupView>,
+    pub consumed: &'a mut ConsumedCache,
+    pub expressions: &'a mut Expressions,
+}
+
+impl Pull {
+    /// Checks a pull and commits the offset that it carries. A group's first pull creates the group.
+    #[inline]
+    pub(crate) fn begin(reader: Reader<'_>, lookups: Lookups<'_>, wanted: &Wanted<'_>) -> Result<Pull, BrokerError> {
+        let (Reader { node, log, tables, long_polls }, request) = (reader, &wanted.request);
+        let known = lookups.groups.get(&tables.group_directory, request.group).cloned();
+        let group = known.or_else(|| new_group(node, tables, request.group));
+        let topic = lookups.topics.get(&tables.topic_directory, request.topic).cloned();
+        let both = topic.as_ref().zip(group.as_ref());
+        let counters = both.map(|(topic, group)| lookups.consumed.get(&node.statistics, topic.name(), group.name()));
+
+        let settings = node.settings();
+        let mut clients = tables.clients();
+        let (known_group, known_topic) = (group.as_deref(), topic.as_deref());
+        let members = &clients.consumers;
+        let filter = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions)?;
+        let (Some(group), Some(topic), Some(counters)) = (group, topic, counters) else {
+            return Err(BrokerError::PullTopicNotExist { topic: request.topic.to_owned() });
+        };
+        if let Some(expression) = request.own_expression() {
+            clients.pull_subscriptions.note(request.group, request.topic, expression, node.now());
+        }
+        drop(clients);
+
+        let resets_seen = long_polls.resets_so_far();
+        let queue = log.store.queue(topic.name(), request.queue_id as u32);
+        let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
+        let (client, holder) = tables.committer(request.group, &key, request.connection);
+        let mut effects = Vec::new();
+        let reset = tables.offsets().pull(
+            PullStep {
+                group: request.group,
+                topic: topic.name(),
+                queue_id: request.queue_id,
+                from: wanted.from,
+                commit: wanted.commit(queue.as_deref(), node.role.is_slave()),
+                by: client.as_ref().map_or(Who::Other, Who::Member),
+                holder: holder.as_deref(),
+            },
+            node.now(),
+            &mut effects,
+        );
+        tables.submit(effects);
+
+        let config = &settings.config;
+        let hold_ms = match config.long_polling_enable {
+            true => wanted.hold_ms.clamp(0, HOLD_MS_MAX),
+            false => config.short_polling_time_ms as i64,
+        };
+        let hold_ms = pull::hold_ms(&settings.pull, hold_ms);
+        let mut limits = wanted.limits(config);
+        if node.env.buggify(BuggifySite::ShortPull) {
+            limits.records = limits.records.min(1);
+        }
+        Ok(Pull {
+            queue,
+            queue_id: request.queue_id,
+            from: wanted.from,
+            limits,
+            filter,
+            sub_version: request.own_expression().is_none().then_some(request.sub_version),
+            connection: request.connection,
+            reset,
+            resets_seen,
+            deadline: request.may_wait().then(|| node.now().plus(hold_ms)),
+            settings,
+            group,
+            topic,
+            counters,
+        })
+    }
+}
+
+impl Wanted<'_> {
+    /// The offset to commit. One that the queue has not reached is none: see `offsets::check_commit`.
+    fn commit(&self, queue: Option<&ConsumeQueue>, slave: bool) -> Option<i64> {
+        let end = queue.map_or(0, |queue| queue.stored_end().0 as i64);
+        // A slave's queue may lag behind what its groups have consumed at the master.
+        let max = if slave { i64::MAX } else { end };
+        (self.request.commits() && (0..=max).contains(&self.commit_offset)).then_some(self.commit_offset)
+    }
+
+    /// What the client asks for, and what the settings give at most.
+    fn limits(&self, config: &BrokerConfig) -> ReadLimits {
+        ReadLimits {
+            records: self.records_max.max(0) as u32,
+            bytes: self.bytes_max.filter(|bytes| *bytes > 0).map_or(u32::MAX, |bytes| bytes as u32),
+            recent: Portion {
+                records: config.max_transfer_count_on_message_in_memory,
+                bytes: config.max_transfer_bytes_on_message_in_memory,
+            },
+            cold: Portion {
+                records: config.max_transfer_count_on_message_in_disk,
+                bytes: config.max_transfer_bytes_on_message_in_disk,
+            },
+        }
+    }
+}
+
+/// The group of a first pull is made, if the settings allow it. Messages are not withheld until it is saved: made again
+/// after a crash, it is the same.
+fn new_group(node: &Node, tables: &Tables, name: &str) -> Option<Arc<GroupView>> {
+    let mut effects = Vec::new();
+    let group = tables.groups().find_or_create(name, node.wall(), &mut effects);
+    tables.submit(effects);
+    group
+}

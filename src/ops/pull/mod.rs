@@ -1,0 +1,181 @@
+//! Pulls. A session reads the store itself, without the log writer. A pull that finds nothing waits on its queue.
+//!
+//! [`Pull::begin`] checks the request and commits its offset. [`Pull::read`] appends records to the caller's buffer.
+//! If it says so, [`Pull::wait`] goes on as a long poll.
+
+mod begin;
+mod consumed;
+mod wait;
+
+use std::sync::Arc;
+
+pub(crate) use begin::{Lookups, Wanted};
+pub use consumed::ConsumedCache;
+
+use crate::actors::state::{store_failure, Log, LongPolls, Node, Settings, Tables};
+use crate::broker::admin::statistics::GroupCounters;
+use crate::broker::groups::GroupView;
+use crate::broker::pull::{self, Chosen, Read, ReadStatus, Verdict};
+use crate::broker::topics::TopicView;
+use crate::broker::{BrokerError, QueueKey};
+use crate::env::{Canary, ConnectionId, Millis};
+use crate::proto::filter::Filter;
+use crate::proto::QueueOffset;
+use crate::store::{self, ConsumeQueue, ReadLimits};
+
+/// The parts of a broker that pulls use.
+#[derive(Clone, Copy)]
+pub(crate) struct Reader<'a> {
+    pub node: &'a Node,
+    pub log: &'a Log,
+    pub tables: &'a Tables,
+    pub long_polls: &'a LongPolls,
+}
+
+/// One pull that has passed its checks.
+pub(crate) struct Pull {
+    settings: Arc<Settings>,
+    group: Arc<GroupView>,
+    topic: Arc<TopicView>,
+    counters: Arc<GroupCounters>,
+    queue: Option<Arc<ConsumeQueue>>,
+    queue_id: i32,
+    from: i64,
+    limits: ReadLimits,
+    filter: Arc<Filter>,
+    /// Of a pull that brings no expression and goes by its member's heartbeats.
+    sub_version: Option<i64>,
+    connection: ConnectionId,
+    /// The group was reset to this offset. The pull reads nothing and moves its client there.
+    reset: Option<i64>,
+    /// Resets of groups before its offset was looked at: with more since then, its group may have been reset.
+    resets_seen: u64,
+    /// Monotonic; when the pull ends in any case. `None`: at once.
+    deadline: Option<Millis>,
+}
+
+/// How a pull ended. Its records are in the caller's buffer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pulled {
+    pub answer: pull::Answer,
+    /// The broker that the client should pull from next.
+    pub suggested_broker_id: i64,
+}
+
+/// What one read gives.
+#[derive(Debug)]
+pub(crate) enum Attempt {
+    Done(Pulled),
+    /// There is nothing to deliver yet: go on with [`Pull::wait`].
+    Wait,
+}
+
+impl Pull {
+    /// The next, first and last offset if the read finds all that is wanted. A front end can size its header by them.
+    pub(crate) fn expected_offsets(&self) -> (i64, i64, i64) {
+        let (min, max) = self.queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+        (self.from.saturating_add(i64::from(self.limits.records)).min(max), min, max)
+    }
+
+    /// Appends the matching records to `records`, as they are stored. It never waits for messages.
+    #[inline]
+    pub(crate) fn read(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
+        self.attempt(reader, records, false)
+    }
+
+    fn attempt(&mut self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Attempt, BrokerError> {
+        let (read, verdict) = match self.reset {
+            Some(target) => {
+                let queue = reader.log.queue(self.topic.name(), self.queue_id);
+                let (min, max) = queue.map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+                let read = self.outcome(ReadStatus::OffsetReset, target, min, max, false);
+                (read, pull::verdict(&read, false, false))
+            }
+            None => {
+                let read = self.read_store(reader, records, woken)?;
+                let has_time = self.deadline.is_some_and(|deadline| reader.node.now() < deadline);
+                let has_room = woken || reader.long_polls.waiting() < self.settings.config.parked_pulls_max;
+                (read, pull::verdict_by_role(&self.settings.pull, &read, has_time && has_room, woken)?)
+            }
+        };
+        match verdict {
+            Verdict::Wait { from } => {
+                self.from = from;
+                Ok(Attempt::Wait)
+            }
+            Verdict::Answer(answer) => {
+                let queue = || QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
+                if let Some(moved) = pull::report_moved(&read, &answer, self.group.name(), queue) {
+                    reader.tables.submit(vec![moved]);
+                }
+                let suggested_broker_id = pull::suggested_broker_id(&self.settings.pull, &self.group, &read);
+                Ok(Attempt::Done(Pulled { answer, suggested_broker_id }))
+            }
+        }
+    }
+
+    fn read_store(&self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Read, BrokerError> {
+        let Reader { node, log, .. } = reader;
+        let found;
+        let queue = match &self.queue {
+            Some(queue) => queue,
+            None => match log.store.queue(self.topic.name(), self.queue_id as u32) {
+                Some(queue) => {
+                    found = queue;
+                    &found
+                }
+                None => return Ok(self.outcome(ReadStatus::NoMessageInQueue, self.from, 0, 0, false)),
+            },
+        };
+        let Ok(from) = u64::try_from(self.from) else {
+            let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
+            let status = if max == 0 { ReadStatus::NoMessageInQueue } else { ReadStatus::OffsetTooSmall };
+            return Ok(self.outcome(status, self.from, min, max, false));
+        };
+        crate::sometimes!(woken, "a waiting pull was woken");
+        let mut filter = &*self.filter;
+        if node.env.canary(Canary::WokenUnfiltered) && woken {
+            filter = &Filter::ALL;
+        }
+        let mut matches = Chosen::new(filter, &node.modules)?;
+        let (before, begun) = (records.len(), node.env.clock.monotonic());
+        let outcome = log
+            .store
+            .read(queue, QueueOffset(from), &self.limits, &mut matches, records)
+            .map_err(|error| store_failure(&error))?;
+        if let Some(job) = outcome.cold.then(|| log.store.preload_job(queue, from..outcome.next.0)).flatten() {
+            ractor::concurrency::spawn(job);
+        }
+        let broker = &node.statistics.broker;
+        if outcome.records > 0 {
+            let took = node.env.clock.monotonic().saturating_sub(begun);
+            node.statistics.longest_get.record(took);
+            self.counters.get_latency.add(took.as_millis() as u64);
+            broker.found.add(1);
+            broker.gets.add(u64::from(outcome.records));
+            self.counters.gets.add(u64::from(outcome.records));
+            self.counters.get_bytes.add((records.len() - before) as u64);
+        } else {
+            broker.missed.add(1);
+        }
+        let status = match outcome.status {
+            store::ReadStatus::Found => ReadStatus::Found,
+            store::ReadStatus::NoMatchedMessage => ReadStatus::NoMatchedMessage,
+            store::ReadStatus::MessageWasRemoving => ReadStatus::MessageWasRemoving,
+            store::ReadStatus::OffsetFoundNull => ReadStatus::OffsetFoundNull,
+            store::ReadStatus::OffsetOverflowBadly => ReadStatus::OffsetOverflowBadly,
+            store::ReadStatus::OffsetOverflowOne => ReadStatus::OffsetOverflowOne,
+            store::ReadStatus::OffsetTooSmall => ReadStatus::OffsetTooSmall,
+            store::ReadStatus::NoMessageInQueue => ReadStatus::NoMessageInQueue,
+        };
+        let (mut next, min, max) = (outcome.next.0 as i64, outcome.min.0 as i64, outcome.max.0 as i64);
+        if status == ReadStatus::NoMatchedMessage && node.env.canary(Canary::UnmatchedSkipsAhead) {
+            next = max;
+        }
+        Ok(self.outcome(status, next, min, max, outcome.cold))
+    }
+
+    fn outcome(&self, status: ReadStatus, examined_to: i64, min: i64, max: i64, far_behind: bool) -> Read {
+        Read { status, from: self.from, examined_to, min, max, far_behind }
+    }
+}

@@ -1,0 +1,106 @@
+//! Long polling.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use tokio::sync::oneshot;
+
+use super::{Attempt, Pull, Pulled, Reader};
+use crate::actors::state::{store_failure, Tables};
+use crate::broker::offsets::{PullStep, Who};
+use crate::broker::{pull, BrokerError};
+use crate::env::{BuggifySite, Canary};
+use crate::proto::QueueOffset;
+
+impl Pull {
+    /// Waits until the queue has a matching message, the group is reset or the pull's time is up. Dropping the future ends
+    /// the wait.
+    pub(crate) async fn wait(mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Pulled, BrokerError> {
+        loop {
+            let timed_out = self.parked(reader).await?;
+            if timed_out {
+                self.deadline = None;
+            }
+            self.reset = self.reset_meanwhile(reader);
+            self.renew_filter(reader.tables);
+            if let Attempt::Done(pulled) = self.attempt(reader, records, true)? {
+                return Ok(pulled);
+            }
+        }
+    }
+
+    /// The member may have subscribed to more while its pull waited, which the old filter would pass over (SUB-3).
+    fn renew_filter(&mut self, tables: &Tables) {
+        let Some(sub_version) = self.sub_version else { return };
+        let (member, asked) = ((&*self.group, self.connection), (&**self.topic.name(), sub_version));
+        if let Ok(filter) = pull::registered_filter(&self.settings.pull, member, asked, &tables.clients().consumers) {
+            self.filter = filter;
+        }
+    }
+
+    /// Where the group was reset to since this pull began.
+    fn reset_meanwhile(&mut self, Reader { node, tables, long_polls, .. }: Reader<'_>) -> Option<i64> {
+        let resets = long_polls.resets_so_far();
+        if std::mem::replace(&mut self.resets_seen, resets) == resets {
+            return None;
+        }
+        let group = self.group.name();
+        // For another group's reset this pull must not count as the queue's latest.
+        if !tables.offsets().is_resetting(group, (self.topic.name(), self.queue_id)) {
+            return None;
+        }
+        let client = tables.clients().consumers.client_of(group, self.connection).cloned();
+        let step = PullStep {
+            group,
+            topic: self.topic.name(),
+            queue_id: self.queue_id,
+            from: self.from,
+            commit: None,
+            by: client.as_ref().map_or(Who::Other, Who::Member),
+            holder: None,
+        };
+        let mut effects = Vec::new();
+        let target = tables.offsets().pull(step, node.now(), &mut effects);
+        tables.submit(effects);
+        target
+    }
+
+    /// Parks until the queue is longer than `from` or a group was reset (false), or the deadline has passed (true).
+    async fn parked(&mut self, Reader { node, log, tables, long_polls }: Reader<'_>) -> Result<bool, BrokerError> {
+        // A topic that is gone has no queue to wait on, and must not get one again by this.
+        if tables.topic_directory.get(self.topic.name()).is_none() {
+            return Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() });
+        }
+        let queue = match &self.queue {
+            Some(queue) if !queue.is_deleted() => Arc::clone(queue),
+            _ => log
+                .store
+                .queue_or_create(self.topic.name(), self.queue_id as u32)
+                .map_err(|error| store_failure(&error))?,
+        };
+        self.queue = Some(Arc::clone(&queue));
+        let left = self.deadline.map_or(0, |deadline| deadline.since(node.now()));
+        let (wake, woken) = oneshot::channel();
+        let from = QueueOffset(self.from.max(0) as u64);
+        let lost = node.env.canary(Canary::LostWakeUp) && long_polls.waiting() > 0;
+        let wakes = Box::new(move |_| {
+            if lost {
+                return std::mem::forget(wake);
+            }
+            // The session may have ended meanwhile.
+            let _ = wake.send(());
+        });
+        let Ok(id) = queue.add_waiter(from, wakes) else { return Ok(false) };
+        let _waiting = long_polls.track(queue, id);
+        // Who resets a group counts first and wakes then: one of the two sees the other.
+        if long_polls.resets_so_far() != self.resets_seen || node.env.buggify(BuggifySite::SpuriousWakeUp) {
+            return Ok(false);
+        }
+        let timer = node.env.clock.sleep(Duration::from_millis(left));
+        match select(woken, timer).await {
+            Either::Left(_) => Ok(false),
+            Either::Right(_) => Ok(true),
+        }
+    }
+}

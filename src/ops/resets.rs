@@ -1,0 +1,155 @@
+//! Tools move the offsets of a whole group.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::admin::offsets::clone_offsets;
+use super::{found_room, offsets, only_on_master};
+use crate::actors::state::{Log, LongPolls, Node, Tables};
+use crate::broker::offsets::{reset_target, ResetRequest};
+use crate::broker::topics::TopicView;
+use crate::broker::{BrokerError, Effect};
+use crate::env::Millis;
+use crate::proto::message::names;
+use crate::store::Boundary;
+
+/// Offsets by queue id.
+pub(crate) type QueueOffsets = BTreeMap<i32, i64>;
+
+/// Where a group is moved to.
+#[derive(Clone, Copy)]
+pub(crate) enum Target {
+    Offset(i64),
+    /// The first message stored at or after this time.
+    Time(Millis),
+    Latest,
+}
+
+/// A reset of one group in one topic.
+pub(crate) struct Reset<'a> {
+    pub group: &'a str,
+    pub topic: &'a str,
+    /// `None` for all queues.
+    pub queue_id: Option<i32>,
+    pub target: Target,
+}
+
+/// Moves the group in the broker's table, where its next pulls find that. All queues move or none does, and it is saved
+/// when this returns.
+pub(crate) async fn reset(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    long_polls: &LongPolls,
+    request: &Reset<'_>,
+) -> Result<QueueOffsets, BrokerError> {
+    let topic = request.check(node, tables)?;
+    let mut targets = QueueOffsets::new();
+    for queue_id in request.queues(topic.read_queues()) {
+        targets.insert(queue_id, request.offset_in(log, queue_id)?);
+    }
+    let mut effects = Vec::new();
+    for (queue_id, target) in &targets {
+        tables.offsets().reset(request.group, (request.topic, *queue_id), *target, &mut effects);
+    }
+    long_polls.wake_for_reset(log, request.topic, targets.keys().copied());
+    save(tables, effects).await?;
+    Ok(targets)
+}
+
+/// Where the group's members should move, for a reset that they carry out themselves. Without `force` no queue moves forward.
+pub(crate) fn member_targets(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    request: &Reset<'_>,
+    force: bool,
+) -> Result<QueueOffsets, BrokerError> {
+    let (topic, group) = (request.check(node, tables)?, request.group);
+    let mut targets = QueueOffsets::new();
+    for queue_id in request.queues(topic.write_queues()) {
+        let committed = tables.offsets().committed_offset(group, request.topic, queue_id);
+        let committed = committed.ok_or_else(|| BrokerError::ResetGroupWithoutOffsets { group: group.to_owned() })?;
+        let target = request.offset_in(log, queue_id)?;
+        targets.insert(queue_id, if force { target } else { target.min(committed) });
+    }
+    Ok(targets)
+}
+
+impl Reset<'_> {
+    fn check(&self, node: &Node, tables: &Tables) -> Result<Arc<TopicView>, BrokerError> {
+        if node.role.is_slave() {
+            return Err(BrokerError::ResetOnSlave);
+        }
+        let topic = tables.topic_directory.get(self.topic);
+        let topic = topic.ok_or_else(|| BrokerError::ResetTopicNotExist { topic: self.topic.to_owned() })?;
+        if tables.group_directory.get(self.group).is_none() {
+            return Err(BrokerError::ResetGroupNotExist { group: self.group.to_owned() });
+        }
+        match self.queue_id.filter(|queue_id| !topic.has_queue(*queue_id)) {
+            Some(queue_id) => {
+                Err(BrokerError::QueueId { topic: self.topic.to_owned(), queue_id, queues: topic.queues() })
+            }
+            None => Ok(topic),
+        }
+    }
+
+    fn queues(&self, count: i32) -> Range<i32> {
+        self.queue_id.map_or(0..count, |queue_id| queue_id..queue_id.saturating_add(1))
+    }
+
+    fn offset_in(&self, log: &Log, queue_id: i32) -> Result<i64, BrokerError> {
+        let request = match self.target {
+            Target::Offset(offset) => ResetRequest::Offset(offset),
+            Target::Latest => ResetRequest::Latest,
+            Target::Time(time) => {
+                let found = offsets::at_time(log, self.topic, queue_id, time, Boundary::Lower)?;
+                ResetRequest::AtTime { found: found.0 as i64 }
+            }
+        };
+        let (min, max) = (offsets::min(log, self.topic, queue_id), offsets::max(log, self.topic, queue_id));
+        reset_target(request, min.0 as i64, max.0 as i64)
+    }
+}
+
+/// A copy of one group's offsets to another.
+pub(crate) struct CloneGroup<'a> {
+    pub source: &'a str,
+    pub destination: &'a str,
+    /// `None` for all topics.
+    pub topic: Option<&'a str>,
+    /// Also topics that the members of `source` do not subscribe to.
+    pub offline: bool,
+}
+
+/// Resets `destination` to the offsets of `source`, and saves that.
+pub(crate) async fn clone_group(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    long_polls: &LongPolls,
+    CloneGroup { source, destination, topic, offline }: CloneGroup<'_>,
+) -> Result<(), BrokerError> {
+    names::validate_group(destination)?;
+    only_on_master(node, "its offsets are")?;
+    let mut effects = Vec::new();
+    let queues = {
+        let (clients, mut offsets) = (tables.clients(), tables.offsets());
+        let known = (&*tables.topic_directory, &*clients);
+        clone_offsets(source, destination, (topic, offline), known, &mut offsets, &mut effects)
+    };
+    tracing::info!(from = source, to = destination, queues, "offsets were cloned");
+    let moved: Vec<_> = tables.offsets().topics_of(destination).cloned().collect();
+    for topic in moved.iter().filter_map(|topic| tables.topic_directory.get(topic)) {
+        long_polls.wake_for_reset(log, topic.name(), 0..topic.queues());
+    }
+    save(tables, effects).await
+}
+
+async fn save(tables: &Tables, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
+    effects.push(Effect::PersistOffsets);
+    let room = found_room(&effects);
+    tables.apply(effects).await?;
+    room
+}

@@ -1,0 +1,203 @@
+//! Sends. The session checks each send and encodes it into its final record. All sends of one socket read form one batch
+//! for the log writer.
+//!
+//! A front end calls [`Sends::take`] for each send, [`Sends::submit`] after each read, and [`Sends::poll`] whenever its task
+//! wakes. `R` is its token for where a response goes.
+
+mod batch;
+mod new_topic;
+mod outcome;
+
+use std::cell::RefCell;
+use std::sync::Arc;
+use std::task::Context;
+use std::thread::LocalKey;
+
+use futures::future::BoxFuture;
+use slab::Slab;
+
+use self::batch::SendBatch;
+pub(crate) use self::batch::Spare;
+use self::new_topic::send_to_new_topic;
+pub(crate) use self::new_topic::Finished;
+pub(crate) use self::outcome::Sent;
+use self::outcome::Submitted;
+use crate::actors::broker::timed::TimerStatus;
+use crate::actors::broker::transaction_checker::HalfMessages;
+use crate::actors::log_writer::{Appended, Inbox, Quorum, Ticket};
+use crate::actors::state::{Log, Node, QueueCache, Settings, Tables};
+use crate::broker::directory::Cache;
+use crate::broker::flow::SessionFlow;
+use crate::broker::send::{EntryCode, SendRequest};
+use crate::broker::topics::TopicView;
+use crate::broker::BrokerError;
+use crate::env::Millis;
+use crate::proto::message::{names, properties};
+use crate::store::{FlushMode, TagsCode};
+
+/// The parts of a broker that sends use.
+pub(crate) struct Writer<'a> {
+    pub node: &'a Node,
+    pub log: &'a Log,
+    pub tables: &'a Tables,
+    pub quorum: &'a Quorum,
+    pub half_messages: &'a HalfMessages,
+    pub timer: &'a TimerStatus,
+}
+
+/// What a connection remembers between sends, and its budget of bytes in flight.
+pub(crate) struct Session<'a> {
+    pub topics: &'a mut Cache<TopicView>,
+    pub queues: &'a mut QueueCache,
+    pub flow: &'a SessionFlow,
+}
+
+/// What a producer sends.
+pub(crate) struct Message<'a> {
+    pub request: SendRequest<'a>,
+    /// The application's own number.
+    pub flag: i32,
+    pub born_timestamp: Millis,
+    /// The body holds several messages.
+    pub batch: bool,
+    /// The template for the topic, if it has to be created, and the queues it gets.
+    pub default_topic: &'a str,
+    pub default_topic_queue_nums: i32,
+    pub unit_mode: bool,
+}
+
+impl Message<'_> {
+    fn bytes(&self) -> usize {
+        self.request.body.len() + self.request.properties.len()
+    }
+}
+
+/// A front end's note of where the response to a send goes.
+pub(crate) trait ReplyToken: Copy + Send + 'static {
+    /// `false` for a one-way send.
+    fn wants_response(&self) -> bool;
+
+    /// This thread's buffers of finished batches. A `thread_local!` cannot be generic, so each front end declares one.
+    fn spare() -> &'static LocalKey<RefCell<Spare<Self>>>;
+}
+
+/// How a send goes on.
+pub(crate) enum Taken<R> {
+    /// It is in the connection's batch; [`Sends::poll`] gives its outcome.
+    Batched,
+    /// Its topic had to be created, so it went to the log writer alone.
+    Alone(BoxFuture<'static, Result<Finished<R>, BrokerError>>),
+}
+
+/// The sends of one connection: those gathered from one read, and those at the log writer.
+pub struct Sends<R> {
+    /// Those whose responses wait for what the flush mode promises.
+    waiting: SendBatch<R>,
+    /// Those that do not want to wait for disk or slaves where others do (`WAIT` is `false`).
+    hasty: SendBatch<R>,
+    /// Looked up once for each read.
+    settings: Option<Arc<Settings>>,
+    /// By their tickets.
+    submitted: Slab<Submitted<R>>,
+    inbox: Arc<Inbox>,
+    /// Room for what the inbox holds.
+    arrived: Vec<(Ticket, Option<Appended>)>,
+}
+
+impl<R> Default for Sends<R> {
+    fn default() -> Self {
+        let (waiting, hasty, settings, submitted, inbox, arrived) = Default::default();
+        Sends { waiting, hasty, settings, submitted, inbox, arrived }
+    }
+}
+
+#[expect(private_bounds, reason = "only a released field makes the type public; its methods are not")]
+impl<R: ReplyToken> Sends<R> {
+    /// Checks a send and encodes its records. After an error nothing of it is stored.
+    #[inline]
+    pub(crate) fn take(
+        &mut self,
+        writer: &Writer<'_>,
+        session: Session<'_>,
+        message: &Message<'_>,
+        reply: R,
+    ) -> Result<Taken<R>, BrokerError> {
+        let (Writer { node, log, tables, quorum, .. }, request) = (writer, &message.request);
+        let settings = &*self.settings.get_or_insert_with(|| node.settings());
+        settings.send.precheck(request, || node.wall())?;
+        let known = match names::is_retry_topic(request.topic) {
+            true => None,
+            false => session.topics.get(&tables.topic_directory, request.topic),
+        };
+        let Some(topic) = known else {
+            return send_to_new_topic(writer, settings, session.flow, message, reply).map(Taken::Alone);
+        };
+        let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();
+        // Whoever runs a local transaction believes that its half message is safe.
+        let hasty = waits
+            && properties::find(request.properties, properties::WAIT) == Some("false")
+            && properties::find(request.properties, properties::TRANSACTION_PREPARED).is_none();
+        let batch = if hasty { &mut self.hasty } else { &mut self.waiting };
+        if batch.answers.capacity() == 0 {
+            *batch = SendBatch::reused();
+        }
+        let bytes = message.bytes();
+        match &mut batch.permit {
+            Some(permit) => permit.grow(bytes)?,
+            none => *none = Some(session.flow.acquire(bytes)?),
+        }
+        let added = batch.add(writer, settings, session.queues, message, (topic, None), reply);
+        if let (Err(_), Some(permit)) = (&added, &mut batch.permit) {
+            permit.shrink(bytes);
+        }
+        added.map(|()| Taken::Batched)
+    }
+
+    /// Hands the gathered sends to the log writer. Returns the number of batches.
+    pub(crate) fn submit(&mut self, node: &Node, log: &Log) -> usize {
+        let Some(settings) = self.settings.take() else { return 0 };
+        let mut batches = 0;
+        for (wait, gathered) in [(true, &mut self.waiting), (false, &mut self.hasty)] {
+            if gathered.answers.is_empty() {
+                continue;
+            }
+            let mut batch = std::mem::take(gathered);
+            let (records, results) = (std::mem::take(&mut batch.records), std::mem::take(&mut batch.results));
+            let (settings, at) = (Arc::clone(&settings), node.env.clock.monotonic());
+            let ticket = self.submitted.insert(Submitted { batch, settings, at });
+            log.writer.append_for(&self.inbox, ticket, records, results, wait);
+            batches += 1;
+        }
+        batches
+    }
+
+    /// Calls `respond` for each send that the log writer is done with, in order, and has the task woken when there are more.
+    /// Returns the number of batches.
+    pub(crate) fn poll(
+        &mut self,
+        node: &Node,
+        cx: &mut Context<'_>,
+        mut respond: impl FnMut(R, &Settings, Result<Sent<'_>, BrokerError>),
+    ) -> usize {
+        self.inbox.take(cx, &mut self.arrived);
+        let batches = self.arrived.len();
+        for (ticket, appended) in self.arrived.drain(..) {
+            let submitted = self.submitted.remove(ticket);
+            submitted.finish(node, appended.as_ref(), &mut respond);
+            if let Some(Appended { batch: records, results, .. }) = appended {
+                let mut batch = submitted.batch;
+                (batch.records, batch.results) = (records, results);
+                batch.retire();
+            }
+        }
+        batches
+    }
+}
+
+/// What the log writer puts into the queue entry.
+pub(crate) fn tags_code(entry_code: EntryCode) -> TagsCode {
+    match entry_code {
+        EntryCode::Tag(code) => TagsCode::Fixed(code),
+        EntryCode::DeliverAfter(millis) => TagsCode::DeliverAfter(millis),
+    }
+}

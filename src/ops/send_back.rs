@@ -1,0 +1,86 @@
+//! A consumer sends a message back: it is delivered again later, or becomes one of the group's dead letters.
+
+use super::messages::record_at;
+use super::send::tags_code;
+use crate::actors::state::{store_failure, Log, Node, Tables};
+use crate::broker::clients::UNIT_SUBSCRIPTION;
+use crate::broker::send_back::{plan, precheck, RetryQueues, SendBackRequest};
+use crate::broker::{BrokerError, Effect};
+use crate::env::Canary;
+use crate::proto::message::{encode_record, ids, names, parse, properties, BodyCrc, NewRecord, Parsed};
+use crate::store::AppendBatch;
+
+/// Stores a copy of the message for a later retry, or as a dead letter. Everything about the message is taken from its record:
+/// C++ clients send neither its topic nor its id.
+pub(crate) async fn send_back(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    request: &SendBackRequest<'_>,
+    unit_mode: bool,
+) -> Result<(), BrokerError> {
+    let mut effects = Vec::new();
+    let copied = copy(node, log, tables, request, unit_mode, &mut effects);
+    // The group and its topics are saved whatever came of the rest, and before the copy can be met under their names.
+    tables.apply(effects).await?;
+    let Some(batch) = copied? else { return Ok(()) };
+    let stored = log.append_one(batch).await;
+    if node.env.canary(Canary::HandBackErrorIgnored) {
+        return Ok(());
+    }
+    stored.map(drop)
+}
+
+/// The copy to store; `None` if the group keeps no retries.
+fn copy(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    request: &SendBackRequest<'_>,
+    unit_mode: bool,
+    effects: &mut Vec<Effect>,
+) -> Result<Option<AppendBatch>, BrokerError> {
+    let settings = node.settings();
+    let (rules, wall) = (&settings.send, node.wall());
+    // A slave refuses, and makes no group before.
+    let group = if rules.role.is_slave() { None } else { tables.groups().find_or_create(request.group, wall, effects) };
+    let checked = precheck(rules, request, group.as_deref())?;
+    let (Some(RetryQueues { count }), Some(group)) = (checked, group) else { return Ok(None) };
+    let sys_flag = if unit_mode { UNIT_SUBSCRIPTION } else { 0 };
+    let retry_topic = names::retry_topic(request.group);
+    let retry_topic = tables.topics().ensure(&retry_topic, count, false, sys_flag, wall, effects)?;
+
+    let mut bytes = Vec::new();
+    record_at(log, request.offset, &mut bytes, BrokerError::NoRecord { offset: request.offset })?;
+    // A damaged body must not be copied under a checksum that fits.
+    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else {
+        return Err(BrokerError::NoRecord { offset: request.offset });
+    };
+    let message_id = ids::offset_message_id(record.store_host(), record.physical_offset());
+    let random = node.env.rng.next_u64();
+    let plan = plan(rules, request, &group, &retry_topic, &record, &message_id, random)?;
+    if names::is_dlq_topic(&plan.topic) {
+        if node.env.canary(Canary::NoDeadLetter) {
+            return Ok(None);
+        }
+        tables.topics().ensure(&plan.topic, 1, false, 0, wall, effects)?;
+    }
+    tables.topics().ensure_saved(effects);
+    let queue = log.store.queue_or_create(&plan.topic, plan.queue_id as u32).map_err(|error| store_failure(&error))?;
+    let mut copy = NewRecord {
+        queue_id: plan.queue_id,
+        reconsume_times: plan.reconsume_times,
+        store_host: node.advertised,
+        ..NewRecord::copy_of(&record, &plan.topic, &plan.properties)
+    };
+    if node.env.canary(Canary::RetryForEver) {
+        copy.reconsume_times = record.reconsume_times();
+    }
+    let mut batch = AppendBatch::default();
+    encode_record(&mut batch.bytes, &copy).map_err(|_| rules.illegal())?;
+    batch.push(0, queue, tags_code(plan.entry_code));
+    let (text, topic) = (record.properties(), record.topic());
+    let origin = properties::find(&text, properties::RETRY_TOPIC).unwrap_or(&topic);
+    node.statistics.group(origin, request.group).send_backs.add(1);
+    Ok(Some(batch))
+}
