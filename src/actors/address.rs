@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use ractor::{Actor, ActorCell, ActorRef, Message, SpawnErr};
 use tokio::sync::oneshot;
@@ -54,6 +55,13 @@ impl<M: Message> Address<M> {
         }
     }
 
+    /// [`Address::tell`] after a pause.
+    pub(super) fn tell_after(&self, pause: Duration, message: M) {
+        if let Some(actor) = self.0.get() {
+            actor.send_after(pause, move || message);
+        }
+    }
+
     /// Sends a request at once, whether or not the future for its response is polled.
     pub(super) fn ask<T, F: FnOnce(oneshot::Sender<T>) -> M>(
         &self,
@@ -65,7 +73,7 @@ impl<M: Message> Address<M> {
     }
 
     /// The actor, once it is bound.
-    pub(super) fn actor(&self) -> Option<&ActorRef<M>> {
+    pub(crate) fn actor(&self) -> Option<&ActorRef<M>> {
         self.0.get()
     }
 }

@@ -14,7 +14,7 @@
 //! ```
 //!
 //! Sends are refused, with an answer that has them tried elsewhere or again, until the last but one (ROL-10). A [`Promotion`]
-//! only says which step is next; whoever drives it, a person's request today, carries them out.
+//! only says which step is next. `ha::leadership` drives it, and nothing else changes a [`Role`].
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;

@@ -11,7 +11,6 @@ use crate::actors::broker::delayed::{self, DelayMessage};
 use crate::actors::broker::deliveries::Deliveries;
 use crate::actors::broker::metadata_flusher;
 use crate::actors::broker::registration::{self, RegistrarMessage};
-use crate::actors::broker::role::promotion::{self, PromotionMessage};
 use crate::actors::broker::slave_sync::{self, MetadataSyncMessage};
 use crate::actors::broker::timed::{self, TimerMessage};
 use crate::actors::broker::transaction_checker::{self, TransactionMessage};
@@ -26,7 +25,7 @@ use crate::store::StoreError;
 
 /// Declares an actor that converts its arguments and is `$actor` from then on.
 macro_rules! adapter {
-    ($name:ident, $actor:path, $message:ty, $state:ty, |$given:ident: $arguments:ty| $converted:expr) => {
+    ($name:ident, $actor:path, $message:ty, $state:ty, |$myself:ident, $given:ident: $arguments:ty| $converted:expr) => {
         #[doc = concat!("Runs `", stringify!($actor), "`.")]
         pub struct $name;
 
@@ -37,10 +36,11 @@ macro_rules! adapter {
 
             async fn pre_start(
                 &self,
-                myself: ActorRef<$message>,
+                $myself: ActorRef<$message>,
                 $given: $arguments,
             ) -> Result<$state, ActorProcessingErr> {
-                $actor.pre_start(myself, $converted).await
+                let arguments = $converted;
+                $actor.pre_start($myself, arguments).await
             }
 
             async fn handle(
@@ -63,13 +63,13 @@ pub struct DelayArguments {
     pub file: Saved,
 }
 
-adapter!(DelayActor, delayed::DelayActor, DelayMessage, delayed::State, |given: DelayArguments| {
+adapter!(DelayActor, delayed::DelayActor, DelayMessage, delayed::State, |myself, given: DelayArguments| {
     let parts = &given.shared.backend;
     let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
     delayed::DelayArguments { node, log, tables, file: given.file }
 });
 
-adapter!(TimerActor, timed::TimerActor, TimerMessage, timed::State, |shared: Arc<Shared>| {
+adapter!(TimerActor, timed::TimerActor, TimerMessage, timed::State, |myself, shared: Arc<Shared>| {
     let parts = &shared.backend;
     let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
     timed::TimerArguments { node, log, tables, status: parts.timer.clone() }
@@ -80,7 +80,7 @@ adapter!(
     transaction_checker::TransactionChecker,
     TransactionMessage,
     transaction_checker::State,
-    |shared: Arc<Shared>| transaction_checker::TransactionArguments {
+    |myself, shared: Arc<Shared>| transaction_checker::TransactionArguments {
         node: shared.backend.node.clone(),
         log: shared.backend.log.clone(),
         tables: shared.backend.tables.clone(),
@@ -89,12 +89,14 @@ adapter!(
     }
 );
 
-adapter!(Registrar, registration::Registrar, RegistrarMessage, registration::State, |shared: Arc<Shared>| {
+adapter!(Registrar, registration::Registrar, RegistrarMessage, registration::State, |myself, shared: Arc<Shared>| {
+    shared.start_role(myself.get_cell()).await?;
+    shared.owner.registrar.bind(myself.clone());
+    let parts = &shared.backend;
     registration::RegistrarArguments {
-        node: shared.backend.node.clone(),
-        tables: shared.backend.tables.clone(),
-        replication: shared.backend.replication.clone(),
-        following: shared.backend.following.clone(),
+        node: parts.node.clone(),
+        tables: parts.tables.clone(),
+        role: parts.role.clone(),
     }
 });
 
@@ -121,7 +123,7 @@ adapter!(
     metadata_flusher::MetadataFlusher,
     FlusherMessage,
     metadata_flusher::State,
-    |given: KeeperArguments| metadata_flusher::FlusherArguments {
+    |myself, given: KeeperArguments| metadata_flusher::FlusherArguments {
         node: given.shared.backend.node.clone(),
         log: given.shared.backend.log.clone(),
         tables: given.shared.backend.tables.clone(),
@@ -152,49 +154,13 @@ adapter!(
     slave_sync::MetadataSync,
     MetadataSyncMessage,
     slave_sync::State,
-    |given: MetadataSyncArguments| slave_sync::MetadataSyncArguments {
+    |myself, given: MetadataSyncArguments| slave_sync::MetadataSyncArguments {
         node: given.shared.backend.node.clone(),
         log: given.shared.backend.log.clone(),
         tables: given.shared.backend.tables.clone(),
         replication: given.shared.backend.replication.clone(),
         registrar: given.registrar.into(),
         delay: given.delay.into(),
-    }
-);
-
-/// What [`PromotionActor`] starts with.
-pub struct PromotionArguments {
-    /// The broker's state.
-    pub shared: Arc<Shared>,
-    /// Keeps the tables of a slave.
-    pub metadata_sync: ActorRef<MetadataSyncMessage>,
-    /// Delivers delayed messages.
-    pub delay: ActorRef<DelayMessage>,
-    /// Delivers messages with a delivery time.
-    pub timer: ActorRef<TimerMessage>,
-    /// Registers with the NameServers.
-    pub registrar: ActorRef<RegistrarMessage>,
-}
-
-adapter!(
-    PromotionActor,
-    promotion::PromotionActor,
-    PromotionMessage,
-    promotion::PromotionArguments,
-    |given: PromotionArguments| {
-        let parts = &given.shared.backend;
-        parts.following.slave_sync.bind(given.metadata_sync);
-        promotion::PromotionArguments {
-            node: parts.node.clone(),
-            log: parts.log.clone(),
-            tables: parts.tables.clone(),
-            replication: parts.replication.clone(),
-            following: parts.following.clone(),
-            transactions: parts.transactions.clone(),
-            delay: given.delay.into(),
-            timer: given.timer.into(),
-            registrar: given.registrar.into(),
-        }
     }
 );
 

@@ -1,5 +1,6 @@
 //! The released modules below `metaq::actors::broker`.
 
+pub use super::supervisor::{BrokerActor, BrokerMessage};
 pub use crate::server::BrokerHandle;
 
 /// The delay levels.
@@ -49,8 +50,8 @@ pub mod metadata_sync {
 
 /// Promotion of a slave.
 pub mod promotion {
-    pub use crate::actors::broker::role::promotion::{Promoted, PromotionMessage};
-    pub use crate::compat::adapters::{PromotionActor, PromotionArguments};
+    pub use crate::actors::broker::handle::Promoted;
+    pub use crate::compat::promotion::{PromotionActor, PromotionArguments, PromotionMessage};
 }
 
 /// Registration with the NameServers.

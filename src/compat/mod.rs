@@ -6,7 +6,9 @@
 mod adapters;
 pub(crate) mod admin;
 pub(crate) mod broker;
+mod promotion;
 mod shared;
+mod supervisor;
 
 pub use shared::Shared;
 

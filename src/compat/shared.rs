@@ -6,10 +6,12 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize};
 use std::sync::{Arc, MutexGuard};
 
-use ractor::ActorRef;
+use ractor::{ActorCell, ActorRef, SpawnErr};
 use tokio::sync::Notify;
 
-use crate::actors::broker::role::promotion::{Promoted, PromotionMessage};
+use super::promotion::PromotionMessage;
+use crate::actors::broker::handle::Promoted;
+use crate::actors::broker::role::{Broker, BrokerArguments, RoleOwner};
 use crate::actors::broker::slave_sync::MetadataSyncMessage;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionMessage, TransactionRequest};
@@ -37,6 +39,7 @@ use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::config::broker::{ExtraConfig, Update};
 use crate::env::{ConnectionId, Env, Millis};
 use crate::frontend::Backend;
+use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::ConnectionHandle;
 use crate::proto::message::unique_key::UniqueKeys;
@@ -97,6 +100,7 @@ pub struct Shared {
     /// Groups, for lookups.
     pub group_directory: Arc<Directory<GroupView>>,
     pub(super) backend: Arc<Backend>,
+    pub(super) owner: Arc<RoleOwner>,
 }
 
 /// What [`Shared::new`] is made of.
@@ -144,10 +148,21 @@ impl Shared {
         let node = Node::new(NodeArguments { env, advertised, ha_address, role, settings, extra, modules });
         let tables = Tables::new(&node, LoadedTables { topics, groups, locks, offsets, delays });
         let log = Log::new(&node, store, writer);
-        Shared::over(&Backend::new(node, log, tables, Replication::new(ha, replica, replica_group)))
+        let replication = Replication::new(&node, ha, replica, replica_group);
+        let backend = Backend::new(node, log, tables, replication);
+        Shared::over(&backend, &backend.role_owner())
     }
 
-    pub(crate) fn over(backend: &Arc<Backend>) -> Shared {
+    /// Starts the `Broker` actor for a program that wires a broker up itself, and so has none.
+    pub(super) async fn start_role(&self, supervisor: ActorCell) -> Result<(), SpawnErr> {
+        if self.backend.role.actor().is_some() {
+            return Ok(());
+        }
+        let arguments = BrokerArguments { owner: Arc::new(self.owner.clone().into()), ..BrokerArguments::default() };
+        self.backend.role.spawn(Broker, arguments, supervisor).await
+    }
+
+    pub(crate) fn over(backend: &Arc<Backend>, owner: &Arc<RoleOwner>) -> Shared {
         let Backend { node, log, tables, replication, long_polls, .. } = &**backend;
         Shared {
             env: node.env.clone(),
@@ -176,6 +191,7 @@ impl Shared {
             topic_directory: tables.topic_directory.clone(),
             group_directory: tables.group_directory.clone(),
             backend: backend.clone(),
+            owner: owner.clone(),
         }
     }
 
@@ -190,10 +206,9 @@ impl Shared {
         self.backend.transactions.bind(transactions);
     }
 
-    /// Binds the actors of a slave.
-    pub fn set_slave_actors(&self, metadata: ActorRef<MetadataSyncMessage>, promotion: ActorRef<PromotionMessage>) {
-        self.backend.following.slave_sync.bind(metadata);
-        self.backend.promotion.bind(promotion);
+    /// Binds the actor that copies the tables. A promotion actor has bound itself when it started.
+    pub fn set_slave_actors(&self, metadata: ActorRef<MetadataSyncMessage>, _promotion: ActorRef<PromotionMessage>) {
+        self.owner.slave_sync.bind(metadata);
     }
 
     /// Ends or resumes a transaction.
@@ -208,32 +223,36 @@ impl Shared {
 
     /// Makes this slave the master.
     pub async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
-        self.backend.promotion.promote(despite_master, despite_others).await
+        self.backend.role.promote(despite_master, despite_others).await
     }
 
     /// Has this slave follow a master.
     pub fn follow(&self, master: &Master) {
-        self.backend.following.follow(master);
+        self.owner.on(Event::Registered(vec![NameServerView { master: Some(master.clone()), failing: false }]), None);
     }
 
     /// Has this slave leave its master for a minute.
     pub async fn leave_master(&self) {
-        self.backend.following.leave_master_as_of(0).await;
+        let (done, left) = tokio::sync::oneshot::channel();
+        self.owner.on(Event::LeaveRequested { state_version: self.replica_group.get().state_version }, Some(done));
+        let _ = left.await;
     }
 
     /// The master that is not to be followed at present.
     pub fn shunned(&self) -> Option<Master> {
-        self.backend.following.shunned()
+        self.owner.leadership().shunned(self.now()).cloned()
     }
 
     /// Fences this master; `true` if it took messages until now.
     pub fn superseded(&self, by: &str) -> bool {
-        self.backend.following.superseded(by)
+        let took_writes = self.role.takes_writes();
+        self.owner.on(Event::Superseded { by: by.to_owned() }, None);
+        took_writes
     }
 
     /// The master that this slave follows, or followed last.
     pub fn followed(&self) -> Option<Master> {
-        self.backend.following.followed()
+        self.owner.leadership().last_master().cloned()
     }
 
     /// How far the tables are that slaves copy.

@@ -5,8 +5,8 @@ pub(crate) mod remoting;
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard};
 
-use crate::actors::broker::following::Following;
-use crate::actors::broker::role::promotion::PromotionHandle;
+use crate::actors::broker::handle::RoleHandle;
+use crate::actors::broker::role::RoleOwner;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle};
 use crate::actors::log_maintenance::MaintenanceHandle;
@@ -29,8 +29,7 @@ pub(crate) struct Backend {
     pub timer: Arc<TimerStatus>,
     pub transactions: TransactionHandle,
     pub maintenance: MaintenanceHandle,
-    pub promotion: PromotionHandle,
-    pub following: Arc<Following>,
+    pub role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
 }
@@ -40,7 +39,6 @@ impl Backend {
     pub(crate) fn new(node: Arc<Node>, log: Arc<Log>, tables: Arc<Tables>, replication: Arc<Replication>) -> Arc<Self> {
         let remoting = Arc::<remoting::Connections>::default();
         Arc::new(Backend {
-            following: Following::new(&node, &tables, &replication),
             node,
             log,
             tables,
@@ -50,10 +48,15 @@ impl Backend {
             timer: Arc::default(),
             transactions: TransactionHandle::default(),
             maintenance: MaintenanceHandle::default(),
-            promotion: PromotionHandle::default(),
+            role: RoleHandle::default(),
             peers: Peers::new(vec![Arc::clone(&remoting) as _]),
             remoting,
         })
+    }
+
+    /// The state of the `Broker` actor over these parts.
+    pub(crate) fn role_owner(&self) -> Arc<RoleOwner> {
+        RoleOwner::new(&self.node, &self.log, &self.tables, &self.replication, &self.role)
     }
 
     /// The parts that sends use.

@@ -1,10 +1,11 @@
 //! The rules of replication: what a master sends and believes, what a slave takes, and what counts as replicated.
 //!
 //! [`link`] is a master's view of one slave's connection, [`replicas`] of all of them, [`follower`] a slave's view of its
-//! master. None of them waits, reads a clock or touches a socket.
+//! master. `leadership` decides who is the master. None of them waits, reads a clock or touches a socket.
 
 pub mod follower;
 pub mod group;
+pub(crate) mod leadership;
 pub mod link;
 pub mod part_buffer;
 pub mod replicas;

@@ -12,9 +12,10 @@ use super::children::{Children, TableFiles};
 use super::identity::{role_of, OwnHosts};
 use super::replication::{OpenedReplication, RunningReplication};
 use super::{modules, opening};
+use crate::actors::broker::delayed;
+use crate::actors::broker::handle::RoleMessage;
 use crate::actors::broker::promotion_record::{resume_role, PromotionRecord};
-use crate::actors::broker::role::startup;
-use crate::actors::broker::{delayed, BrokerActor, BrokerMessage};
+use crate::actors::broker::role::{startup, Broker, BrokerArguments};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
 use crate::actors::log_maintenance::{LogMaintenance, MaintenanceArguments};
 use crate::actors::log_writer::LogWriterHandle;
@@ -43,7 +44,7 @@ pub struct BrokerHandle {
     old_clients: Option<ListenerHandle>,
     children: Children,
     replication: RunningReplication,
-    root: ActorRef<BrokerMessage>,
+    root: ActorRef<RoleMessage>,
     failure: watch::Receiver<Option<String>>,
 }
 
@@ -87,8 +88,9 @@ impl BrokerHandle {
             PromotionRecord::of(env, &config).remove().await?;
         }
 
-        let (failure_sender, failure) = watch::channel(None);
-        let (root, _) = Actor::spawn(None, BrokerActor, failure_sender).await?;
+        let supervision = BrokerArguments::default();
+        let failure = supervision.failure.subscribe();
+        let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
         let replication = OpenedReplication::open(env, &config, &store, &mut writer)?;
         let arguments = MaintenanceArguments {
             env: env.clone(),
@@ -119,11 +121,13 @@ impl BrokerHandle {
         let node =
             Node::new(NodeArguments { env: env.clone(), advertised, ha_address, role, settings, extra, modules });
         let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
-        let known = Replication::new(replication.ha.clone(), replication.replica.clone(), files.replica_group);
+        let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
         let backend = Backend::new(node, log, tables, known);
         backend.maintenance.bind(maintenance);
+        let owner = supervision.owner.get_or_init(|| backend.role_owner());
+        backend.role.bind(root.clone());
 
-        let children = Children::new(&backend, root.get_cell());
+        let children = Children::new(&backend, owner, root.get_cell());
         let (topics, groups, offsets, locks) = (files.topics.0, files.groups.0, files.offsets.0, files.locks.0);
         children.start_metadata(TableFiles { topics, groups, offsets, locks }).await?;
         // Clients are sent here once it listens, not before.
@@ -131,7 +135,8 @@ impl BrokerHandle {
         backend.tables.apply(effects).await?;
         // Before anything is written.
         if backend.node.role.takes_writes() {
-            startup::catch_up(&backend.following, &backend.log).await;
+            let Backend { node, log, tables, replication, role, .. } = &*backend;
+            startup::check_master(node, log, tables, replication, role).await?;
         }
         if let Some(master) = &replication.master {
             master.open(!backend.node.role.is_fenced());
@@ -139,8 +144,8 @@ impl BrokerHandle {
         children.start_writers(files.delays.0).await?;
 
         let (listener, old_clients) = listen(env, &backend, listener).await?;
-        children.registrar.register();
-        let facade = Arc::new(Shared::over(&backend));
+        owner.registrar.register();
+        let facade = Arc::new(Shared::over(&backend, owner));
         Ok(BrokerHandle { backend, facade, listener, old_clients, children, replication, root, failure })
     }
 
@@ -161,7 +166,7 @@ impl BrokerHandle {
 
     /// Completes once its NameServers have been told of it, as it is now.
     pub async fn registered(&self) {
-        let _ = self.children.registrar.registered().await;
+        let _ = self.children.owner.registrar.registered().await;
     }
 
     /// Where slaves are served; `None` if that port was taken.
@@ -198,7 +203,7 @@ impl BrokerHandle {
     /// # Errors
     /// What could not be saved; the next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
-        self.children.registrar.unregister(DRAIN_LIMIT).await;
+        self.children.owner.registrar.unregister(DRAIN_LIMIT).await;
         self.listener.drain(DRAIN_LIMIT).await;
         if let Some(old_clients) = &self.old_clients {
             old_clients.drain(DRAIN_LIMIT).await;

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use ractor::{Actor, ActorCell, SpawnErr};
 
-use crate::actors::broker::delayed::{DelayActor, DelayArguments, DelayHandle};
+use crate::actors::broker::delayed::{DelayActor, DelayArguments};
 use crate::actors::broker::log_repair::LogRepair;
 use crate::actors::broker::metadata_flusher::{FlusherArguments, MetadataFlusher};
-use crate::actors::broker::registration::{Registrar, RegistrarArguments, RegistrarHandle};
+use crate::actors::broker::registration::{Registrar, RegistrarArguments};
 use crate::actors::broker::role::promotion::{PromotionActor, PromotionArguments};
+use crate::actors::broker::role::RoleOwner;
 use crate::actors::broker::slave_sync::{MetadataSync, MetadataSyncArguments};
-use crate::actors::broker::timed::{TimerActor, TimerArguments, TimerHandle};
+use crate::actors::broker::timed::{TimerActor, TimerArguments};
 use crate::actors::broker::transaction_checker::{TransactionArguments, TransactionChecker};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{NotApplied, Saved};
@@ -24,31 +25,23 @@ pub(super) struct TableFiles {
     pub locks: Saved,
 }
 
-/// The addresses that [`Backend`] does not hold, since no request needs them.
+/// Holds the addresses of all children: those that requests need in `backend`, the others in `owner`.
 pub(super) struct Children {
     backend: Arc<Backend>,
+    pub owner: Arc<RoleOwner>,
     supervisor: ActorCell,
-    pub registrar: RegistrarHandle,
-    delay: DelayHandle,
-    timer: TimerHandle,
 }
 
 impl Children {
-    pub(super) fn new(backend: &Arc<Backend>, supervisor: ActorCell) -> Children {
-        let (registrar, delay, timer) = Default::default();
-        Children { backend: Arc::clone(backend), supervisor, registrar, delay, timer }
+    pub(super) fn new(backend: &Arc<Backend>, owner: &Arc<RoleOwner>, supervisor: ActorCell) -> Children {
+        Children { backend: Arc::clone(backend), owner: Arc::clone(owner), supervisor }
     }
 
     /// Starts the actors that apply the tables' effects. They write nothing to the log.
     pub(super) async fn start_metadata(&self, files: TableFiles) -> Result<(), SpawnErr> {
-        let Backend { node, log, tables, replication, maintenance, following, .. } = &*self.backend;
-        let arguments = RegistrarArguments {
-            node: node.clone(),
-            tables: tables.clone(),
-            replication: replication.clone(),
-            following: following.clone(),
-        };
-        self.registrar.spawn(Registrar, arguments, self.supervisor.clone()).await?;
+        let Backend { node, log, tables, replication, maintenance, role, .. } = &*self.backend;
+        let arguments = RegistrarArguments { node: node.clone(), tables: tables.clone(), role: role.clone() };
+        self.owner.registrar.spawn(Registrar, arguments, self.supervisor.clone()).await?;
         let arguments = FlusherArguments {
             node: node.clone(),
             log: log.clone(),
@@ -61,14 +54,14 @@ impl Children {
             offsets: files.offsets,
             locks: files.locks,
             settings: SettingsFile::new(Arc::clone(&node.env.disk), node.settings().config.settings_path()),
-            registrar: self.registrar.clone(),
+            registrar: self.owner.registrar.clone(),
         };
         tables.flusher.spawn(MetadataFlusher, arguments, self.supervisor.clone()).await
     }
 
     /// Starts the actors that write to the log by themselves, and those of a slave.
     pub(super) async fn start_writers(&self, delay_file: Saved) -> Result<(), SpawnErr> {
-        let Backend { node, log, tables, replication, transactions, following, .. } = &*self.backend;
+        let Backend { node, log, tables, replication, transactions, role, .. } = &*self.backend;
         let supervisor = || self.supervisor.clone();
         Actor::spawn_linked(None, LogRepair, (node.clone(), log.clone()), supervisor()).await?;
 
@@ -84,42 +77,40 @@ impl Children {
 
         let arguments =
             DelayArguments { node: node.clone(), log: log.clone(), tables: tables.clone(), file: delay_file };
-        self.delay.spawn(DelayActor, arguments, supervisor()).await?;
+        self.owner.delay.spawn(DelayActor, arguments, supervisor()).await?;
 
         let status = self.backend.timer.clone();
         let arguments = TimerArguments { node: node.clone(), log: log.clone(), tables: tables.clone(), status };
-        self.timer.spawn(TimerActor, arguments, supervisor()).await?;
+        self.owner.timer.spawn(TimerActor, arguments, supervisor()).await?;
 
         let arguments = MetadataSyncArguments {
             node: node.clone(),
             log: log.clone(),
             tables: tables.clone(),
             replication: replication.clone(),
-            registrar: self.registrar.clone(),
-            delay: self.delay.clone(),
+            registrar: self.owner.registrar.clone(),
+            delay: self.owner.delay.clone(),
         };
-        following.slave_sync.spawn(MetadataSync, arguments, supervisor()).await?;
+        self.owner.slave_sync.spawn(MetadataSync, arguments, supervisor()).await?;
 
         let arguments = PromotionArguments {
             node: node.clone(),
             log: log.clone(),
             tables: tables.clone(),
             replication: replication.clone(),
-            following: following.clone(),
+            role: role.clone(),
+            slave_sync: self.owner.slave_sync.clone(),
             transactions: transactions.clone(),
-            delay: self.delay.clone(),
-            timer: self.timer.clone(),
-            registrar: self.registrar.clone(),
         };
-        self.backend.promotion.spawn(PromotionActor, arguments, supervisor()).await
+        self.owner.promotion.spawn(PromotionActor, arguments, supervisor()).await
     }
 
     /// Stops the writers, saves the tables and completes the index. The error is the first thing that was not saved.
     pub(super) async fn stop(&self) -> Result<(), NotApplied> {
         // What it could not save is read from the log at the next start.
         let _ = self.backend.transactions.stop().await;
-        let delays = self.delay.stop().await;
-        let timer = self.timer.stop().await;
+        let delays = self.owner.delay.stop().await;
+        let timer = self.owner.timer.stop().await;
         let tables = self.backend.tables.flusher.flush().await;
         // What is not indexed now is at the next start.
         let _ = self.backend.maintenance.drain().await;

@@ -1,9 +1,10 @@
-//! The actors of a broker.
+//! The `Broker` actor (in [`role`]) and its children. If a child dies, the broker stops: a broker that cannot trust its log must
+//! not respond.
 
 pub(crate) mod delayed;
 pub(crate) mod deliveries;
 mod flushed_progress;
-pub(crate) mod following;
+pub(crate) mod handle;
 pub(crate) mod log_repair;
 pub(crate) mod members;
 pub(crate) mod metadata_flusher;
@@ -16,40 +17,3 @@ pub(crate) mod timed;
 pub(crate) mod transaction_checker;
 
 pub use crate::compat::broker::*;
-
-use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
-use tokio::sync::watch;
-
-/// Supervises the actors that a broker cannot do without.
-pub struct BrokerActor;
-
-/// The supervisor is told nothing; it only hears of its children's ends.
-pub enum BrokerMessage {}
-
-impl Actor for BrokerActor {
-    type Msg = BrokerMessage;
-    type State = watch::Sender<Option<String>>;
-    type Arguments = watch::Sender<Option<String>>;
-
-    async fn pre_start(
-        &self,
-        _: ActorRef<Self::Msg>,
-        failure: Self::Arguments,
-    ) -> Result<Self::State, ActorProcessingErr> {
-        Ok(failure)
-    }
-
-    async fn handle_supervisor_evt(
-        &self,
-        _: ActorRef<Self::Msg>,
-        event: SupervisionEvent,
-        failure: &mut Self::State,
-    ) -> Result<(), ActorProcessingErr> {
-        if let SupervisionEvent::ActorFailed(actor, error) = event {
-            let reason = format!("actor {:?} has died: {error}", actor.get_id());
-            tracing::error!("{reason}");
-            failure.send_replace(Some(reason));
-        }
-        Ok(())
-    }
-}

@@ -105,10 +105,15 @@ impl ReplicaHandle {
 impl ReplicaHandle {
     /// Follows nobody any more; when this returns nothing of the last master is under way.
     pub async fn stop(&self) {
+        self.begin_stop().await;
+    }
+
+    /// The same, but the request is sent at once: a later [`ReplicaHandle::follow`] cannot overtake it.
+    pub(crate) fn begin_stop(&self) -> impl std::future::Future<Output = ()> + use<> {
         let (done, stopped) = oneshot::channel();
-        if self.actor.cast(ReplicaMessage::Stop { done }).is_ok() {
-            let _ = stopped.await;
-        }
+        // An actor that is gone follows nobody, and drops `done`.
+        let _ = self.actor.cast(ReplicaMessage::Stop { done });
+        async move { drop(stopped.await) }
     }
 }
 

@@ -1,9 +1,9 @@
 //! What is known of replication at a broker, whatever its role.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::{HaOptions, LogSignal, Quorum};
+use crate::broker::role::Role;
 use crate::env::{Canary, Env};
 use crate::ha::replicas::SlaveView;
 use crate::ha::LogView;
@@ -59,7 +59,7 @@ struct Inner {
     store: Arc<Store>,
     quorum: Quorum,
     signal: LogSignal,
-    is_slave: AtomicBool,
+    role: Mutex<Role>,
     epochs: Mutex<Arc<Epochs>>,
     file: futures::lock::Mutex<EpochFile>,
     following: Mutex<(Option<String>, FollowState, u64)>,
@@ -82,7 +82,7 @@ impl HaState {
             store,
             quorum,
             signal,
-            is_slave: AtomicBool::new(slave),
+            role: Mutex::new(fixed_role(slave)),
             epochs: Mutex::new(Arc::new(file.epochs().clone())),
             file: futures::lock::Mutex::new(file),
             following: Mutex::default(),
@@ -112,12 +112,18 @@ impl HaState {
 
     /// Whether this broker follows a master.
     pub fn is_slave(&self) -> bool {
-        self.0.is_slave.load(Ordering::Acquire)
+        let role = lock(&self.0.role);
+        role.is_slave() && !role.is_fenced()
     }
 
-    /// From now on it does, or does not.
+    /// [`HaState::is_slave`] goes by this role from now on.
+    pub(crate) fn track(&self, role: Role) {
+        *lock(&self.0.role) = role;
+    }
+
+    /// From now on it does, or does not, whatever the role says. A broker does not call this.
     pub fn set_slave(&self, slave: bool) {
-        self.0.is_slave.store(slave, Ordering::Release);
+        self.track(fixed_role(slave));
         self.0.signal.notify();
     }
 
@@ -241,6 +247,14 @@ impl LogView for HaState {
 
     fn segment_size(&self) -> u64 {
         self.0.store.options().segment_size
+    }
+}
+
+fn fixed_role(slave: bool) -> Role {
+    if slave {
+        Role::slave(1)
+    } else {
+        Role::master()
     }
 }
 

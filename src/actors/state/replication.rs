@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::Notify;
 
-use super::KnownGroup;
+use super::{KnownGroup, Node};
 use crate::actors::ha::{HaState, ReplicaHandle};
 use crate::ha::group::ReplicaGroup;
 
@@ -24,7 +24,8 @@ pub(crate) struct Replication {
 }
 
 impl Replication {
-    pub(crate) fn new(ha: HaState, replica: ReplicaHandle, group: KnownGroup) -> Arc<Replication> {
+    pub(crate) fn new(node: &Node, ha: HaState, replica: ReplicaHandle, group: KnownGroup) -> Arc<Replication> {
+        ha.track(node.role.clone());
         let (group, named_master) = (Arc::new(group), Arc::new(AtomicI64::new(i64::MIN)));
         Arc::new(Replication { ha, replica, group, metadata_changed: Arc::default(), named_master })
     }

@@ -7,13 +7,14 @@
 //! the rest of making one. The whole table goes to a NameServer at first, every 30 s, under a new broker id, when a topic was
 //! deleted, when too much changed, and after anything went wrong; it repairs whatever a NameServer has missed.
 //!
+//! It decides nothing about the role: it reports each response to the `Broker` actor.
+//!
 //! The list of NameServers follows `namesrvAddr` as requests change it.
 
 mod request;
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,12 +23,11 @@ use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
 use self::request::{reach, register_on, report_fenced};
-use super::following::Following;
-use super::members::standing_of;
+use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
-use crate::actors::state::{Node, Replication, Tables};
-use crate::broker::role::MASTER_ID;
-use crate::env::{LogLimit, Millis};
+use crate::actors::state::{Node, Tables};
+use crate::env::LogLimit;
+use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
 use crate::proto::remoting::request::UNREGISTER_BROKER;
@@ -38,12 +38,6 @@ use crate::proto::remoting::Command;
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
 /// A NameServer that does not answer is asked again after this, sooner than at the next period.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-
-/// A slave that no NameServer names a master asks again after this: the master may be about to come.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(2);
-
-/// How often a master that this slave has left is asked at most whether it was promoted anew.
-const ASK_SHUNNED_EVERY_MS: i64 = 500;
 
 /// How often the same is said about another broker of this one's name.
 const SAY_EVERY: Duration = Duration::from_secs(300);
@@ -61,7 +55,7 @@ pub enum RegistrarMessage {
     Retry,
     /// A slave's master is gone, or another one has come: ask who is the master now.
     LookForMaster,
-    /// A promotion was given up, or has made the master that was left a new one: follow whom the NameServers name.
+    /// The same.
     FollowAgain,
     /// A registration has ended.
     Registered {
@@ -97,10 +91,6 @@ impl RegistrarHandle {
         self.tell(RegistrarMessage::LookForMaster);
     }
 
-    pub(super) fn follow_again(&self) {
-        self.tell(RegistrarMessage::FollowAgain);
-    }
-
     /// Takes this broker out of all routes, and waits `limit` at most.
     pub(crate) async fn unregister(&self, limit: Duration) {
         if let Some(actor) = self.actor() {
@@ -115,16 +105,14 @@ pub(crate) struct Registrar;
 pub(crate) struct RegistrarArguments {
     pub node: Arc<Node>,
     pub tables: Arc<Tables>,
-    pub replication: Arc<Replication>,
-    pub following: Arc<Following>,
+    pub role: RoleHandle,
 }
 
 #[doc(hidden)]
 pub struct State {
     node: Arc<Node>,
     tables: Arc<Tables>,
-    replication: Arc<Replication>,
-    following: Arc<Following>,
+    role: RoleHandle,
     /// By number.
     nameservers: BTreeMap<usize, NameServer>,
     /// NameServers that were listed so far.
@@ -136,14 +124,8 @@ pub struct State {
     waiting: Vec<(u64, oneshot::Sender<()>)>,
     /// What was said of brokers with this one's name.
     said: LogLimit<String>,
-    /// The master that this slave follows.
-    followed: Option<Master>,
-    /// It is arranged that this slave asks again who is the master.
-    look_armed: bool,
     /// A `Retry` is on its way.
     retry_armed: bool,
-    /// When the master that this slave has left may be asked again whether it was promoted anew.
-    ask_shunned_at: Millis,
 }
 
 #[derive(Default)]
@@ -185,7 +167,7 @@ impl Actor for Registrar {
     async fn pre_start(
         &self,
         myself: ActorRef<Self::Msg>,
-        RegistrarArguments { node, tables, replication, following }: Self::Arguments,
+        RegistrarArguments { node, tables, role }: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let settings = node.settings();
         let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
@@ -193,18 +175,14 @@ impl Actor for Registrar {
         Ok(State {
             node,
             tables,
-            replication,
-            following,
+            role,
             nameservers: BTreeMap::new(),
             listed: 0,
             period,
             change: 0,
             waiting: Vec::new(),
             said: LogLimit::new(SAY_EVERY),
-            followed: None,
-            look_armed: false,
             retry_armed: false,
-            ask_shunned_at: Millis(i64::MIN),
         })
     }
 
@@ -232,21 +210,16 @@ impl Actor for Registrar {
                     state.register(&myself, index);
                 }
             }
-            RegistrarMessage::LookForMaster => {
-                state.look_armed = false;
+            RegistrarMessage::LookForMaster | RegistrarMessage::FollowAgain => {
                 if state.node.role.is_slave() {
                     state.change += 1;
                     state.register_all(&myself);
                 }
             }
-            RegistrarMessage::FollowAgain => {
-                state.followed = None;
-                state.follow();
-            }
             RegistrarMessage::Registered { index, change, outcome } => match state.nameservers.get_mut(&index) {
                 Some(nameserver) => {
                     let accepted = nameserver.on_outcome(outcome);
-                    state.registered(&myself, index, change, accepted);
+                    state.registered(&myself, index, change, accepted).await;
                 }
                 // It left the list while this registration was under way.
                 None => {
@@ -349,7 +322,7 @@ impl State {
         });
     }
 
-    fn registered(
+    async fn registered(
         &mut self,
         myself: &ActorRef<RegistrarMessage>,
         index: usize,
@@ -357,16 +330,33 @@ impl State {
         accepted: Option<Accepted>,
     ) {
         self.say_displaced(accepted.as_ref());
-        self.say_outranked(accepted.as_ref());
+        let failing = accepted.is_none();
+        self.take_response(index, accepted);
+        // Before anybody hears of this registration, so that it finds the role as the response has left it.
+        let views =
+            self.nameservers.values().map(|it| NameServerView { master: it.master.clone(), failing: it.failing });
+        let _ = self.role.report(Event::Registered(views.collect())).await;
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
-        nameserver.busy = false;
-        nameserver.told = change;
+        (nameserver.busy, nameserver.told) = (false, change);
+        if std::mem::take(&mut nameserver.again) {
+            self.register(myself, index);
+        } else if failing && !std::mem::replace(&mut self.retry_armed, true) {
+            myself.send_after(RETRY_AFTER, || RegistrarMessage::Retry);
+        }
+        self.answer_told();
+    }
+
+    /// Notes what a NameServer has said, and reports what concerns the role.
+    fn take_response(&mut self, index: usize, accepted: Option<Accepted>) {
+        let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         let failing = accepted.is_none();
         if let Some(accepted) = &accepted {
             nameserver.master.clone_from(&accepted.master);
-            if accepted.outranked_by.is_none() {
-                self.replication.named_master.fetch_max(accepted.began.0, Ordering::AcqRel);
-            }
+            // Only a promotion gives out the state versions that NameServers compare, so this is no mistake in a setting.
+            self.role.notify(match accepted.outranked_by.clone() {
+                Some(by) => Event::Superseded { by },
+                None => Event::RoleAccepted { since: accepted.began },
+            });
             let (ordered, mut effects) = (accepted.ordered.table.keys().map(String::as_str), Vec::new());
             self.tables.topics().set_ordered(ordered, self.node.wall(), &mut effects);
             self.tables.submit(effects);
@@ -377,85 +367,10 @@ impl State {
             match failing {
                 true => tracing::warn!(
                     nameserver = nameserver.address,
-                    "cannot register: clients that ask it do not find this broker; trying on"
+                    "cannot register, so clients of this NameServer do not find this broker; retrying"
                 ),
                 false => tracing::info!(nameserver = nameserver.address, "registered again"),
             }
-        }
-        if std::mem::take(&mut nameserver.again) {
-            self.register(myself, index);
-        } else if failing && !std::mem::replace(&mut self.retry_armed, true) {
-            myself.send_after(RETRY_AFTER, || RegistrarMessage::Retry);
-        }
-        self.answer_told();
-        self.follow();
-        self.ask_shunned(myself);
-        let role = &self.node.role;
-        let alone = role.is_slave() && role.broker_id() != MASTER_ID && self.is_alone();
-        if alone && !std::mem::replace(&mut self.look_armed, true) {
-            myself.send_after(LOOK_AGAIN_AFTER, || RegistrarMessage::LookForMaster);
-        }
-    }
-
-    /// A slave follows the master that NameServers name: the one it follows already as long as one of them names it. One
-    /// that none names any more is followed on, until there is another.
-    fn follow(&mut self) {
-        if !self.node.role.is_slave() || self.node.role.is_changing() {
-            return;
-        }
-        // The last word of one that does not answer counts only if nobody answers.
-        let silent = self.nameservers.values().all(|nameserver| nameserver.failing);
-        let heard = self.nameservers.values().filter(|nameserver| silent || !nameserver.failing);
-        let mut named: Vec<&Master> = heard.filter_map(|nameserver| nameserver.master.as_ref()).collect();
-        let registered = !named.is_empty();
-        if let Some(shunned) = self.following.shunned() {
-            named.retain(|master| **master != shunned);
-            self.followed = self.followed.take().filter(|followed| *followed != shunned);
-        }
-        let chosen = named.iter().find(|master| self.followed.as_ref() == Some(**master)).or(named.first());
-        let chosen = chosen.map(|master| (*master).clone());
-        if self.node.role.set_master_registered(registered) {
-            tracing::info!(registered, "the NameServers' word on this slave's master");
-        }
-        if let Some(master) = chosen.filter(|master| self.followed.as_ref() != Some(master)) {
-            self.following.follow(&master);
-            self.followed = Some(master);
-        }
-    }
-
-    /// The address of the master that this slave has left may be that of the next one: a broker that came back as a slave and
-    /// was promoted again. NameServers name only addresses, so the broker is asked for its state version.
-    fn ask_shunned(&mut self, myself: &ActorRef<RegistrarMessage>) {
-        let is_named = |master: &Master| self.nameservers.values().any(|it| it.master.as_ref() == Some(master));
-        let now = self.node.now();
-        let Some(master) = self.following.shunned().filter(|it| is_named(it) && now >= self.ask_shunned_at) else {
-            return;
-        };
-        self.ask_shunned_at = now.plus(ASK_SHUNNED_EVERY_MS);
-        let (following, myself) = (Arc::clone(&self.following), myself.clone());
-        ractor::concurrency::spawn(async move {
-            let standing =
-                standing_of(&following.node.env, &master.address).await.filter(|standing| standing.is_master);
-            if standing.is_some_and(|standing| following.end_shun(&master, standing.state_version)) {
-                let _ = myself.cast(RegistrarMessage::FollowAgain);
-            }
-        });
-    }
-
-    /// Whether this slave has nobody to follow.
-    fn is_alone(&self) -> bool {
-        self.followed.is_none() || !self.node.role.master_is_registered()
-    }
-
-    /// Another broker was promoted meanwhile, and clients are sent there: this one takes no messages any more, which nobody
-    /// else would have. Only a promotion gives out epochs that NameServers compare, so it is no mistake in some setting.
-    fn say_outranked(&mut self, accepted: Option<&Accepted>) {
-        let Some(other) = accepted.and_then(|accepted| accepted.outranked_by.as_ref()) else { return };
-        if !self.following.superseded(other) && self.said.pass(other.clone(), self.node.now()).is_some() {
-            tracing::warn!(
-                other,
-                "another broker is the master of this name: this one takes no messages; start it as a slave"
-            );
         }
     }
 

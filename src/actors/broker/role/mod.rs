@@ -1,5 +1,91 @@
-//! Whether this broker is the master.
+//! The `Broker` actor: it supervises all other actors of a broker, and it alone changes the role.
+//!
+//! `ha::leadership` decides and [`RoleOwner`] carries that out. The actor never waits for a disk or a peer: slow steps run in
+//! a child or a task, which reports back.
 
 pub(crate) mod lease;
+mod owner;
 pub(crate) mod promotion;
 pub(crate) mod startup;
+
+use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
+
+use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
+use tokio::sync::watch;
+
+pub(crate) use self::owner::RoleOwner;
+use super::handle::{PromotionRequest, RoleMessage};
+use crate::ha::leadership::Event;
+
+pub(crate) struct Broker;
+
+#[derive(Clone, Default)]
+pub(crate) struct BrokerArguments {
+    /// Gets the reason when a child has died.
+    pub failure: watch::Sender<Option<String>>,
+    /// Set before the actor's address is bound. The owner needs the log writer, which is a child and so starts later.
+    pub owner: Arc<OnceLock<Arc<RoleOwner>>>,
+}
+
+pub(crate) struct State {
+    arguments: BrokerArguments,
+    /// The first is under way and the others wait. `inFlightRequestBytesPerBroker` bounds them.
+    promotions: VecDeque<PromotionRequest>,
+}
+
+impl Actor for Broker {
+    type Msg = RoleMessage;
+    type State = State;
+    type Arguments = BrokerArguments;
+
+    async fn pre_start(
+        &self,
+        _: ActorRef<RoleMessage>,
+        arguments: BrokerArguments,
+    ) -> Result<State, ActorProcessingErr> {
+        Ok(State { arguments, promotions: VecDeque::new() })
+    }
+
+    async fn handle(
+        &self,
+        _: ActorRef<RoleMessage>,
+        message: RoleMessage,
+        state: &mut State,
+    ) -> Result<(), ActorProcessingErr> {
+        let owner = state.arguments.owner.get().ok_or("the broker got a message before it was wired up")?;
+        let begin = |request: &PromotionRequest| {
+            let PromotionRequest { despite_master, despite_others, .. } = *request;
+            owner.on(Event::PromotionRequested { despite_master, despite_others }, None)
+        };
+        let mut ended = match message {
+            RoleMessage::Report { event, done } => owner.on(event, done),
+            RoleMessage::Promote(request) => {
+                let ended = if state.promotions.is_empty() { begin(&request) } else { None };
+                state.promotions.push_back(request);
+                ended
+            }
+        };
+        while let Some(result) = ended {
+            if let Some(request) = state.promotions.pop_front() {
+                let _ = request.done.send(result);
+            }
+            ended = state.promotions.front().and_then(begin);
+        }
+        Ok(())
+    }
+
+    async fn handle_supervisor_evt(
+        &self,
+        _: ActorRef<RoleMessage>,
+        event: SupervisionEvent,
+        state: &mut State,
+    ) -> Result<(), ActorProcessingErr> {
+        if let SupervisionEvent::ActorFailed(_, error) = event {
+            let reason = format!("an actor of the broker has failed: {error}");
+            tracing::error!("{reason}");
+            state.arguments.failure.send_replace(Some(reason));
+        }
+        Ok(())
+    }
+}

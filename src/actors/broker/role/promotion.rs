@@ -1,4 +1,4 @@
-//! Carries out the steps by which a slave becomes the master; [`role`](crate::broker::role) says which.
+//! The `Broker` actor's child for the slow steps of a promotion. `ha::leadership` says which step is next.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,21 +7,20 @@ use std::time::Duration;
 use futures::future::{join_all, select, Either};
 use futures::pin_mut;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use tokio::sync::oneshot;
 
 use crate::actors::address::Address;
-use crate::actors::broker::delayed::{self, DelayHandle};
-use crate::actors::broker::following::Following;
+use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::members;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
-use crate::actors::broker::registration::RegistrarHandle;
-use crate::actors::broker::timed::TimerHandle;
+use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::transaction_checker::TransactionHandle;
 use crate::actors::state::{sent_lately, Log, Node, Replication, Tables};
-use crate::broker::role::{Progress, Promotion, Step, MASTER_ID};
+use crate::broker::role::{Step, MASTER_ID};
 use crate::broker::Effect;
 use crate::env::Canary;
 use crate::ha::group::ReplicaGroup;
+use crate::ha::leadership::promotion::{doubts, participants, Asked};
+use crate::ha::leadership::Event;
 use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
 use crate::proto::remoting::{own_request, Command};
 use crate::proto::PhysicalOffset;
@@ -41,93 +40,79 @@ const SUPERSEDE_AGAIN_AFTER: Duration = Duration::from_secs(5);
 /// so many times: ten minutes. What hangs or is cut off for longer hears it from the NameServers, and at its next start.
 const SUPERSEDE_TIMES: u32 = 120;
 
-/// What the actor is told.
-pub enum PromotionMessage {
-    /// Become the master.
-    Promote {
-        /// Although NameServers name one.
-        despite_master: bool,
-        /// Although other slaves do not answer, or have more of the log.
-        despite_others: bool,
-        /// Told when it is, or why it is not.
-        done: oneshot::Sender<Result<Promoted, String>>,
-    },
-    /// Tell an old master again that it is none any more.
-    Supersede {
-        /// Where it was.
-        address: String,
-        /// How many times more.
-        times: u32,
-    },
+pub(crate) enum StepMessage {
+    /// Run one step, and report to the `Broker` actor how it went.
+    Run { step: Step, despite_others: bool, old_master: Option<String> },
+    /// Tell an old master again that it was replaced, so many more times at most.
+    Supersede { address: String, times: u32 },
 }
 
-/// A broker that has become the master.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Promoted {
-    /// Its epoch.
-    pub epoch: i64,
-    /// Where its log ended then.
-    pub end: PhysicalOffset,
-}
-
-pub(crate) type PromotionHandle = Address<PromotionMessage>;
+pub(crate) type PromotionHandle = Address<StepMessage>;
 
 impl PromotionHandle {
-    /// Makes this slave the master. After an error it is a slave as before.
-    pub(crate) async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
-        self.ask(|done| PromotionMessage::Promote { despite_master, despite_others, done }).await?
+    pub(super) fn run(&self, step: Step, despite_others: bool, old_master: Option<String>) {
+        self.tell(StepMessage::Run { step, despite_others, old_master });
+    }
+
+    /// Tells the old master that it was replaced, until it responds.
+    pub(super) fn keep_fencing(&self, address: String) {
+        self.supersede(address, SUPERSEDE_TIMES);
+    }
+
+    pub(crate) fn supersede(&self, address: String, times: u32) {
+        self.tell(StepMessage::Supersede { address, times });
     }
 }
 
-/// Runs the steps of a promotion.
 pub(crate) struct PromotionActor;
 
-/// What it starts with.
-pub struct PromotionArguments {
-    pub(crate) node: Arc<Node>,
-    pub(crate) log: Arc<Log>,
-    pub(crate) tables: Arc<Tables>,
-    pub(crate) replication: Arc<Replication>,
-    pub(crate) following: Arc<Following>,
-    pub(crate) transactions: TransactionHandle,
-    pub(crate) delay: DelayHandle,
-    pub(crate) timer: TimerHandle,
-    pub(crate) registrar: RegistrarHandle,
+pub(crate) struct PromotionArguments {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    pub replication: Arc<Replication>,
+    pub role: RoleHandle,
+    pub slave_sync: SlaveSyncHandle,
+    pub transactions: TransactionHandle,
+}
+
+pub(crate) struct State {
+    steps: PromotionArguments,
+    /// The other slaves that take part, once they have been asked.
+    slaves: BTreeSet<u64>,
 }
 
 impl Actor for PromotionActor {
-    type Msg = PromotionMessage;
-    type State = PromotionArguments;
+    type Msg = StepMessage;
+    type State = State;
     type Arguments = PromotionArguments;
 
     async fn pre_start(
         &self,
-        _: ActorRef<Self::Msg>,
-        arguments: Self::Arguments,
-    ) -> Result<Self::State, ActorProcessingErr> {
-        Ok(arguments)
+        _: ActorRef<StepMessage>,
+        steps: PromotionArguments,
+    ) -> Result<State, ActorProcessingErr> {
+        Ok(State { steps, slaves: BTreeSet::new() })
     }
 
     async fn handle(
         &self,
-        myself: ActorRef<Self::Msg>,
-        message: Self::Msg,
-        state: &mut Self::State,
+        myself: ActorRef<StepMessage>,
+        message: StepMessage,
+        State { steps, slaves }: &mut State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            PromotionMessage::Promote { despite_master, despite_others, done } => {
-                let old = state.following.followed().map(|master| master.address);
-                let result = state.promote(despite_master, despite_others).await;
-                if let (Ok(_), Some(address)) = (&result, old) {
-                    myself.cast(PromotionMessage::Supersede { address, times: SUPERSEDE_TIMES })?;
+            StepMessage::Run { step, despite_others, old_master } => {
+                let result = steps.run(step, despite_others, old_master, slaves).await;
+                if let Err(why) = &result {
+                    tracing::error!(?step, why, "a step of the promotion failed");
                 }
-                let _ = done.send(result);
+                steps.role.notify(Event::StepDone(result));
             }
-            PromotionMessage::Supersede { address, times } => {
-                let told = !state.node.role.takes_writes() || state.supersede(&address).await;
+            StepMessage::Supersede { address, times } => {
+                let told = !steps.node.role.takes_writes() || steps.supersede(&address).await;
                 if let Some(times) = times.checked_sub(1).filter(|_| !told) {
-                    let again = move || PromotionMessage::Supersede { address, times };
-                    myself.send_after(SUPERSEDE_AGAIN_AFTER, again);
+                    myself.send_after(SUPERSEDE_AGAIN_AFTER, move || StepMessage::Supersede { address, times });
                 }
             }
         }
@@ -136,65 +121,36 @@ impl Actor for PromotionActor {
 }
 
 impl PromotionArguments {
-    async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
-        let role = &self.node.role;
-        let mut promotion = Promotion::begin(role, despite_master).map_err(|error| error.to_string())?;
-        tracing::info!(id = role.broker_id(), "this slave is to become the master");
-        let (mut end, mut slaves) = (PhysicalOffset(0), BTreeSet::new());
-        loop {
-            let step = promotion.step();
-            crate::sometimes!("a promotion takes a step");
-            let result = self.carry_out(step, despite_others, &mut slaves).await;
-            if let Err(why) = &result {
-                tracing::error!(?step, why, "a step on the way to the master failed");
-            }
-            if step == Step::BeginEpoch {
-                // Nothing is written before the promotion is through. The first epoch of a log does not begin there.
-                end = self.log.store.end();
-            }
-            match promotion.done(result) {
-                Progress::Next(_) => {}
-                Progress::Finished => break,
-                Progress::GivenUp { step, why } => {
-                    // Only now may it follow again.
-                    drop(promotion);
-                    self.log.writer.set_following(true);
-                    self.registrar.follow_again();
-                    return Err(format!("{step:?} failed, this broker is a slave as before: {why}"));
-                }
-            }
-        }
-        let epoch = self.replication.ha.epochs().last();
-        let promoted = Promoted { epoch: epoch.map_or(0, |epoch| i64::from(epoch.number)), end };
-        tracing::warn!(epoch = promoted.epoch, end = promoted.end.0, "this broker is the master now");
-        Ok(promoted)
-    }
-
-    /// `slaves` are the others that take part, once they have been asked.
-    async fn carry_out(&self, step: Step, despite_others: bool, slaves: &mut BTreeSet<u64>) -> Result<(), String> {
-        let Self { node, log, replication, .. } = self;
+    async fn run(
+        &self,
+        step: Step,
+        despite_others: bool,
+        old_master: Option<String>,
+        slaves: &mut BTreeSet<u64>,
+    ) -> Result<(), String> {
         match step {
-            Step::StopFollowing => replication.replica.stop().await,
+            Step::StopFollowing => {
+                tracing::info!(id = self.node.role.broker_id(), "promoting this slave to master");
+                self.replication.replica.stop().await;
+            }
             Step::AskOthers => *slaves = self.ask_others(despite_others).await?,
             Step::StopCopying => {
-                log.writer.stop_following().await;
-                self.following.slave_sync.stop().await?;
+                self.log.writer.stop_following().await;
+                self.slave_sync.stop().await?;
             }
-            Step::LowerOffsets if node.env.canary(Canary::OffsetsAboveEnd) => {}
-            Step::LowerOffsets => return self.lower_offsets().await,
-            Step::BeginEpoch => return self.begin_epoch().await,
+            Step::LowerOffsets => self.lower_offsets().await?,
+            Step::BeginEpoch => self.begin_epoch().await?,
             Step::LoadTransactions => {
                 self.load_sent_lately()?;
-                return self.transactions.load().await;
+                self.transactions.load().await?;
             }
-            Step::SaveRole => return self.save_role(slaves.clone()).await,
+            Step::SaveRole => self.save_role(std::mem::take(slaves)).await?,
             Step::Supersede => {
-                if let Some(master) = self.following.followed() {
-                    self.supersede(&master.address).await;
+                if let Some(address) = old_master {
+                    self.supersede(&address).await;
                 }
             }
-            Step::TakeWrites => self.take_writes(),
-            Step::Register => self.registrar.register(),
+            Step::TakeWrites | Step::Register => unreachable!("the Broker actor takes the steps that do not wait"),
         }
         Ok(())
     }
@@ -204,32 +160,21 @@ impl PromotionArguments {
         let Self { node, log, replication, .. } = self;
         let mut others = members::all_slaves(node).await;
         others.remove(&node.route_address());
-        let answers = join_all(others.keys().map(|other| leave_master(node, replication, other))).await;
-        let own = replication.ha.epochs().up_to(log.store.end());
-        let (mut heard, mut doubts) = (BTreeSet::from([node.role.broker_id()]), Vec::new());
-        for ((other, id), lineage) in others.iter().zip(answers) {
-            let Some(lineage) = lineage else {
-                doubts.push(format!("the slave at {other} does not say that it has left the old master"));
-                continue;
-            };
-            heard.insert(*id);
-            if lineage.compare(&own).is_gt() {
-                doubts.push(format!("the slave at {other} has a newer log, which ends at {}", lineage.end().0));
-            }
+        let logs = join_all(others.keys().map(|other| leave_master(node, replication, other))).await;
+        let asked: Vec<_> =
+            others.into_iter().zip(logs).map(|((address, id), log)| Asked { address, id, log }).collect();
+        let (own_id, own) = (node.role.broker_id(), replication.ha.epochs().up_to(log.store.end()));
+        let mut group = replication.group.get();
+        if node.env.canary(Canary::AbsentSlaveIgnored) {
+            group.slaves.clear();
         }
-        let absent = replication.group.get().decisive_absentees(&heard);
-        if let Some(ids) = absent.filter(|_| !node.env.canary(Canary::AbsentSlaveIgnored)) {
-            crate::sometimes!("a promotion missed a slave that does not run");
-            doubts.push(format!("the slaves {ids:?} are away, and may be the only ones with acknowledged messages"));
-        }
-        for why in doubts {
+        for doubt in doubts(own_id, &own, &asked, &group) {
             if !despite {
-                return Err(why);
+                return Err(doubt.to_string());
             }
-            tracing::warn!(why, "promoted all the same");
+            tracing::warn!(%doubt, "promoting anyway, as requested");
         }
-        heard.remove(&node.role.broker_id());
-        Ok(heard)
+        Ok(participants(own_id, &asked))
     }
 
     /// Tells the old master, in a second. Says whether it takes no messages now.
@@ -248,6 +193,9 @@ impl PromotionArguments {
     }
 
     async fn lower_offsets(&self) -> Result<(), String> {
+        if self.node.env.canary(Canary::OffsetsAboveEnd) {
+            return Ok(());
+        }
         let store = &self.log.store;
         let lowered = self.tables.offsets().lower_to_ends(|topic, id| store.stored_end(topic, id));
         for lowered in &lowered {
@@ -291,7 +239,7 @@ impl PromotionArguments {
         self.tables.locks().on_promoted(self.node.now());
         self.tables.apply(vec![Effect::PersistLocks]).await?;
         let Self { node, tables, replication, .. } = self;
-        let nodes_needed = self.nodes_needed();
+        let nodes_needed = nodes_needed(node, replication);
         let (promoted_id, state_version) = (node.role.broker_id(), tables.topics().version().state_version);
         let record = PromotionRecord::of(&node.env, &node.settings().config);
         // A fenced master has id 0 already; its settings may still name the id that it had before.
@@ -306,32 +254,17 @@ impl PromotionArguments {
         replication.group.change(|own| *own = group).await;
         Ok(())
     }
+}
 
-    /// A slave goes on with its master's promise, unless its own settings make another.
-    fn nodes_needed(&self) -> usize {
-        match self.node.settings().config.in_sync_replicas {
-            0 if self.node.env.canary(Canary::PromotedForgetsQuorum) => 1,
-            0 => self.replication.group.get().nodes_needed.max(1),
-            needed => needed as usize,
-        }
+/// A promoted slave waits for as many nodes as its master did, unless its own settings name a number.
+pub(super) fn nodes_needed(node: &Node, replication: &Replication) -> usize {
+    let own = node.settings().config.in_sync_replicas as usize;
+    if node.env.canary(Canary::PromotedForgetsQuorum) {
+        return own.max(1);
     }
-
-    fn take_writes(&self) {
-        let Self { node, log, tables, replication, .. } = self;
-        let config = &node.settings().config;
-        tables.locks().on_promoted(node.now());
-        replication.ha.set_slave(false);
-        replication.ha.quorum().set_needed(self.nodes_needed());
-        let mut effects = Vec::new();
-        let progress = tables.delays().snapshot(node.wall());
-        *tables.delays() = delayed::restored(&log.store, config, progress, &mut effects);
-        tables.submit(effects);
-        // Until the timer knows what waits.
-        log.store.pin(Some(PhysicalOffset(0)));
-        // What was lowered, before new messages take those places.
-        self.delay.save();
-        self.delay.wake(node.now());
-        self.timer.wake(node.now());
+    match own {
+        0 => replication.group.get().nodes_needed.max(1),
+        own => own,
     }
 }
 

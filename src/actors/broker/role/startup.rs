@@ -12,11 +12,14 @@ use std::time::Duration;
 
 use futures::future::join_all;
 
-use crate::actors::broker::following::Following;
+use crate::actors::address::Stopping;
+use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::members::{all_others, all_slaves, ask, standing_of, LIMIT};
-use crate::actors::state::{Log, Node, Replication};
+use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::env::{Canary, Env};
+use crate::ha::leadership::startup::{succession, MasterLog, Member, SlaveLog, Succession};
+use crate::ha::leadership::Event;
 use crate::proto::body::ConsumerOffsetSerializeWrapper;
 use crate::proto::pages::{Pages, PAGE_BYTES};
 use crate::proto::remoting::own_request;
@@ -28,59 +31,78 @@ const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(500);
 /// and for how long: all that a promotion waits for is over by then.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(30);
 
-/// Asks all slaves that the NameServers know.
-pub(crate) async fn catch_up(following: &Following, log: &Log) {
-    let Following { node, tables, replication, .. } = following;
-    if superseded(following).await {
-        return;
+/// Runs before a master writes anything. When this returns, the `Broker` actor has fenced it if it must not serve.
+pub(crate) async fn check_master(
+    node: &Node,
+    log: &Log,
+    tables: &Tables,
+    replication: &Replication,
+    role: &RoleHandle,
+) -> Result<(), Stopping> {
+    if let Some(by) = successor(node, tables).await {
+        crate::sometimes!("a master started behind another one's promotion");
+        role.report(Event::Superseded { by }).await?;
+        withdraw_epoch(replication).await;
+        return Ok(());
     }
     let slaves = all_slaves(node).await;
-    let answers = join_all(slaves.keys().map(|slave| kept_at(&node.env, slave))).await;
+    let kept: Vec<Kept> =
+        join_all(slaves.keys().map(|slave| kept_at(&node.env, slave))).await.into_iter().flatten().collect();
+    let Some(ahead) = slave_ahead(node, log, replication, &kept) else {
+        take_offsets(node, log, tables, &kept).await;
+        return Ok(());
+    };
+    role.report(Event::LogLost).await?;
+    withdraw_epoch(replication).await;
+    tracing::error!(
+        slave = ahead.slave,
+        confirmed = ahead.state.confirmed,
+        end = log.store.end().0,
+        "this master has lost confirmed messages that a slave has: it is fenced and takes no messages; promote the slave. To \
+         go on without those messages, start this broker while the slave is stopped"
+    );
+    Ok(())
+}
+
+/// A member that knows of a later master. While a slave is being promoted this waits for how that ends.
+async fn successor(node: &Node, tables: &Tables) -> Option<String> {
+    if node.env.canary(Canary::OldMasterNotTold) {
+        return None;
+    }
+    let until = node.env.clock.monotonic() + PROMOTION_LIMIT;
+    let own = tables.topics().version().state_version;
+    loop {
+        let asked = all_others(node).await.into_iter().map(|address| async move {
+            let standing = standing_of(&node.env, &address).await?;
+            Some(Member { address, state_version: standing.state_version, is_being_promoted: standing.is_changing })
+        });
+        let members: Vec<Member> = join_all(asked).await.into_iter().flatten().collect();
+        match succession(own, &members) {
+            Succession::By(address) => return Some(address),
+            Succession::Pending if node.env.clock.monotonic() <= until => {
+                crate::sometimes!("a master started while a slave was promoted");
+                node.env.clock.sleep(LOOK_AGAIN_AFTER).await;
+            }
+            Succession::Pending | Succession::None => return None,
+        }
+    }
+}
+
+async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
+    if node.env.canary(Canary::KeptOffsetsForgotten) {
+        return;
+    }
     let end_of = |topic: &str, id| log.store.stored_end(topic, id);
     let (mut effects, mut moved) = (Vec::new(), 0);
-    let answers: Vec<Kept> = answers.into_iter().flatten().collect();
-    if let Some(lost) = lost(log, replication, &answers).filter(|_| !node.env.canary(Canary::LostMasterGoesOn)) {
-        return give_up(node, log, replication, lost).await;
-    }
-    let forgets = node.env.canary(Canary::KeptOffsetsForgotten);
-    for Kept { offsets: kept, .. } in answers.into_iter().filter(|_| !forgets) {
-        moved += tables.offsets().catch_up(&kept, end_of, &mut effects);
+    for Kept { offsets, .. } in kept {
+        moved += tables.offsets().catch_up(offsets, end_of, &mut effects);
     }
     if moved > 0 {
-        tracing::info!(moved, "took offsets that groups committed at slaves while this master was away");
+        tracing::info!(moved, "took over the offsets that groups committed at slaves while this master was down");
         effects.push(Effect::PersistOffsets);
         // What could not be saved is logged, and saved again.
         let _ = tables.apply(effects).await;
     }
-}
-
-/// Whether another broker is the master of this one's name now. While one is being promoted this waits for how that ends.
-async fn superseded(following: &Following) -> bool {
-    let Following { node, tables, replication, .. } = following;
-    let until = node.env.clock.monotonic() + PROMOTION_LIMIT;
-    let own = tables.topics().version().state_version;
-    while !node.env.canary(Canary::OldMasterNotTold) {
-        let others = all_others(node).await;
-        let answers = join_all(others.iter().map(|other| standing_of(&node.env, other))).await;
-        let mut known = others.iter().zip(answers).filter_map(|(other, answer)| Some((other, answer?)));
-        let mut changing = false;
-        let promoted = known.find(|(_, standing)| {
-            changing |= standing.is_changing;
-            standing.state_version > own
-        });
-        if let Some((other, _)) = promoted {
-            crate::sometimes!("a master started behind another one's promotion");
-            following.superseded(other);
-            withdraw_epoch(replication).await;
-            return true;
-        }
-        if !changing || node.env.clock.monotonic() > until {
-            break;
-        }
-        crate::sometimes!("a master started while a slave was promoted");
-        node.env.clock.sleep(LOOK_AGAIN_AFTER).await;
-    }
-    false
 }
 
 /// Nothing was written in it; and the next start has to find the same.
@@ -97,29 +119,19 @@ struct Kept {
     state: KeptOffsetsResponse,
 }
 
-/// A slave that has more confirmed of the log that this one was, too.
-fn lost<'a>(log: &Log, replication: &Replication, answers: &'a [Kept]) -> Option<&'a Kept> {
-    let epochs = replication.ha.epochs();
-    // The last one began with this start. A slave that lacks the one before has parted from this log: somebody else was
-    // promoted, knowing that.
-    let before = epochs.list().iter().rev().nth(1).map_or(0, |epoch| epoch.number);
-    let end = log.store.end().0 as i64;
-    // What waited for a slave and for no sync may have been acknowledged although that slave was not told that it is confirmed.
-    let unsynced = replication.ha.quorum().waits() && log.store.flush_mode() == FlushMode::Async;
-    let has = |kept: &Kept| if unsynced { kept.state.confirmed.max(kept.state.end) } else { kept.state.confirmed };
-    answers.iter().find(|kept| has(kept) > end && kept.state.epoch >= before)
-}
-
-async fn give_up(node: &Node, log: &Log, replication: &Replication, lost: &Kept) {
-    node.role.fence();
-    withdraw_epoch(replication).await;
-    tracing::error!(
-        slave = lost.slave,
-        confirmed = lost.state.confirmed,
-        end = log.store.end().0,
-        "this master has lost a part of its log that a slave has, confirmed: it takes no messages; promote the slave. To go on \
-         without what is lost, start this broker while the slave is stopped"
-    );
+/// A slave with acknowledged messages that this master has lost.
+fn slave_ahead<'a>(node: &Node, log: &Log, replication: &Replication, kept: &'a [Kept]) -> Option<&'a Kept> {
+    if node.env.canary(Canary::LostMasterGoesOn) {
+        return None;
+    }
+    let own = MasterLog {
+        end: log.store.end().0 as i64,
+        previous_epoch: replication.ha.epochs().list().iter().rev().nth(1).map_or(0, |epoch| epoch.number),
+        acknowledges_unsynced: replication.ha.quorum().waits() && log.store.flush_mode() == FlushMode::Async,
+    };
+    kept.iter().find(|Kept { state, .. }| {
+        own.has_less_than(&SlaveLog { end: state.end, confirmed: state.confirmed, epoch: state.epoch })
+    })
 }
 
 /// What one slave has kept. An Apache slave keeps nothing and does not know the question.

@@ -124,7 +124,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         own_request::GET_EXPIRED_QUEUES => Ok(slaves::expired_queues(&call)),
         own_request::GET_RESUMED_TRANSACTIONS => transactions::all_resumed(&call),
         own_request::GET_STANDING => Ok(slaves::standing(&call)),
-        own_request::SUPERSEDE => slaves::supersede(&call),
+        own_request::SUPERSEDE => slaves::supersede(&call).await,
         own_request::LEAVE_MASTER => slaves::leave_master(&call).await,
         own_request::PROMOTE_BROKER => slaves::promote(&call).await,
         request::GET_BROKER_HA_STATUS => Ok(slaves::ha_status(&call)),

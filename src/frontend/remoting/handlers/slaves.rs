@@ -14,6 +14,7 @@ use crate::broker::metadata_sync::{tells_now, HOLD_MS, PROGRESS_EVERY_MS};
 use crate::broker::BrokerError;
 use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
+use crate::ha::leadership::Event;
 use crate::ha::replicas::SlaveId;
 use crate::proto::body::{
     from_slice, to_vec, DeletedTopics, HaClientRuntimeInfo, HaConnectionRuntimeInfo, HaRuntimeInfo,
@@ -102,7 +103,7 @@ pub fn expired_queues(call: &Call) -> Response {
 /// 70003
 pub async fn promote(call: &Call) -> Result<Response, Refused> {
     let header = PromoteBroker::decode(&call.ext()?)?;
-    let promoted = call.backend.promotion.promote(header.despite_master, header.despite_others).await?;
+    let promoted = call.backend.role.promote(header.despite_master, header.despite_others).await?;
     let answer = PromoteBrokerResponse { epoch: promoted.epoch, end: promoted.end.0 as i64 };
     Ok(Response::success().with_ext(&answer))
 }
@@ -110,11 +111,12 @@ pub async fn promote(call: &Call) -> Result<Response, Refused> {
 /// 70004
 pub async fn leave_master(call: &Call) -> Result<Response, Refused> {
     let backend = &call.backend;
+    let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
+    let state_version = backend.replication.group.get().state_version.max(known.unwrap_or(0));
+    backend.role.report(Event::LeaveRequested { state_version }).await?;
     if backend.node.role.takes_writes() {
         return Err("this broker is the master".to_owned().into());
     }
-    let known = call.command.ext(KNOWN_STATE_VERSION).and_then(|version| version.parse().ok());
-    backend.following.leave_master_as_of(known.unwrap_or(0)).await;
     let answer = LeaveMasterResponse { end: backend.log.store.end().0 as i64 };
     Ok(Response::success().with_ext(&answer).with_body(backend.replication.ha.epochs().encode()))
 }
@@ -135,15 +137,16 @@ pub fn standing(call: &Call) -> Response {
 }
 
 /// 70007. Success says that this broker takes no messages. What is under way here already may still be answered.
-pub fn supersede(call: &Call) -> Result<Response, Refused> {
+pub async fn supersede(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let by = Supersede::decode(&ext)?;
     let backend = &call.backend;
-    let own = backend.tables.topics().version().state_version;
-    if backend.node.role.takes_writes() && by.state_version <= own {
-        return Err(format!("this broker is the master, with state version {own}").into());
+    let ours = backend.tables.topics().version().state_version;
+    let event = Event::SupersedeRequested { by: by.address.into_owned(), theirs: by.state_version, ours };
+    backend.role.report(event).await?;
+    if backend.node.role.takes_writes() {
+        return Err(format!("this broker is the master, with state version {ours}").into());
     }
-    backend.following.superseded(&by.address);
     Ok(Response::success())
 }
 

@@ -1,0 +1,173 @@
+//! Carries out the commands of `ha::leadership`. Nothing here waits.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use tokio::sync::oneshot;
+
+use super::promotion::{nodes_needed, PromotionHandle};
+use crate::actors::broker::delayed::{self, DelayHandle};
+use crate::actors::broker::handle::{Promoted, RoleHandle, RoleMessage};
+use crate::actors::broker::members::standing_of;
+use crate::actors::broker::promotion_record::forget_role;
+use crate::actors::broker::registration::RegistrarHandle;
+use crate::actors::broker::slave_sync::SlaveSyncHandle;
+use crate::actors::broker::timed::TimerHandle;
+use crate::actors::ha::Leader;
+use crate::actors::state::{lock, Log, Node, Replication, Tables};
+use crate::broker::Effect;
+use crate::ha::leadership::{Command, Event, Leadership};
+use crate::nameserver::Master;
+use crate::proto::PhysicalOffset;
+
+/// A slave without a master asks the NameServers again after this.
+const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(2);
+
+/// The state of the `Broker` actor, and the addresses of the children that it directs.
+pub(crate) struct RoleOwner {
+    node: Arc<Node>,
+    log: Arc<Log>,
+    tables: Arc<Tables>,
+    replication: Arc<Replication>,
+    myself: RoleHandle,
+    pub registrar: RegistrarHandle,
+    pub slave_sync: SlaveSyncHandle,
+    pub promotion: PromotionHandle,
+    pub delay: DelayHandle,
+    pub timer: TimerHandle,
+    /// Locked only because released methods of `Shared` use it synchronously.
+    leadership: Mutex<Leadership>,
+}
+
+impl RoleOwner {
+    /// The addresses of the children are not bound yet.
+    pub(crate) fn new(
+        node: &Arc<Node>,
+        log: &Arc<Log>,
+        tables: &Arc<Tables>,
+        replication: &Arc<Replication>,
+        myself: &RoleHandle,
+    ) -> Arc<RoleOwner> {
+        Arc::new(RoleOwner {
+            node: Arc::clone(node),
+            log: Arc::clone(log),
+            tables: Arc::clone(tables),
+            replication: Arc::clone(replication),
+            myself: myself.clone(),
+            registrar: RegistrarHandle::default(),
+            slave_sync: SlaveSyncHandle::default(),
+            promotion: PromotionHandle::default(),
+            delay: DelayHandle::default(),
+            timer: TimerHandle::default(),
+            leadership: Mutex::new(Leadership::new(node.role.clone())),
+        })
+    }
+
+    pub(crate) fn leadership(&self) -> MutexGuard<'_, Leadership> {
+        lock(&self.leadership)
+    }
+
+    /// Decides and acts, then notifies `done`. Returns the outcome of a promotion that has ended with this event.
+    pub(crate) fn on(&self, event: Event, mut done: Option<oneshot::Sender<()>>) -> Option<Result<Promoted, String>> {
+        let (mut commands, mut promotion) = (Vec::new(), None);
+        self.leadership().on(event, self.node.now(), &mut commands);
+        for command in commands {
+            match command {
+                Command::Follow { master, replaced } => self.follow(master, replaced),
+                Command::Leave { master } => self.leave(master, done.take()),
+                Command::MasterRegistered(true) => tracing::info!("a master is registered with the NameServers"),
+                Command::MasterRegistered(false) => tracing::info!("no master is registered with the NameServers"),
+                Command::LookForMasterLater => {
+                    self.myself.tell_after(LOOK_AGAIN_AFTER, RoleMessage::Report { event: Event::LookDue, done: None });
+                }
+                Command::LookForMaster => self.registrar.look_for_master(),
+                Command::AskShunned(master) => self.ask_shunned(master),
+                Command::RenewLease { since } => {
+                    self.replication.named_master.fetch_max(since.0, Ordering::AcqRel);
+                }
+                Command::StepDown { by } => self.step_down(&by),
+                Command::RunStep { step, despite_others, old_master } => {
+                    self.promotion.run(step, despite_others, old_master)
+                }
+                Command::Lead { old_master } => promotion = Some(Ok(self.lead(old_master))),
+                Command::ResumeFollowing => self.log.writer.set_following(true),
+                Command::RefusePromotion(why) => promotion = Some(Err(why)),
+            }
+        }
+        if let Some(done) = done {
+            let _ = done.send(());
+        }
+        promotion
+    }
+
+    /// `haMasterAddress` says where the log comes from, until a promotion replaces the master that it was written for.
+    fn follow(&self, master: Master, replaced: bool) {
+        let leader = match self.node.settings().config.ha_master_address.as_str() {
+            set if !set.is_empty() && !replaced => Leader { ha_address: set.to_owned(), address: None },
+            _ => Leader { ha_address: master.ha_address, address: Some(master.address.clone()) },
+        };
+        self.replication.replica.follow(Some(leader));
+        self.slave_sync.follow(master.address);
+    }
+
+    /// `done` is notified once nothing more of the master's log can arrive.
+    fn leave(&self, master: Option<Master>, done: Option<oneshot::Sender<()>>) {
+        if let Some(master) = master {
+            tracing::info!(master = master.address, "leaving the master: another slave is being promoted");
+        }
+        let (stopped, tables) = (self.replication.replica.begin_stop(), Arc::clone(&self.tables));
+        ractor::concurrency::spawn(async move {
+            stopped.await;
+            tables.submit(vec![Effect::Register]);
+            if let Some(done) = done {
+                let _ = done.send(());
+            }
+        });
+    }
+
+    fn ask_shunned(&self, master: Master) {
+        let (env, myself) = (self.node.env.clone(), self.myself.clone());
+        ractor::concurrency::spawn(async move {
+            if let Some(standing) = standing_of(&env, &master.address).await.filter(|standing| standing.is_master) {
+                myself.notify(Event::ShunnedIsMaster { master, state_version: standing.state_version });
+            }
+        });
+    }
+
+    fn step_down(&self, by: &str) {
+        let config = &self.node.settings().config;
+        forget_role(&self.node.env, config);
+        tracing::error!(
+            broker = config.broker_name,
+            by,
+            "another broker was promoted to master: this one is fenced and takes no messages; restart it as a slave"
+        );
+    }
+
+    fn lead(&self, old_master: Option<String>) -> Promoted {
+        let Self { node, log, tables, replication, .. } = self;
+        // Nothing was written since the epoch began. The first epoch of a log does not begin there.
+        let epoch = replication.ha.epochs().last().map_or(0, |epoch| i64::from(epoch.number));
+        let promoted = Promoted { epoch, end: log.store.end() };
+        tables.locks().on_promoted(node.now());
+        replication.ha.signal().notify();
+        replication.ha.quorum().set_needed(nodes_needed(node, replication));
+        let mut effects = Vec::new();
+        let progress = tables.delays().snapshot(node.wall());
+        *tables.delays() = delayed::restored(&log.store, &node.settings().config, progress, &mut effects);
+        tables.submit(effects);
+        // Until the timer knows what waits.
+        log.store.pin(Some(PhysicalOffset(0)));
+        // What was lowered, before new messages take those places.
+        self.delay.save();
+        self.delay.wake(node.now());
+        self.timer.wake(node.now());
+        self.registrar.register();
+        if let Some(address) = old_master {
+            self.promotion.keep_fencing(address);
+        }
+        tracing::warn!(epoch, end = promoted.end.0, "this broker is the master now");
+        promoted
+    }
+}
