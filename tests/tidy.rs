@@ -1,33 +1,46 @@
 //! Reads the sources and says where they leave the plan of DESIGN.md: who may use whom, and who may touch the world.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// Modules of `src/` and the modules each may name, besides itself.
 fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
-    let base = vec!["env"];
-    let proto = base.clone();
-    let config = [base.clone(), vec!["proto"]].concat();
-    let store = [proto.clone(), vec!["proto", "config"]].concat();
-    let rules = [store.clone(), vec!["store"]].concat();
-    let actors = [rules.clone(), vec!["nameserver", "broker", "ha", "net"]].concat();
-    let client = [proto.clone(), vec!["proto", "store", "net", "audit"]].concat();
-    let cli = [actors.clone(), vec!["actors", "client", "audit"]].concat();
-    BTreeMap::from([
-        ("env", vec![]),
-        ("config", config),
-        ("proto", proto),
-        ("store", store),
-        ("nameserver", rules.clone()),
-        ("broker", rules.clone()),
-        ("ha", rules),
-        ("actors", actors),
+    // Each may use those before it.
+    let server =
+        ["env", "proto", "config", "store", "nameserver", "broker", "ha", "net", "actors", "ops", "frontend", "server"];
+    let mut allowed: BTreeMap<_, _> = (0..).zip(server).map(|(at, module)| (module, server[..at].to_vec())).collect();
+    allowed.extend([
+        ("net", vec!["env", "proto"]),
         ("audit", vec!["proto", "store"]),
-        ("client", client),
-        ("cli", cli),
-    ])
+        ("client", vec!["env", "proto", "store", "net", "audit"]),
+        ("cli", [&server[..], &["client", "audit"]].concat()),
+        ("compat", server.to_vec()),
+    ]);
+    allowed
 }
 
+/// Modules that hold the rules of the servers.
+const RULES: [&str; 3] = ["nameserver", "broker", "ha"];
+/// All that rules may name of the store: plain values, and traits that the caller implements.
+const STORE_VALUES: [&str; 13] = [
+    "EntryForFilter",
+    "MessageFilter",
+    "is_directory_name",
+    "WINDOW_MS_MAX",
+    "Epochs",
+    "Lineage",
+    "Mark",
+    "Pending",
+    "PendingKind",
+    "Unit",
+    "UnitLog",
+    "UnitPosition",
+    "UNIT_SIZE",
+];
+/// What leads from `env` to a disk, a socket or a clock.
+const ENV_TRAITS: [&str; 6] = ["Env", "Disk", "File", "Net", "Clock", "real"];
+/// Calls that change a broker's role.
+const CHANGES_ROLE: [&str; 3] = [".fence()", ".set_master_registered(", "Promotion::begin("];
 /// Modules whose code decides and therefore names no runtime.
 const DECIDE: [&str; 7] = ["proto", "store", "nameserver", "broker", "ha", "config", "audit"];
 /// They panic when nobody reads any more.
@@ -67,53 +80,201 @@ fn shipped_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .map(|(at, line)| (at + 1, line.split("//").next().unwrap_or("")))
 }
 
-fn findings() -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut files = Vec::new();
-    sources(&root, &mut files);
-    let allowed = allowed();
-    let mut findings = Vec::new();
-    for path in files {
-        let relative = path.strip_prefix(&root).unwrap();
-        let module = relative.components().next().unwrap().as_os_str().to_str().unwrap().trim_end_matches(".rs");
-        let text = std::fs::read_to_string(&path).unwrap();
-        let real = relative.starts_with("env/real");
-        for (at, line) in shipped_lines(&text) {
-            let place = format!("src/{}:{at}", relative.display());
-            for (used, _) in line.match_indices("crate::").filter_map(|(start, _)| {
-                let name = &line[start + "crate::".len()..];
-                let end = name.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(name.len());
-                allowed.contains_key(&name[..end]).then_some((&name[..end], ()))
-            }) {
-                if module != used && allowed.get(module).is_some_and(|may| !may.contains(&used)) {
-                    findings.push(format!("{place}: `{module}` may not use `{used}`"));
-                }
+/// `a::{b, c::{d, e}}` as `a::b`, `a::c::d` and `a::c::e`, up to the end of the path that `text` begins with.
+fn expand(prefix: &[String], text: &mut &str, paths: &mut Vec<Vec<String>>) {
+    let mut path = prefix.to_vec();
+    loop {
+        *text = text.trim_start();
+        if let Some(mut group) = text.strip_prefix('{') {
+            while !group.trim_start().starts_with('}') {
+                expand(&path, &mut group, paths);
+                group = group[group.find([',', '}']).unwrap()..].trim_start_matches(',');
             }
-            if DECIDE.contains(&module) || relative.starts_with("client/rules") {
-                for runtime in ["tokio", "ractor"] {
-                    if line.contains(runtime) {
-                        findings.push(format!("{place}: `{module}` decides and may not name {runtime}"));
-                    }
-                }
-            }
-            for loud in LOUD.iter().filter(|loud| line.contains(**loud)) {
-                findings.push(format!("{place}: `{}` panics behind `| head`: use cli::console", loud.trim()));
-            }
-            for by_name in BY_NAME.iter().filter(|by_name| line.contains(**by_name)) {
-                findings.push(format!("{place}: `{by_name}`: actors have no names, they are handed to who needs them"));
-            }
-            if !real {
-                for world in WORLD.iter().filter(|world| line.contains(**world)) {
-                    findings.push(format!("{place}: `{world}` stands behind the traits of `env`"));
-                }
-            }
+            *text = &group.trim_start()[1..];
+            return;
+        }
+        let (name, rest) = text.split_at(text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len()));
+        match name {
+            "crate" => path.clear(),
+            "super" => drop(path.pop()),
+            "self" | "" => {}
+            name => path.push(name.to_owned()),
+        }
+        *text = rest.strip_prefix("::").unwrap_or(rest);
+        if !rest.starts_with("::") {
+            return paths.push(path);
         }
     }
+}
+
+/// A source file, by its path below `src/`.
+struct Source {
+    name: String,
+    text: String,
+}
+
+impl Source {
+    fn module(&self) -> Vec<String> {
+        self.name.trim_end_matches(".rs").trim_end_matches("/mod").split('/').map(str::to_owned).collect()
+    }
+
+    /// Everything that it names by `crate::` or `super::`, as paths from the crate's root. Re-exports of `compat` are left out.
+    fn paths(&self) -> Vec<Vec<String>> {
+        let lines =
+            shipped_lines(&self.text).map(|(_, line)| line).filter(|line| !line.starts_with("pub use crate::compat::"));
+        let (code, mut paths) = (lines.collect::<Vec<_>>().join("\n"), Vec::new());
+        for (at, _) in code.match_indices("crate::").chain(code.match_indices("super::")) {
+            if !code[..at].ends_with("::") {
+                expand(&self.module(), &mut &code[at..], &mut paths);
+            }
+        }
+        paths
+    }
+}
+
+/// The actor that a path below `actors` belongs to: a folder or file of `actors/` or of `actors/broker/`.
+fn actor_of(path: &[String]) -> Option<String> {
+    let depth = if path.get(1)? == "broker" { 3 } else { 2 };
+    (path[0] == "actors").then_some(path.get(..depth)?.join("/"))
+}
+
+fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings: &mut Vec<String>) {
+    let module = &*source.module()[0];
+    for path in source.paths() {
+        let (Some(used), Some(item)) = (path.first().map(String::as_str), path.last().map(String::as_str)) else {
+            continue;
+        };
+        let mut found = |what: &str| findings.push(format!("src/{}: `{}`: {what}", source.name, path.join("::")));
+        let is_facade = source.name == "server/broker.rs" && path == ["compat", "Shared"];
+        if module != used
+            && allowed.contains_key(used)
+            && allowed.get(module).is_some_and(|may| !may.contains(&used))
+            && !is_facade
+        {
+            found(&format!("`{module}` may not use `{used}`"));
+        }
+        let is_io = used == "store" && !STORE_VALUES.contains(&item)
+            || used == "env" && path.iter().any(|name| ENV_TRAITS.contains(&&**name));
+        if RULES.contains(&module) && is_io {
+            found("rules do no I/O");
+        }
+        if module == "ops" && (used == "net" || path.starts_with(&["proto".into(), "remoting".into()])) {
+            found("operations name no wire type");
+        }
+    }
+}
+
+fn check_lines(source: &Source, findings: &mut Vec<String>) {
+    let module = &*source.module()[0];
+    let decides = DECIDE.contains(&module) || source.name.starts_with("client/rules");
+    let is_test = source.name.ends_with("tests.rs");
+    let owns_role = source.name.starts_with("ha/leadership") || source.name == "broker/role.rs" || is_test;
+    let mut applies_effects = false;
+    for (at, line) in shipped_lines(&source.text) {
+        let mut forbid = |words: &[&str], why: &str| {
+            let named = words.iter().filter(|word| line.contains(**word));
+            findings.extend(named.map(|word| format!("src/{}:{at}: `{}`: {why}", source.name, word.trim())));
+        };
+        forbid(&LOUD, "panics behind `| head`: use cli::console");
+        forbid(&BY_NAME, "actors have no names, they are handed to who needs them");
+        if decides {
+            forbid(&["tokio", "ractor"], "code that decides names no runtime");
+        }
+        if !source.name.starts_with("env/real") {
+            forbid(&WORLD, "stands behind the traits of `env`");
+        }
+        if !owns_role {
+            forbid(&CHANGES_ROLE, "only ha::leadership changes the role");
+        }
+        applies_effects |=
+            ["Effect::", "Command::"].iter().any(|kind| line.trim_start().starts_with(kind) && line.contains("=>"));
+        if applies_effects {
+            forbid(&["_ => {}"], "a new effect or command would be dropped without a word");
+        }
+    }
+}
+
+/// Import circles between actors, and uses of the old paths that `compat` adds below `actors`.
+fn check_actors(sources: &[Source], findings: &mut Vec<String>) {
+    let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for source in sources {
+        if let Some(actor) = actor_of(&source.module()) {
+            let others =
+                source.paths().iter().filter_map(|path| actor_of(path)).filter(|it| *it != actor).collect::<Vec<_>>();
+            uses.entry(actor).or_default().extend(others);
+        }
+    }
+    for source in sources.iter().filter(|source| !source.name.starts_with("compat")) {
+        let old =
+            source.paths().into_iter().filter(|path| actor_of(path).is_some_and(|actor| !uses.contains_key(&actor)));
+        findings.extend(
+            old.map(|path| format!("src/{}: `{}` is a released path: use today's", source.name, path.join("::"))),
+        );
+    }
+    // Take away what uses nothing that is left, or is used by nothing that is left. Circles remain.
+    while let Some(free) = uses
+        .iter()
+        .find(|(actor, used)| {
+            !used.iter().any(|it| uses.contains_key(it)) || !uses.values().any(|it| it.contains(*actor))
+        })
+        .map(|(actor, _)| actor.clone())
+    {
+        uses.remove(&free);
+    }
+    if !uses.is_empty() {
+        findings.push(format!("an import circle spans {:?}", uses.keys().collect::<Vec<_>>()));
+    }
+}
+
+fn findings(sources: &[Source]) -> Vec<String> {
+    let (allowed, mut findings) = (allowed(), Vec::new());
+    for source in
+        sources.iter().filter(|source| !source.name.ends_with("tests.rs") || !RULES.contains(&&*source.module()[0]))
+    {
+        check_imports(source, &allowed, &mut findings);
+    }
+    sources.iter().for_each(|source| check_lines(source, &mut findings));
+    check_actors(sources, &mut findings);
     findings
 }
 
 #[test]
 fn the_sources_keep_to_the_plan() {
-    let findings = findings();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut files = Vec::new();
+    sources(&root, &mut files);
+    let read = |path: &PathBuf| Source {
+        name: path.strip_prefix(&root).unwrap().display().to_string(),
+        text: std::fs::read_to_string(path).unwrap(),
+    };
+    let findings = findings(&files.iter().map(read).collect::<Vec<_>>());
     assert!(findings.is_empty(), "{}", findings.join("\n"));
+}
+
+#[test]
+fn each_way_to_leave_the_plan_is_seen() {
+    let seen = |files: &[(&str, &str)], what: &str| {
+        let sources: Vec<_> =
+            files.iter().map(|(name, text)| Source { name: (*name).into(), text: (*text).into() }).collect();
+        let findings = findings(&sources);
+        assert!(matches!(&findings[..], [one] if one.contains(what)), "{files:?}: {findings:?}");
+    };
+    seen(
+        &[("broker/a.rs", "use crate::store::{\n    timer::{Unit, Mark as M},\n    Store,\n};")],
+        "`store::Store`: rules do no I/O",
+    );
+    seen(&[("ha/a.rs", "fn f(disk: &dyn crate::env::Disk) {}")], "rules do no I/O");
+    seen(&[("ops/a.rs", "use crate::proto::{body::X, remoting::Response};")], "no wire type");
+    seen(&[("ops/a/b.rs", "use super::super::super::frontend::Backend;")], "may not use `frontend`");
+    seen(&[("ops/a.rs", "use crate::compat::Shared;")], "may not use `compat`");
+    seen(&[("ops/a.rs", "use crate::actors::broker::shared::Shared;")], "released path");
+    seen(&[("ops/a.rs", "node.role.fence();")], "only ha::leadership");
+    seen(&[("actors/a.rs", "Effect::Register => register(),\n_ => {}")], "would be dropped");
+    let circle = [
+        ("actors/broker/a/mod.rs", "use super::{b, c};"),
+        ("actors/broker/b.rs", "use crate::actors::state::Log;"),
+        ("actors/broker/c.rs", ""),
+        ("actors/state/log.rs", "use crate::actors::broker::a::A;"),
+    ];
+    seen(&circle, r#"spans ["actors/broker/a", "actors/broker/b", "actors/state"]"#);
 }

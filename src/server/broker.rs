@@ -245,3 +245,10 @@ async fn listen(
     };
     Ok((listener, old_clients))
 }
+
+#[cfg(test)]
+impl BrokerHandle {
+    pub(super) fn backend(&self) -> &Backend {
+        &self.backend
+    }
+}

@@ -12,3 +12,6 @@ pub use broker::BrokerHandle;
 pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;
+
+#[cfg(all(test, feature = "tokio"))]
+mod tests;

@@ -1,0 +1,128 @@
+//! The operations are enough for a front end: this one has no socket and no frame.
+
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::task::Poll;
+use std::thread::LocalKey;
+use std::time::Duration;
+
+use super::BrokerHandle;
+use crate::actors::log_writer::Durability;
+use crate::broker::flow::SessionFlow;
+use crate::broker::pull::{flag, PullRequest};
+use crate::broker::send::SendRequest;
+use crate::config::broker::BrokerSettings;
+use crate::env::{real, ConnectionId, Millis};
+use crate::frontend::Backend;
+use crate::ops::admin::changes;
+use crate::ops::offsets::{self, GroupQueue};
+use crate::ops::pull::{Attempt, Lookups, Pull, Wanted};
+use crate::ops::send::{Message, ReplyToken, Sends, Session, Spare, Taken};
+use crate::proto::body::TopicConfig;
+use crate::proto::message::{parse, BodyCrc, Parsed};
+use crate::proto::QueueOffset;
+
+const CONNECTION: ConnectionId = ConnectionId(1);
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct RequestNumber(u32);
+
+impl ReplyToken for RequestNumber {
+    fn wants_response(&self) -> bool {
+        true
+    }
+
+    fn spare() -> &'static LocalKey<RefCell<Spare<Self>>> {
+        thread_local!(static SPARE: RefCell<Spare<RequestNumber>> = const { Spare::new() });
+        &SPARE
+    }
+}
+
+fn peer() -> SocketAddr {
+    SocketAddr::from(([127, 0, 0, 1], 0))
+}
+
+async fn send(backend: &Backend, body: &[u8]) -> (RequestNumber, Durability, QueueOffset) {
+    let request = SendRequest {
+        topic: "Orders",
+        queue_id: 0,
+        sys_flag: 0,
+        properties: "",
+        reconsume_times: 0,
+        max_reconsume_times: None,
+        body,
+        client_version: 0,
+        peer: peer(),
+    };
+    let message = Message {
+        request,
+        flag: 0,
+        born_timestamp: Millis(1),
+        batch: false,
+        default_topic: "",
+        default_topic_queue_nums: 0,
+        unit_mode: false,
+    };
+    let (mut sends, flow) = (Sends::default(), SessionFlow::new(1 << 20, backend.node.flow.clone()));
+    let session = Session { topics: &mut Default::default(), queues: &mut Default::default(), flow: &flow };
+    assert!(matches!(sends.take(&backend.writer(), session, &message, RequestNumber(7)), Ok(Taken::Batched)));
+    assert_eq!(sends.submit(&backend.node, &backend.log), 1);
+    poll_fn(|cx| {
+        let mut outcome = Poll::Pending;
+        sends.poll(&backend.node, cx, |number, _, sent| {
+            outcome = Poll::Ready(sent.map(|sent| (number, sent.durability, sent.queue_offset)).unwrap());
+        });
+        outcome
+    })
+    .await
+}
+
+fn begin_pull(backend: &Backend) -> Pull {
+    let request = PullRequest {
+        lite: false,
+        group: "billing",
+        topic: "Orders",
+        queue_id: 0,
+        sys_flag: flag::SUSPEND | flag::SUBSCRIPTION,
+        subscription: Some("*"),
+        sub_version: 0,
+        expression_type: None,
+        connection: CONNECTION,
+        peer: peer(),
+    };
+    let wanted = Wanted { request, from: 0, commit_offset: 0, hold_ms: 60_000, records_max: 32, bytes_max: None };
+    let (mut topics, mut groups, mut consumed, mut expressions) = Default::default();
+    let lookups =
+        Lookups { topics: &mut topics, groups: &mut groups, consumed: &mut consumed, expressions: &mut expressions };
+    Pull::begin(backend.reader(), lookups, &wanted).unwrap()
+}
+
+#[tokio::test]
+async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket() {
+    let (data, mut settings) = (tempfile::tempdir().unwrap(), BrokerSettings::default());
+    settings.config.store_path_root_dir = data.path().display().to_string();
+    settings.apply(super::embedded::SMALL).unwrap();
+    let broker = BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap();
+    let backend = broker.backend();
+    let Backend { node, log, tables, long_polls, .. } = backend;
+    changes::update_topics(node, tables, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
+
+    let (mut pull, mut records) = (begin_pull(backend), Vec::new());
+    assert!(matches!(pull.read(backend.reader(), &mut records), Ok(Attempt::Wait)));
+    let pulled = {
+        let mut long_poll = pin!(pull.wait(backend.reader(), &mut records));
+        assert!(futures::poll!(long_poll.as_mut()).is_pending());
+        assert_eq!(long_polls.waiting(), 1);
+        assert_eq!(send(backend, b"a book").await, (RequestNumber(7), Durability::AsPromised, QueueOffset(0)));
+        long_poll.await.unwrap()
+    };
+    assert!(matches!(parse(&records, BodyCrc::Verify), Ok(Parsed::Record(record)) if record.body() == b"a book"));
+    assert_eq!((pulled.answer.next, long_polls.waiting()), (1, 0));
+
+    let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
+    offsets::commit(node, log, tables, queue, pulled.answer.next, CONNECTION).unwrap();
+    assert_eq!(offsets::query(log, tables, queue, false), Ok(1));
+    broker.stop(Duration::from_secs(30)).await.unwrap();
+}
