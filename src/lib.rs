@@ -1,30 +1,48 @@
-//! metaq: a message broker that RocketMQ clients use unchanged, in one small binary.
+//! A client library for RocketMQ and metaq clusters, and a metaq cluster to embed in tests.
 //!
-//! Modules in reading order; each uses only those above it (`tests/tidy.rs` checks that):
+//! - [`client`] has producers, push and pull consumers, transactions and administration. Start at [`client::Client`].
+//! - [`Embedded`] runs a NameServer and a broker inside your process.
 //!
-//! 1. [`mod@env`]: the doors to time, network, disk and randomness. Only `env::real` touches the operating system.
-//! 2. [`proto`]: RocketMQ's wire and record formats: bytes in, values out.
-//! 3. [`store`]: commit log, consume queues, index, recovery, config files.
-//! 4. [`nameserver`] and [`broker`]: the rules, as plain state machines that never wait.
-//! 5. [`actors`]: thin ractor shells that carry out what the rules decide.
-//! 6. [`audit`]: what clients did and saw, and the checkers that judge it.
-//! 7. [`client`]: the client library, for this and every other RocketMQ cluster.
-//! 8. [`cli`]: the commands of the one binary.
+//! ```
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! use metaq::client::{Client, Message};
+//!
+//! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
+//! let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+//! let client = Client::new(&env, cluster.nameserver())?;
+//! client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
+//! client.close().await;
+//! cluster.stop().await?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! With `default-features = false, features = ["client"]` the crate leaves out the command line.
+//!
+//! The other modules serve these two: [`mod@env`] is the clock, network and disk that both run on, [`config`] has a server's
+//! settings, [`proto`] RocketMQ's wire and record formats, and [`audit`] checks recorded histories against the delivery
+//! guarantees. The broker's internals are hidden here; DESIGN.md in the repository describes them.
 
+// In reading order: each module uses only those above it, which tests/tidy.rs checks.
 pub mod env;
+pub mod proto;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]
 pub mod config;
-pub mod proto;
+#[doc(hidden)]
 pub mod store;
-pub mod ha;
+#[doc(hidden)]
 pub mod nameserver;
+#[doc(hidden)]
 pub mod broker;
+#[doc(hidden)]
+pub mod ha;
 mod net;
+#[doc(hidden)]
 pub mod actors;
 mod ops;
 mod frontend;
 mod server;
-mod compat;
 pub mod audit;
 #[cfg_attr(
     not(feature = "tokio"),
@@ -32,6 +50,8 @@ pub mod audit;
 )]
 pub mod client;
 #[cfg(feature = "tokio")]
+#[doc(hidden)]
 pub mod cli;
+mod compat;
 
 pub use server::Embedded;
