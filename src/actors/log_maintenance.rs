@@ -178,19 +178,19 @@ impl Actor for LogMaintenance {
             MaintenanceMessage::Retain { policy } => state.arguments.guard.set_policy(policy),
             MaintenanceMessage::Clean => {
                 let cleaned = state.arguments.store.clean(&mut state.arguments.guard).await;
-                state.cleaning.note("delete what has expired", &cleaned);
+                state.cleaning.note("delete expired segments", &cleaned);
                 state.trimming.note("forget expired epochs", &state.arguments.ha.trim_epochs().await);
                 let scrubbed = state.arguments.store.scrub(state.scrubbed_to, SCRUBBED_BYTES);
                 state.scrubbed_to = *scrubbed.as_ref().unwrap_or(&state.scrubbed_to);
-                state.scrubbing.note("look for damage in the log", &scrubbed);
+                state.scrubbing.note("scan the commit log for corruption", &scrubbed);
                 if let Some(sync) = state.arguments.dispatcher.sync_finished() {
-                    state.syncing.note("sync the index", &sync.await);
+                    state.syncing.note("fsync the index", &sync.await);
                 }
             }
             MaintenanceMessage::Drain { done } => {
                 state.draining = true;
                 let drained = state.arguments.dispatcher.drain(state.arguments.env.clock.now());
-                state.indexing.note("extend the index", &drained);
+                state.indexing.note("update the index", &drained);
                 let _ = done.send(());
             }
         }
@@ -205,7 +205,7 @@ impl State {
         // Before the look at the log: what comes after it is signalled.
         self.queued.store(false, Ordering::Release);
         let dispatched = dispatcher.dispatch_some(env.clock.now());
-        self.indexing.note("extend the index", &dispatched);
+        self.indexing.note("update the index", &dispatched);
         match dispatched {
             Ok(Dispatched::More) if self.queued.swap(true, Ordering::AcqRel) => {}
             Ok(Dispatched::More) => {

@@ -57,7 +57,7 @@ impl Overrides {
     ) -> Result<(), String> {
         if self.save(file, changes).await.is_err() {
             self.save_here(changes).await?;
-            tracing::warn!("the change is saved in {}, which wins over the settings file", self.path.display());
+            tracing::warn!("the change is saved in {}, which overrides the settings file", self.path.display());
         }
         Ok(())
     }

@@ -89,7 +89,7 @@ impl SettingsFile {
         let encode = |text: &str| encoding.encode(text).map_err(io::Error::other);
         let bytes = encode(&properties::edited(&text, changes))?;
         if bytes.len() > BYTES_MAX {
-            return Err(io::Error::other(format!("it would have more than {BYTES_MAX} bytes, which no start reads")));
+            return Err(io::Error::other(format!("it would exceed the limit of {BYTES_MAX} bytes")));
         }
         self.replace(&path, &bytes).await?;
         let synced = self.disk.sync_dir(directory).await;

@@ -192,7 +192,7 @@ pub enum BrokerError {
     ClientTimeout { group: String, client: String, timeout_ms: u64 },
     #[error("The Consumer <{client}> Version <{version}> too low to finish, please upgrade it to V3_1_8_SNAPSHOT")]
     ClientTooOld { client: String, version: String },
-    #[error("a topic, group or client id of {bytes} bytes: a lock's have {limit} at most")]
+    #[error("a topic, group or client id has {bytes} bytes; a lock allows {limit} at most")]
     LockNameTooLong { bytes: usize, limit: usize },
     #[error("{what}")]
     ClientConfig { what: String },

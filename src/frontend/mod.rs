@@ -60,13 +60,13 @@ impl Backend {
     }
 
     /// The parts that sends use.
-    fn writer(&self) -> Writer<'_> {
+    pub(crate) fn writer(&self) -> Writer<'_> {
         let Backend { node, log, tables, replication, half_messages, timer, .. } = self;
         Writer { node, log, tables, quorum: replication.ha.quorum(), half_messages, timer }
     }
 
     /// The parts that pulls use.
-    fn reader(&self) -> Reader<'_> {
+    pub(crate) fn reader(&self) -> Reader<'_> {
         Reader { node: &self.node, log: &self.log, tables: &self.tables, long_polls: &self.long_polls }
     }
 

@@ -61,7 +61,7 @@ pub enum CallError {
     #[error("too many requests to this peer wait already")]
     Busy,
     /// No answer came in time.
-    #[error("no answer came in time")]
+    #[error("the request timed out")]
     TimedOut,
 }
 

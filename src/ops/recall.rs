@@ -63,7 +63,7 @@ pub(crate) async fn recall(
     timer.reserve_recall(due)?;
     log.append_one(marker(node, log, request, &handle, due, wall)?).await?;
     if timer.has_begun(due) {
-        return Err(illegal("recall failed, its time has come"));
+        return Err(illegal("recall failed, the message is already due"));
     }
     Ok(handle.unique_key)
 }

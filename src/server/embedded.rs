@@ -13,7 +13,7 @@ use crate::config::nameserver::NameServerSettings;
 use crate::env::Env;
 
 /// Small files: a test needs no gigabyte.
-const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
+pub(super) const SMALL: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=16777216\n\
                      mappedFileSizeConsumeQueue=20000\nmaxHashSlotNum=1000\nmaxIndexNum=4000\n";
 const STOP_LIMIT: Duration = Duration::from_secs(30);
 

@@ -81,8 +81,8 @@ async fn resolve(env: &Env, key: &str, host: &str, who: &str) -> Result<Option<I
         Ok(ip) => Some(ip),
         Err(_) => env.net.resolve(host).await.unwrap_or_default().into_iter().min_by_key(IpAddr::is_ipv6),
     };
-    let ip = found.with_context(|| format!("{key} `{host}` is no IP address, and no host name that can be found"))?;
-    anyhow::ensure!(!ip.to_canonical().is_unspecified(), "{key} {ip} is a wildcard: {who} cannot dial it");
+    let ip = found.with_context(|| format!("{key} `{host}` is neither an IP address nor a host name that resolves"))?;
+    anyhow::ensure!(!ip.to_canonical().is_unspecified(), "{key} {ip} is a wildcard: {who} cannot connect to it");
     Ok(Some(ip.to_canonical()))
 }
 

@@ -100,7 +100,7 @@ impl ConfigFiles {
         let lowered = lower_to_ends(offsets, end_of);
         for Lowered { key, queue_id, was, is } in &lowered {
             crate::sometimes!("an offset stood above the end of its queue");
-            tracing::warn!(key, queue_id, was, is, "a group's offset stood above the end of its queue");
+            tracing::warn!(key, queue_id, was, is, "lowered a consumer offset that was beyond the end of its queue");
         }
         if !lowered.is_empty() {
             file.save(offsets).await.map_err(anyhow::Error::msg)?;

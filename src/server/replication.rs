@@ -82,7 +82,9 @@ impl OpenedReplication {
             let mut epochs = ha.epochs().as_ref().clone();
             epochs.cut(ha.store().end());
             ha.save_epochs(epochs).await?;
-        } else if !ha.env().canary(Canary::NoNewEpoch) || ha.epochs().last().is_none() {
+        } else if ha.env().canary(Canary::NoNewEpoch) && ha.epochs().last().is_some() {
+            // The planted bug keeps the old epoch.
+        } else {
             ha.begin_epoch(ha.store().end(), config.broker_id).await?;
         }
         let master = listen(&ha, config, address, root).await?;

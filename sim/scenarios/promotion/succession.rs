@@ -284,7 +284,7 @@ async fn all_follow(cluster: &Cluster) -> Verdict {
         }
         for slave in &cluster.slaves {
             let state = replication_at(cluster, slave.node).await.unwrap_or_default();
-            if state.ha_client_runtime_info.refusal.is_some_and(|why| why.contains("start this slave again")) {
+            if state.ha_client_runtime_info.refusal.is_some_and(|why| why.contains("restart this slave")) {
                 world.kill(slave.node);
                 world.boot(slave.node);
             }

@@ -135,7 +135,7 @@ impl Deliveries {
         let unmoved = |unmoved| match unmoved {
             Unmoved::Now(error) => {
                 crate::sometimes!("a due message could not be delivered at once");
-                tracing::warn!(record = due.position().0, %error, "a due message waits");
+                tracing::warn!(record = due.position().0, %error, "cannot deliver a due message yet; retrying");
                 Outcome::Failed
             }
             Unmoved::Ever(error) => Outcome::Never(error),
@@ -194,7 +194,7 @@ impl Deliveries {
                     continue;
                 }
                 Some(Err(error)) => error.to_string(),
-                _ => "the log could not be synced".to_owned(),
+                _ => "the fsync of the commit log failed".to_owned(),
             };
             trouble = trouble.and(Err(failure));
             held.extend(due.series());

@@ -86,7 +86,10 @@ impl Actor for LogRepair {
                 tried.insert(at, tries);
                 continue;
             }
-            tracing::error!(position = at.0, "a message in the log is damaged, and no other broker has it: it is lost");
+            tracing::error!(
+                position = at.0,
+                "a record in the commit log is corrupt and no other broker has a copy: the message is lost"
+            );
             log.store.give_up_record(at);
         }
         if !pauses && !tried.is_empty() {
@@ -118,15 +121,11 @@ impl Others {
             let other = &other.address;
             match store.mend(at, &record).await {
                 Ok(true) => {
-                    tracing::warn!(
-                        position = at.0,
-                        other,
-                        "a damaged message was written again, as another broker has it"
-                    );
+                    tracing::warn!(position = at.0, other, "repaired a corrupt record with another broker's copy");
                     return Some(record.len());
                 }
                 Ok(false) => {}
-                Err(error) => tracing::error!(position = at.0, %error, "a damaged message cannot be written again"),
+                Err(error) => tracing::error!(position = at.0, %error, "cannot repair a corrupt record"),
             }
         }
         None

@@ -222,7 +222,7 @@ impl State {
         }
         match self.leads {
             None => return self.waiting.push((stream, peer)),
-            Some(false) => return self.say(peer, "this master takes no messages, and its log is none to follow"),
+            Some(false) => return self.say(peer, "this master is fenced and serves no slaves"),
             Some(true) => {}
         }
         self.last_number += 1;
@@ -251,7 +251,7 @@ impl State {
             let end = session.run().await;
             let why = match end {
                 // The numbers in it would make each one new.
-                End::Expired { .. } => "what it needs is not in the log any more".to_owned(),
+                End::Expired { .. } => "the part of the log that it needs has expired".to_owned(),
                 end => end.to_string(),
             };
             // An actor that is gone needs no news.

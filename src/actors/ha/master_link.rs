@@ -212,7 +212,8 @@ impl<'a> MasterLink<'a> {
         tracing::error!(
             position = at.0,
             bytes = len,
-            "the master's log is damaged, and nobody has mended it: this slave has the same damage now; what was there is lost"
+            "the master's log is corrupt and was not repaired: this slave has copied the corrupt bytes, and \
+             their messages are lost"
         );
         let bytes = self.log.bytes()[..len].to_vec();
         self.log.drop_front(len);

@@ -29,13 +29,13 @@ impl Following {
             Parting::At(at) => match self.take_back(Epochs::clone(&epochs), at).await {
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
                     Err(End::Refused(format!(
-                        "a promotion went on without what this log has from {} on: start this slave again, and it parks \
-                         that and follows",
+                        "the promoted master lacks this log's records from {} on: restart this slave, and it \
+                     quarantines that tail in parked/ and follows",
                         at.0
                     )))
                 }
                 Err(End::Store(StoreError::Confirmed { confirmed })) => Err(End::Refused(format!(
-                    "the master's log and this one part at {}, and what is here up to {} is confirmed: promote this \
+                    "this log diverges from the master's at {}, but is confirmed up to {}: promote this \
                      slave, or move its store away to have it copy the master anew",
                     at.0, confirmed.0
                 ))),

@@ -246,11 +246,7 @@ impl Following {
             let why = end.to_string();
             if why != said {
                 crate::sometimes!("a slave did not follow its master");
-                tracing::warn!(
-                    master = self.master.ha_address,
-                    why,
-                    "this slave does not follow its master; trying on"
-                );
+                tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
                 said = why;
             }
             self.tell(state);

@@ -35,7 +35,7 @@ pub(super) enum End {
     Expired { at: u64 },
     #[error("this broker serves no slaves any more")]
     Stopped,
-    #[error("another connection speaks for slave {id}: it has come again, or two slaves have that brokerId")]
+    #[error("another connection claims to be slave {id}: it has reconnected, or two slaves have that brokerId")]
     Replaced { id: u64 },
 }
 
@@ -169,7 +169,7 @@ impl Session {
         // Another plain slave of this machine may have taken this one's place, and left.
         if self.slave.replace(id).is_none() || matches!(id, SlaveId::Machine(_)) && !quorum.knows(id) {
             let counts = self.link.slave().is_none_or(|slave| !slave.async_learner);
-            tracing::info!(peer = %self.peer, slave = ?id, acked, "a slave follows");
+            tracing::info!(peer = %self.peer, slave = ?id, acked, "a slave started replicating");
             quorum.connected(id, self.number, self.peer.to_string(), counts);
         }
         quorum.acked(id, self.number, acked);

@@ -150,7 +150,7 @@ impl HaState {
         let mut epochs = Epochs::clone(&self.epochs());
         let epoch = epochs.begin(end, broker_id, self.0.env.rng.next_u64());
         self.save_epochs(epochs).await?;
-        tracing::info!(epoch = epoch.number, start = epoch.start.0, "an epoch begins");
+        tracing::info!(epoch = epoch.number, start = epoch.start.0, "started a new epoch");
         Ok(epoch)
     }
 

@@ -78,7 +78,7 @@ impl State {
     pub(super) fn number_on(&mut self, expired: &ExpiredQueues) {
         let writer = self.writer.as_mut().filter(|writer| writer.is_following());
         if let Some(Err(error)) = writer.map(|writer| writer.number_on(expired)) {
-            tracing::warn!(%error, "queues that have expired on the master do not go on with its numbers here");
+            tracing::warn!(%error, "cannot take over the offsets of queues that have expired on the master");
         }
     }
 

@@ -361,7 +361,7 @@ impl State {
                 }
             }
             Err(error) => {
-                tracing::error!(%error, "a sync failed: the store takes no more writes until the broker is restarted");
+                tracing::error!(%error, "an fsync failed: the store takes no more writes until the broker is restarted");
                 self.waiting.fail();
             }
         }

@@ -32,7 +32,7 @@ impl Files {
     pub(super) async fn open(env: &Env, settings: &NameServerSettings, data: &Path) -> Result<(Files, KvConfig, Lock)> {
         let (disk, path) = (Arc::clone(&env.disk), data.join(&settings.kv_config_path));
         let kv_directory = path.parent().unwrap_or(data).to_owned();
-        disk.create_dir_all(&kv_directory).with_context(|| format!("cannot make {}", kv_directory.display()))?;
+        disk.create_dir_all(&kv_directory).with_context(|| format!("cannot create {}", kv_directory.display()))?;
         let lock = lock(&*disk, &path)?;
         let (kv, loaded) = ConfigFile::open(Arc::clone(&disk), path, KV_CONFIG_BYTES_MAX, from_file::<KvConfig>)?;
         if let Loaded::Backup { main, .. } = &loaded {
@@ -43,7 +43,7 @@ impl Files {
             // The last process may have died between giving the file its name and the sync of that.
             sync_names(&*disk, &kv_directory)
                 .await
-                .with_context(|| format!("cannot sync {}", kv_directory.display()))?;
+                .with_context(|| format!("cannot fsync {}", kv_directory.display()))?;
         }
         let overrides = Overrides::of_nameserver(&disk, data);
         let settings = SettingsFile::new(Arc::clone(&disk), data.join(&settings.config_store_path));

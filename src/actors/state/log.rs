@@ -49,9 +49,11 @@ impl Log {
         let stored = stored.map_err(|error| store_failure(&error))?;
         match appended.durability {
             Durability::AsPromised => Ok(stored),
-            Durability::ReplicationTimedOut | Durability::NotReplicated => Err(failed("too few slaves have it")),
-            Durability::SyncTimedOut => Err(failed("the log was not synced in time")),
-            Durability::SyncFailed => Err(failed("the log could not be synced")),
+            Durability::ReplicationTimedOut | Durability::NotReplicated => {
+                Err(failed("too few slaves acknowledged it"))
+            }
+            Durability::SyncTimedOut => Err(failed("the fsync of the commit log timed out")),
+            Durability::SyncFailed => Err(failed("the fsync of the commit log failed")),
         }
     }
 
@@ -113,7 +115,7 @@ pub(crate) fn sent_lately(
     let table = deduplication::rebuild(store, windows, config.deduplication_max_keys, env.clock.now())?;
     if !table.is_empty() {
         let took = env.clock.monotonic().saturating_sub(begun);
-        tracing::info!(keys = table.len(), ?took, "read which messages were sent lately");
+        tracing::info!(keys = table.len(), ?took, "rebuilt the deduplication table");
     }
     Ok(table)
 }

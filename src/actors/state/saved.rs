@@ -35,7 +35,7 @@ impl Saved {
     /// If neither file can be read although one is there: to start without would forget what it holds.
     pub fn open<T: Content + Default>(env: &Env, root: &Path) -> Result<(Self, T)> {
         let directory = root.join("config");
-        env.disk.create_dir_all(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
+        env.disk.create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let path = directory.join(T::NAME);
         let disk: Arc<dyn Disk> = Arc::clone(&env.disk);
         let mut content = None;

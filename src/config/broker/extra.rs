@@ -47,7 +47,7 @@ impl ExtraConfig {
     }
 }
 
-/// All settings of a broker, for [`BrokerHandle::start_with`](crate::actors::broker::BrokerHandle::start_with).
+/// All settings of a broker, for `BrokerHandle::start_with`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BrokerSettings {

@@ -83,14 +83,12 @@ impl Pull {
         let left = self.deadline.map_or(0, |deadline| deadline.since(node.now()));
         let (wake, woken) = oneshot::channel();
         let from = QueueOffset(self.from.max(0) as u64);
-        let lost = node.env.canary(Canary::LostWakeUp) && long_polls.waiting() > 0;
-        let wakes = Box::new(move |_| {
-            if lost {
-                return std::mem::forget(wake);
-            }
-            // The session may have ended meanwhile.
-            let _ = wake.send(());
-        });
+        let mut wake = Some(wake);
+        if node.env.canary(Canary::LostWakeUp) && long_polls.waiting() > 0 {
+            std::mem::forget(wake.take());
+        }
+        // The session may have ended meanwhile.
+        let wakes = Box::new(move |_| wake.into_iter().for_each(|wake| wake.send(()).unwrap_or_default()));
         let Ok(id) = queue.add_waiter(from, wakes) else { return Ok(false) };
         let _waiting = long_polls.track(queue, id);
         // Who resets a group counts first and wakes then: one of the two sees the other.

@@ -91,7 +91,7 @@ fn sent<'a, R>(
 ) -> Result<Sent<'a>, BrokerError> {
     let unknown = |what| BrokerError::StoreFailed { what: format!("{what}: the message may or may not be stored") };
     if durability == Durability::SyncFailed {
-        return Err(unknown("the log could not be synced"));
+        return Err(unknown("the fsync of the commit log failed"));
     }
     let mut first = None;
     for result in results {

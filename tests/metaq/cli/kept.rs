@@ -107,7 +107,7 @@ async fn a_broker_that_takes_anothers_place_is_noticed_by_both_sides() {
     let data = directory.path().join("second");
     let args = ["broker", "-n", &nameserver, "--listen", ANY, "--data", text(&data), "--set", "brokerName=broker-a"];
     let mut second = Process::start(&[&args, &SMALL[..]].concat());
-    second.line_with("this broker took the place of another that has its brokerName");
+    second.line_with("this broker replaced another with the same brokerName");
     first.line_with("registered with this brokerName and id; if both brokers run, give each its own brokerName");
     stop(second);
     stop(first);

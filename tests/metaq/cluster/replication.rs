@@ -143,7 +143,7 @@ brokerRole=SYNC_MASTER
     let master = Broker::start_again(earlier, &settings).await;
     assert!(master.handle().ha_status().end < end);
     until(&slave.env, async || match slave.handle().ha_status().following {
-        FollowState::Refusing(why) => why.contains("is confirmed: promote this slave").then_some(()),
+        FollowState::Refusing(why) => why.contains("but is confirmed up to").then_some(()),
         _ => None,
     })
     .await;

@@ -297,7 +297,7 @@ impl State {
         let levels = self.tables.delays().level_max();
         for level in (1..=levels).filter(|level| !self.parked.contains(level)).collect::<Vec<_>>() {
             if let Err(error) = self.read(myself, level, &mut round) {
-                tracing::warn!(level, %error, "the delay queue cannot be read; trying again");
+                tracing::warn!(level, %error, "cannot read the delay queue; retrying");
                 self.tables.delays().on_unreadable(level, self.now());
             }
         }
@@ -314,19 +314,23 @@ impl State {
         let from = from.max(range.min).min(range.max);
         let mut entries = Vec::new();
         self.log.store.entries(&queue, from, BATCH_MAX, &mut entries)?;
-        let early_ms = if self.node.env.canary(Canary::DelayedTooEarly) { -1_000 } else { 0 };
-        let entries: Vec<DelayEntry> = entries
+        let mut entries: Vec<DelayEntry> = entries
             .iter()
             .map(|(offset, entry)| DelayEntry {
                 offset: *offset,
-                deliver_at: Millis(entry.tags_code).plus(early_ms),
+                deliver_at: Millis(entry.tags_code),
                 position: entry.physical,
                 size: entry.size,
             })
             .collect();
+        if self.node.env.canary(Canary::DelayedTooEarly) {
+            entries.iter_mut().for_each(|entry| entry.deliver_at = entry.deliver_at.plus(-1_000));
+        }
         if entries.is_empty() && from < queue.max() {
-            let what =
-                std::io::Error::other(format!("no entries from {} on although there are {}", from.0, range.max.0));
+            let what = std::io::Error::other(format!(
+                "the consume queue has no entry at offset {}, although it ends at {}",
+                from.0, range.max.0
+            ));
             return Err(StoreError::Io { action: "read the delay queue", error: Arc::new(what) });
         }
         let mut effects = Vec::new();

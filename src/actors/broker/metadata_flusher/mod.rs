@@ -289,7 +289,7 @@ impl State {
         let FlusherArguments { node, tables, .. } = &self.arguments;
         let now = node.now();
         for ((what, about), lines) in self.reported.on_tick(now) {
-            tracing::warn!(what, about = &*about, lines, "more of the same");
+            tracing::warn!(what, about = &*about, lines, "repeats of this warning were not logged");
         }
         tables.clients().on_scan(now, &mut effects);
         tables.locks().on_tick(now);

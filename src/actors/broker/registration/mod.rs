@@ -382,7 +382,8 @@ impl State {
             tracing::warn!(
                 broker = self.node.settings().config.broker_name,
                 other,
-                "this broker took the place of another that has its brokerName; if that one still runs, give each its own"
+                "this broker replaced another with the same brokerName in the routes; if that one still \
+                 runs, give each its own name"
             );
         }
     }

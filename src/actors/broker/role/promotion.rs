@@ -201,7 +201,14 @@ impl PromotionArguments {
         for lowered in &lowered {
             crate::sometimes!("a promoted slave lowered an offset");
             let (key, queue, was, is) = (&lowered.key, lowered.queue_id, lowered.was, lowered.is);
-            tracing::warn!(key, queue, was, is, "a group had consumed messages that this broker never got");
+            tracing::warn!(
+                key,
+                queue,
+                was,
+                is,
+                "lowered a consumer offset: the group had consumed messages that were not replicated to \
+                     this broker"
+            );
         }
         // Also if none was lowered now: an earlier attempt may have done that and failed to save them.
         Ok(self.tables.apply(vec![Effect::PersistOffsets]).await?)
@@ -248,7 +255,7 @@ impl PromotionArguments {
         record.write(&role).await?;
         // The record decides. The settings follow it as far as they can be written.
         if let Ok(Err(error)) = tables.flusher.update_settings(role.settings()).await {
-            tracing::warn!(%error, "the settings do not show that this broker is the master");
+            tracing::warn!(%error, "cannot write the new role to the settings file");
         }
         let group = ReplicaGroup { nodes_needed, promoted_id, slaves, state_version };
         replication.group.change(|own| *own = group).await;

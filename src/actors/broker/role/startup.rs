@@ -108,7 +108,7 @@ async fn take_offsets(node: &Node, log: &Log, tables: &Tables, kept: &[Kept]) {
 /// Nothing was written in it; and the next start has to find the same.
 async fn withdraw_epoch(replication: &Replication) {
     if let Err(error) = replication.ha.withdraw_epoch().await {
-        tracing::warn!(%error, "the epoch of this start stays");
+        tracing::warn!(%error, "cannot withdraw the epoch that this start began");
     }
 }
 

@@ -70,7 +70,7 @@ pub(super) async fn copy(
     let marks = match answer.code {
         response::SUCCESS => Some(marks(&MetadataMarks::decode(&answer.ext_fields()?)?)),
         response::REQUEST_CODE_NOT_SUPPORTED => None,
-        code => anyhow::bail!("{address} refuses with code {code}: {}", answer.remark.unwrap_or_default()),
+        code => anyhow::bail!("{address} refused with code {code}: {}", answer.remark.unwrap_or_default()),
     };
     let group = marks.and_then(|_| from_slice(&answer.body).ok());
     let log_min = log_min(node, &connection, &answer).await?;
@@ -167,7 +167,7 @@ async fn pages<T: Paged>(
         next = match pages.take(&answer) {
             Ok(next) => next,
             Err(error) => {
-                tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
+                tracing::warn!(code, %error, "cannot parse a table of the master; skipping it");
                 return Ok(None);
             }
         };
@@ -194,7 +194,7 @@ async fn table<T: serde::de::DeserializeOwned>(
     match from_slice(&answer.body) {
         Ok(table) => Ok(Some(table)),
         Err(error) => {
-            tracing::warn!(code, %error, "a table of the master cannot be read and is left out");
+            tracing::warn!(code, %error, "cannot parse a table of the master; skipping it");
             Ok(None)
         }
     }

@@ -175,7 +175,7 @@ impl State {
         if self.master.as_ref() == Some(&address) {
             return;
         }
-        tracing::info!(master = address, "this slave takes topics, groups and offsets from its master");
+        tracing::info!(master = address, "copying topics, groups and offsets from the master");
         if self.master.replace(address).is_some() {
             self.master_is_away();
         }
@@ -254,7 +254,7 @@ impl State {
         let store = &self.arguments.log.store;
         let Some(timed) = self.timed.take_if(|timed| timed.is_covered(store)) else { return };
         if let Err(error) = timed.keep(store).await {
-            tracing::warn!(%error, "what the master has delivered of timed messages is not kept");
+            tracing::warn!(%error, "cannot save the master's timer checkpoint");
         }
     }
 
@@ -356,7 +356,7 @@ impl State {
         }
         log.knows_deletions.store(true, Ordering::Release);
         if let Err(error) = log.store.expect_deletions_of(deleted.epoch).await {
-            tracing::error!(%error, "the deletions of a former master are still on disk");
+            tracing::error!(%error, "cannot clear the topic deletions recorded for a former master");
         }
         for (topic, deleted_at) in deleted.deleted {
             // A slave that was away may see the topic before and after, and never without.
@@ -364,7 +364,7 @@ impl State {
                 tables.offsets().remove_topic(&topic);
             }
             if let Err(why) = log.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await {
-                tracing::error!(why, "a topic that the master has deleted is still here");
+                tracing::error!(why, "cannot remove the queues of a topic that the master deleted");
             }
         }
     }

@@ -196,8 +196,10 @@ impl State {
     fn wake_at(&mut self, myself: &ActorRef<TimerMessage>, at: Millis) {
         if self.wake_armed.is_none_or(|armed| at < armed) {
             self.wake_armed = Some(at);
-            let late_ms = if self.node.env.canary(Canary::TimerOversleeps) { 4_000 } else { 0 };
-            let wait = Duration::from_millis(at.since(self.node.now()) + late_ms);
+            let mut wait = Duration::from_millis(at.since(self.node.now()));
+            if self.node.env.canary(Canary::TimerOversleeps) {
+                wait += Duration::from_secs(4);
+            }
             myself.send_after(wait, move || TimerMessage::Wake { at });
         }
     }
@@ -247,8 +249,10 @@ impl State {
     }
 
     async fn try_settle(&mut self) -> std::io::Result<Settled> {
-        let (flushed, end) = (self.log.store.flushed(), self.log.store.confirmed());
-        let flushed = if self.node.env.canary(Canary::TimerDoneUnsynced) { end } else { flushed };
+        let (mut flushed, end) = (self.log.store.flushed(), self.log.store.confirmed());
+        if self.node.env.canary(Canary::TimerDoneUnsynced) {
+            flushed = end;
+        }
         let sync_is_due = self.node.now() >= self.synced.plus(self.sync_every_ms());
         let in_question = self.is_pin_in_question();
         let Some(OpenTimer { timer, .. }) = &mut self.open else { return Ok(Settled::Unused) };

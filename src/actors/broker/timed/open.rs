@@ -30,7 +30,10 @@ pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> 
     let mut log = TimerLog::open(Arc::clone(&store.env.disk), store.root()).await?;
     if let Some(foreign) = first_foreign(&mut log, recovered, |pending| matches(store, queue, pending))? {
         crate::sometimes!("the timer log was ahead of the commit log");
-        tracing::warn!(from = foreign.0, "the timer log is ahead of the commit log, which has lost its end: cut");
+        tracing::warn!(
+            from = foreign.0,
+            "truncating the timer log: it is ahead of the commit log, which lost its tail"
+        );
         log.cut(foreign).await?;
     }
     let mut timer = Timer::open(log, store.env.canaries())?;

@@ -64,7 +64,7 @@ impl State {
         while result.as_ref().is_err_and(|error| self.log.store.shed_ballast(error)) {
             result = self.try_round(myself).await;
         }
-        self.trouble.note("use the timer", &result);
+        self.trouble.note("run the timer", &result);
         if result.is_err() {
             let at = self.node.now().plus(RETRY_MS);
             self.wake_at(myself, at);
@@ -152,7 +152,8 @@ impl State {
         result?;
         self.status.set_progress(timer.pending(), timer.next(), timer.first(), timer.under_way());
         if entries.is_empty() && timer.next() < max {
-            let what = format!("no entries from {} on although there are {}", timer.next().0, max.0);
+            let what =
+                format!("the consume queue has no entry at offset {}, although it ends at {}", timer.next().0, max.0);
             return Err(io::Error::other(what));
         }
         Ok(timer.next() >= max)

@@ -80,7 +80,9 @@ impl State {
             pass.from = QueueOffset(due.half.0 + 1);
             match self.prepare_step(due, &mut batch) {
                 Ok(step) => steps.extend(step),
-                Err(Unmoved::Now(error)) => tracing::warn!(half = due.half.0, %error, "a half message waits"),
+                Err(Unmoved::Now(error)) => {
+                    tracing::warn!(half = due.half.0, %error, "cannot back-check a half message yet; retrying")
+                }
                 Err(Unmoved::Ever(why)) => self.half_is_lost(due.half, why.why()),
             }
         }
@@ -112,7 +114,7 @@ impl State {
             Ok(_) => self.tables.apply(effects).await.map_err(String::from),
             Err(error) => Err(error.to_string()),
         };
-        self.writing.note("make the topic for transactions that are given up", &made);
+        self.writing.note("create TRANS_CHECK_MAX_TIME_TOPIC", &made);
         made.is_ok()
     }
 
@@ -211,7 +213,7 @@ impl State {
         if let Some(ledger) = &self.ledger {
             self.half_messages.publish(ledger);
         }
-        self.writing.note("put half messages again", &outcome);
+        self.writing.note("rewrite half messages for back-checks", &outcome);
     }
 
     /// A back-check counts only if a producer is connected to receive it.

@@ -71,7 +71,7 @@ impl State {
                     Ok(Prepared::Later) => later.push((request, done)),
                     Ok(Prepared::Done) => drop(done.send(Ok(()))),
                     Err(error) => {
-                        tracing::debug!(?request, %error, "a transaction is not ended");
+                        tracing::debug!(?request, %error, "refused to end a transaction");
                         let _ = done.send(Err(error));
                     }
                 }
@@ -172,7 +172,7 @@ impl State {
     /// The first decision stands.
     fn too_late(&self, end: &End, wanted: Decision, stands: Option<Decision>) -> Result<Prepared, BrokerError> {
         if stands == Some(wanted) {
-            tracing::debug!(id = %end.id.key, group = %end.id.group, "a transaction is ended once more");
+            tracing::debug!(id = %end.id.key, group = %end.id.group, "a commit or rollback was repeated");
             // Who asks again may have been told the first time that slaves or the disk do not have it yet.
             let confirmed = self.log.store.confirmed();
             let is_safe = self.ledger.as_ref().is_some_and(|ledger| ledger.has_ended_below(&end.id, confirmed));
@@ -181,7 +181,7 @@ impl State {
             }
             return match is_safe {
                 true => Ok(Prepared::Done),
-                false => Err(unclear("the decision is stored, and not safe yet")),
+                false => Err(unclear("the decision is stored but not yet durable")),
             };
         }
         let id = end.id.key.to_string();
@@ -275,7 +275,7 @@ impl State {
         if let Some(ledger) = &self.ledger {
             self.half_messages.publish(ledger);
         }
-        self.writing.note("store decisions about transactions", &outcome);
+        self.writing.note("store commits and rollbacks", &outcome);
     }
 }
 

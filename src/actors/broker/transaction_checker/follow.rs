@@ -46,7 +46,12 @@ impl State {
         find_committed(&self.log, &mut ledger)?;
         let progress = ledger.progress();
         if ledger.open() > 0 {
-            tracing::info!(open = ledger.open(), half = progress.half.0, op = progress.op.0, "transactions are open");
+            tracing::info!(
+                open = ledger.open(),
+                half = progress.half.0,
+                op = progress.op.0,
+                "recovered open transactions"
+            );
         }
         self.half_messages.publish(&ledger);
         self.followed = self.node.now();
@@ -90,7 +95,7 @@ impl State {
             if let (Ok(stored), Some(ledger)) = (&outcome, &mut self.ledger) {
                 ledger.on_paid(stored.queue_offset, named);
             }
-            self.writing.note("store ops of transactions", &outcome);
+            self.writing.note("store op records of transactions", &outcome);
         }
     }
 }
@@ -208,7 +213,7 @@ fn read_ops(log: &Log, queue: &ConsumeQueue, from: QueueOffset) -> Result<VecDeq
                     ops.push_back(Op { offset, position: entry.physical, named: named_by_op(view.body()) });
                 }
                 // Its halves are asked about again.
-                Err(Unmoved::Ever(why)) => tracing::warn!(offset = offset.0, %why, "an op cannot be read"),
+                Err(Unmoved::Ever(why)) => tracing::warn!(offset = offset.0, %why, "cannot read an op record"),
                 Err(Unmoved::Now(error)) => return Err(error),
             }
         }
@@ -252,7 +257,7 @@ fn find_committed(log: &Log, ledger: &mut HalfLedger) -> Result<(), StoreError> 
             let (id, prepared) = (transaction_of(&view.properties()), view.prepared_transaction_offset() as u64);
             if ledger.on_committed_before(id.as_ref(), PhysicalOffset(prepared), entry.physical) {
                 crate::sometimes!("a crash took the op of a committed message");
-                tracing::info!(topic, queue_id, "a crash took the op of a committed message");
+                tracing::info!(topic, queue_id, "recovered a commit whose op record was lost in a crash");
             }
         }
     }

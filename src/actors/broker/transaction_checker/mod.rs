@@ -339,8 +339,10 @@ impl Outcomes {
     /// Whether a producer may be told that it is done: it is as safe as a message that is answered with SEND_OK.
     fn are_safe(&self) -> Result<(), BrokerError> {
         match self.0.as_ref().map(|appended| appended.durability) {
-            Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => Err(unclear("too few slaves have it")),
-            Some(Durability::SyncTimedOut) => Err(unclear("the log was not synced in time")),
+            Some(Durability::ReplicationTimedOut | Durability::NotReplicated) => {
+                Err(unclear("too few slaves acknowledged it"))
+            }
+            Some(Durability::SyncTimedOut) => Err(unclear("the fsync of the commit log timed out")),
             _ => Ok(()),
         }
     }
@@ -349,7 +351,7 @@ impl Outcomes {
     fn stored(&self, item: usize) -> Result<Stored, BrokerError> {
         let Some(appended) = &self.0 else { return Err(unclear("the log writer has stopped")) };
         if appended.durability == Durability::SyncFailed {
-            return Err(unclear("the log could not be synced"));
+            return Err(unclear("the fsync of the commit log failed"));
         }
         match appended.results.get(item) {
             Some(result) => result.clone().map_err(|error| store_failure(&error)),

@@ -38,7 +38,7 @@ pub(crate) fn resumed(log: &Log) -> Result<BTreeSet<i64>, StoreError> {
                 positions.insert(mark.prepared_transaction_offset());
             }
             // A crash has taken the half message.
-            _ => {}
+            (Ok(_) | Err(Unmoved::Ever(_)), Ok(_) | Err(Unmoved::Ever(_))) => {}
         }
     }
     Ok(positions)

@@ -67,10 +67,13 @@ impl Saved {
     pub(crate) fn open_journaled<T: Journaled>(env: &Env, root: &Path) -> Result<(Saved, T::Content)> {
         let (mut saved, mut content) = Saved::open::<T::Content>(env, root)?;
         let unreadable = || format!("cannot read the changes of {}", saved.path().display());
-        let (file, changes) =
+        let (file, mut changes) =
             ConfigJournal::open(Arc::clone(&env.disk), saved.path(), saved.content(), 16 * JOURNAL_LEN_MAX)
                 .with_context(unreadable)?;
-        for change in changes.into_iter().filter(|_| !env.canary(T::FORGETS)) {
+        if env.canary(T::FORGETS) {
+            changes.clear();
+        }
+        for change in changes {
             match change {
                 (name, Some(version)) if name == VERSION => {
                     T::set_data_version(&mut content, from_slice(&version).with_context(unreadable)?);

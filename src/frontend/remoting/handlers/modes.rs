@@ -10,7 +10,7 @@ use crate::proto::remoting::{request, response, Response};
 /// 401. To pull is what every group does already; to pop is refused as POP itself is.
 pub fn set(call: &Call) -> Result<Response, Refused> {
     let SetMessageRequestModeRequestBody { consumer_group, mode, topic, .. } = from_slice(&call.command.body)?;
-    only_on_master(&call.backend.node, "the mode of a group")?;
+    only_on_master(&call.backend.node, "group modes are")?;
     if names::is_retry_topic(&topic) {
         let what = "retry topic is not allowed to set mode";
         return Ok(Response::error(response::NO_PERMISSION, what));

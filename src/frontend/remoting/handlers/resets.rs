@@ -79,7 +79,7 @@ fn tell_members(backend: &Backend, header: &ResetOffset<'_>, body: &ResetOffsetB
             _ => to_vec(body),
         };
         if let Err(error) = member.handle.send_one_way(command.clone().with_body(body)) {
-            tracing::warn!(group, client = &*member.client, %error, "a member was not told to reset its offsets");
+            tracing::warn!(group, client = &*member.client, %error, "cannot send the offset reset to a consumer");
         }
     }
     Ok(())
@@ -133,10 +133,12 @@ pub async fn consumer_status(call: &Call) -> Result<Response, Refused> {
         match answer {
             Ok(answer) if answer.code == response::SUCCESS => match from_slice::<GetConsumerStatusBody>(&answer.body) {
                 Ok(told) => drop(status.consumer_table.insert(member.client.to_string(), told.message_queue_table)),
-                Err(error) => tracing::warn!(client = &*member.client, %error, "a member's offsets cannot be read"),
+                Err(error) => tracing::warn!(client = &*member.client, %error, "cannot parse a consumer's offsets"),
             },
-            Ok(answer) => tracing::warn!(client = &*member.client, answer.code, "a member does not tell its offsets"),
-            Err(error) => tracing::warn!(client = &*member.client, %error, "a member does not tell its offsets"),
+            Ok(answer) => {
+                tracing::warn!(client = &*member.client, answer.code, "a consumer did not report its offsets")
+            }
+            Err(error) => tracing::warn!(client = &*member.client, %error, "a consumer did not report its offsets"),
         }
     }
     Ok(json(&status))

@@ -159,5 +159,5 @@ async fn op_13_commands_stay_within_memory_and_say_what_is_packed() {
 
     send(&cluster, 0, &packed(65 << 20)).await;
     let (_, err) = run_within_memory(&cluster, "tail Orders --queue 0 --from 1 --format '{offset}'").await;
-    assert!(err.contains("is shown compressed") && err.contains("longer than"), "{err}");
+    assert!(err.contains("is shown compressed") && err.contains("more than 67108864 bytes"), "{err}");
 }

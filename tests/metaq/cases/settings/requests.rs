@@ -86,7 +86,7 @@ async fn op_5_a_settings_file_does_not_grow_beyond_what_a_start_reads() {
     let path = directory.path().join("broker.conf");
     std::fs::write(&path, vec![b'#'; BYTES_MAX]).unwrap();
     let saved = SettingsFile::new(real::env().disk, path.clone()).save(&[("a".to_owned(), "b".to_owned())]).await;
-    assert!(saved.unwrap_err().contains("no start reads"));
+    assert!(saved.unwrap_err().contains("would exceed the limit"));
     assert_eq!(std::fs::metadata(&path).unwrap().len(), BYTES_MAX as u64);
 }
 
