@@ -10,7 +10,7 @@ use serde_json::{json, Value};
 
 use super::beside::Beside;
 use super::local::{DataFolder, Ground, PrivateBroker};
-use super::measured::{grouped, Measured};
+use super::measured::grouped;
 use super::restart::Restart;
 use super::target::Target;
 use super::work::{Bench, Extent, Sends};
@@ -23,8 +23,6 @@ const TOPIC: &str = "metaq_backlog";
 const PARTS: u64 = 20;
 /// Messages at the end of the queues that count as the new ones, and what the other broker holds.
 const NEW_MESSAGES: u64 = 1_000_000;
-/// No part takes longer.
-const PART_LIMIT: Duration = Duration::from_secs(3600);
 
 /// Arguments of `metaq bench backlog`.
 #[derive(Debug, Args)]
@@ -62,7 +60,7 @@ struct Part {
 /// Runs `metaq bench backlog`.
 pub fn run(bench: &Bench, args: BacklogArgs) -> Result<ExitCode> {
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
-    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None };
+    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None, program: None };
     let folder = match args.folder.clone() {
         Some(folder) => DataFolder::kept(&ground, folder)?,
         None => DataFolder::temporary(&ground, "backlog")?,
@@ -98,9 +96,9 @@ fn fill(bench: &Bench, broker: &PrivateBroker, args: &BacklogArgs) -> Result<Vec
     let mut parts = Vec::new();
     while there < args.messages {
         let wanted = (args.messages - there).min((args.messages / PARTS).max(1));
-        let part = Extent { warmup: Duration::ZERO, span: PART_LIMIT, messages: Some(wanted) };
+        let part = Extent::until(wanted);
         let sent = bench.produce(&target, sends(args.size), part)?;
-        refuse_errors(&sent)?;
+        sent.refuse_errors()?;
         there += sent.messages.max(1);
         let part = Part { messages: there, rate: sent.rate(), memory: process::anonymous_memory(broker.process())? };
         tell!(
@@ -184,12 +182,6 @@ fn sends(size: usize) -> Sends {
 
 fn extent(seconds: f64, messages: Option<u64>) -> Extent {
     Extent { warmup: Duration::from_millis(300), span: Duration::from_secs_f64(seconds), messages }
-}
-
-/// A backlog with messages missing would be none.
-fn refuse_errors(sent: &Measured) -> Result<()> {
-    let error = sent.errors.iter().next();
-    error.map_or(Ok(()), |(code, (_, remark))| anyhow::bail!("a send was refused with code {code}: {remark}"))
 }
 
 impl Part {

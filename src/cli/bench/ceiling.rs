@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use serde_json::{json, Value};
 
 use super::ballast::Ballast;
 use super::consume::AtEnd;
 use super::local::{Ground, PrivateBroker, Probe};
+use super::markdown::TableRow;
 use super::measured::{grouped, median, span, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
-use crate::cli::console::say;
-use crate::env::real::process;
+use crate::cli::console::{say, tell};
 
-/// The probe's log. It begins anew when it is full, so its pages are present from the first message on.
-const PROBE_BYTES: u64 = 1 << 30;
+/// The probe's log, a sparse file: more than a run writes, so that the probe overwrites nothing.
+const PROBE_BYTES: u64 = 256 << 30;
 /// Messages that are there before pulls are measured, in bytes of bodies.
 const PRELOAD_BYTES: u64 = 200 << 20;
 /// Messages a second of the open loop.
@@ -119,6 +119,22 @@ impl Row {
         );
     }
 
+    /// For docs/performance.md.
+    pub(crate) fn to_table_row(&self) -> TableRow {
+        let ratio = self.ratio[0];
+        let (target, is_missed) = match self.metric.name() {
+            "rate" => ("≥ 0.9", ratio < 0.9),
+            "p50" => ("≤ 1.1", ratio > 1.1),
+            _ => ("≤ 2", ratio > 2.0),
+        };
+        let workload = match self.metric {
+            Metric::Rate => self.name.to_owned(),
+            Metric::Latency(_) => format!("{}, {}", self.name, self.metric.name()),
+        };
+        let (result, reference) = (self.metric.show(self.broker), self.metric.show(self.probe));
+        TableRow { workload, result, reference, ratio: Some(ratio), target, is_missed }
+    }
+
     /// The line above the rows.
     pub fn print_head() {
         say!("{:<20} {:<5} {:>14} {:>14} {:>6} {:<13} server µs/msg", "", "", "probe", "broker", "ratio", "(low–high)");
@@ -149,22 +165,20 @@ pub struct Case {
     pub work: Work,
     /// One row each.
     pub metrics: Vec<Metric>,
-    /// Bytes a second that go to the disk beside the probe, which has none itself. A disk at work costs time that no thread here
-    /// uses: a virtual machine's is driven by its host, on the machine's own share of the processors.
-    pub disk_beside_probe: Option<f64>,
+    /// Whether `metaq bench ceiling` runs it only when asked to.
+    pub(crate) is_extra: bool,
 }
 
 /// The cases of the whole table, with bodies of `size` bytes.
 pub fn cases(size: usize) -> Vec<Case> {
     let sends = |name, connections, in_flight, batch, rate, metrics: &[Metric]| {
         let work = Work::Sends(Sends { connections, in_flight, size, batch, rate });
-        Case { name, work, metrics: metrics.to_vec(), disk_beside_probe: None }
+        Case { name, work, metrics: metrics.to_vec(), is_extra: rate.is_some() }
     };
     let pulls = |name, groups| {
         let pulls = Pulls { connections: groups, in_flight: 4, groups, records: 32, at_end: AtEnd::Again };
-        Case { name, work: Work::Pulls { pulls, size }, metrics: vec![Metric::Rate], disk_beside_probe: None }
+        Case { name, work: Work::Pulls { pulls, size }, metrics: vec![Metric::Rate], is_extra: groups > 1 }
     };
-    let open_loop = |name| sends(name, 8, 1, 1, Some(OPEN_LOOP_RATE), &[Metric::Latency(0.99), Metric::Latency(0.999)]);
     vec![
         sends("send 1 x 64", 1, 64, 1, None, &[Metric::Rate]),
         sends("send 64 x 1", 64, 1, 1, None, &[Metric::Rate]),
@@ -172,15 +186,13 @@ pub fn cases(size: usize) -> Vec<Case> {
         pulls("pull 32, one group", 1),
         pulls("pull 32, two groups", 2),
         sends("lone send", 1, 1, 1, None, &[Metric::Latency(0.5), Metric::Latency(0.99)]),
-        open_loop("open loop 50k/s"),
-        // Bodies only: a broker writes more.
-        Case { disk_beside_probe: Some(OPEN_LOOP_RATE * size.max(1) as f64), ..open_loop("open loop, with disk") },
+        sends("open loop 50k/s", 8, 1, 1, Some(OPEN_LOOP_RATE), &[Metric::Latency(0.99), Metric::Latency(0.999)]),
     ]
 }
 
 /// Runs a case in `rounds` rounds.
 pub fn compare(
-    (bench, ground): (&Bench, &Ground),
+    (bench, ballast): (&Bench, Option<&Ballast>),
     case: &Case,
     (probe, broker): (&Target, &Target),
     rounds: usize,
@@ -192,17 +204,13 @@ pub fn compare(
     }
     // One send after another touches few pages.
     let writes = matches!(case.work, Work::Sends(sends) if sends.connections * sends.in_flight > 1);
-    let ballast = if writes { Some(Ballast::new(ground)?) } else { None };
     let turn = |target: &Target| {
-        ballast.as_ref().map_or(Ok(()), Ballast::fill)?;
-        let work = || run(bench, case.work, target, extent);
-        match case.disk_beside_probe.filter(|_| target.address == probe.address) {
-            Some(bytes_per_second) => beside_disk(ground, bytes_per_second, work),
-            None => work(),
-        }
+        ballast.filter(|_| writes).map_or(Ok(()), Ballast::fill)?;
+        run(bench, case.work, target, extent)
     };
     let mut measured = Vec::new();
     for round in 0..rounds {
+        tell!("{}: round {} of {rounds}", case.name, round + 1);
         // Each goes first as often as the other.
         let (first, second) = if round % 2 == 0 { (probe, broker) } else { (broker, probe) };
         let (first, second) = (turn(first)?, turn(second)?);
@@ -215,19 +223,12 @@ pub fn compare(
 pub fn honesty(bench: &Bench, probe: &Probe, topic: &str, size: usize, rounds: usize, extent: Extent) -> Result<Row> {
     let sends = Sends { connections: 1, in_flight: 1, size, batch: 1, rate: None };
     let mut measured = Vec::new();
-    for _ in 0..rounds {
+    for round in 1..=rounds {
+        tell!("probe against echo: round {round} of {rounds}");
         let echo = run(bench, Work::Sends(sends), &probe.echo(topic), extent)?;
         measured.push((echo, run(bench, Work::Sends(sends), &probe.target(topic), extent)?));
     }
     Ok(Row::of("probe against echo", Metric::Latency(0.5), &measured))
-}
-
-fn beside_disk(ground: &Ground, bytes_per_second: f64, work: impl FnOnce() -> Result<Measured>) -> Result<Measured> {
-    let path = ground.folder("writes");
-    let measured = process::beside_writes(&path, bytes_per_second, work);
-    let removed = ground.env.disk.remove_file(&path);
-    let measured = measured.and_then(|measured| removed.map(|()| measured));
-    measured.with_context(|| format!("cannot write {} past the page cache: try another --data", path.display()))?
 }
 
 fn run(bench: &Bench, work: Work, target: &Target, extent: Extent) -> Result<Measured> {

@@ -123,7 +123,7 @@ impl Client {
     }
 
     /// Requests that wait for answers.
-    fn outstanding(&self) -> usize {
+    pub(crate) fn outstanding(&self) -> usize {
         self.links.iter().map(|link| link.slots.len() - link.free.len()).sum()
     }
 

@@ -14,6 +14,8 @@ pub enum AtEnd {
     Again,
     /// Wait for more: its pulls are of the kind that the server holds.
     Wait,
+    /// Read no more.
+    Stop,
 }
 
 /// Pulls over all links, in turn for each of the groups that the templates are of.

@@ -1,11 +1,13 @@
 //! Requests encoded once and patched in place, and the few things the bench wants to know of answers. A client that
 //! parses and prints JSON for each message would measure itself.
 
-use crate::proto::remoting::requests::{PullHeader, SendHeader, SendNames, UpdateAndCreateTopic};
+use crate::proto::remoting::requests::{PullHeader, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic};
 use crate::proto::remoting::{request, Command, Serialization, Text};
 
 /// Ten digits, so that a patched number has always the same width.
 const OPAQUE_BASE: u32 = 1_000_000_000;
+/// What every unique key begins with.
+const KEY_PREFIX: &str = "BENCH00000000000";
 /// What stands for the part of a key that is patched.
 const KEY_MARK: &str = "KKKKKKKKKKKKKKKK";
 /// The same for offsets, which need leading zeros to have always the same width.
@@ -45,7 +47,7 @@ pub struct Numbers {
 impl Template {
     /// A SEND_MESSAGE_V2 of one message, or a SEND_BATCH_MESSAGE of `batch`, as the Java client writes them.
     pub fn send(topic: &str, broker: &str, size: usize, batch: u32) -> Template {
-        let properties = format!("UNIQ_KEY\u{1}BENCH00000000000{KEY_MARK}\u{2}WAIT\u{1}true\u{2}TAGS\u{1}TagA\u{2}");
+        let properties = format!("UNIQ_KEY\u{1}{KEY_PREFIX}{KEY_MARK}\u{2}WAIT\u{1}true\u{2}TAGS\u{1}TagA\u{2}");
         let body: Vec<u8> = (0..size).map(|at| b' ' + (at % 94) as u8).collect();
         let header = SendHeader {
             producer_group: "metaq_bench_producer".into(),
@@ -102,6 +104,20 @@ impl Template {
         let mut command = Command::request(request::PULL_MESSAGE).with_ext(&header);
         command.ext.push("bname", broker);
         Template::new(command, "queueId", messages, 0)
+    }
+
+    /// A QUERY_MESSAGE for the unique key that [`Template::send`] writes for the same [`Numbers::key`].
+    pub(crate) fn query(topic: &str) -> Template {
+        let header = QueryMessage {
+            topic: topic.into(),
+            key: format!("{KEY_PREFIX}{KEY_MARK}").into(),
+            max_num: 32,
+            begin_timestamp: 0,
+            end_timestamp: i64::MAX,
+            unique_key_query: true,
+        };
+        // A query names no queue; the digit goes where it does no harm.
+        Template::new(Command::request(request::QUERY_MESSAGE).with_ext(&header), "beginTimestamp", 1, 0)
     }
 
     /// An UPDATE_AND_CREATE_TOPIC with `queues` queues.

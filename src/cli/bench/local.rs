@@ -25,6 +25,8 @@ pub struct Ground {
     pub settings: Vec<String>,
     /// The one CPU servers run on.
     pub cpu: Option<usize>,
+    /// The binary that servers run, if it is not this one.
+    pub(crate) program: Option<PathBuf>,
 }
 
 impl Ground {
@@ -60,6 +62,11 @@ impl DataFolder {
         DataFolder::make(ground, path, true)
     }
 
+    /// Takes its files out of the page cache, but for pages that a running server has mapped.
+    pub(crate) fn evict(&self) -> Result<()> {
+        process::evict(&self.path).context("cannot evict the broker's files from the page cache")
+    }
+
     fn make(ground: &Ground, path: PathBuf, keep: bool) -> Result<Arc<DataFolder>> {
         let disk = Arc::clone(&ground.env.disk);
         disk.create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
@@ -83,17 +90,18 @@ struct Running {
 }
 
 impl Running {
-    /// Starts this binary with `arguments` and waits for the line that `is_ready` takes something out of.
+    /// Starts a server with `arguments` and waits for the line that `is_ready` takes something out of.
     fn start<T>(
         ground: &Ground,
         folder: Arc<DataFolder>,
         arguments: &[String],
         is_ready: impl Fn(&str) -> Option<T>,
     ) -> Result<(Running, T)> {
-        let program = std::env::current_exe().context("cannot find this program's executable")?;
-        let mut command = Command::new(program);
+        let program = ground.program.clone().map_or_else(std::env::current_exe, Ok);
+        let program = program.context("cannot find this program's executable")?;
+        let mut command = Command::new(&program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).env("METAQ_LOG", "error");
-        let child = process::spawn(&mut command).context("cannot start a server")?;
+        let child = process::spawn(&mut command).with_context(|| format!("cannot start {}", program.display()))?;
         let mut running = Running { child, folder };
         ground.settle(&running.child)?;
         let output = running.child.stdout.take().context("the server has no output")?;
@@ -165,9 +173,17 @@ impl PrivateBroker {
         self.running.folder.path.join("commitlog")
     }
 
+    /// The files of its log and their lengths, oldest first.
+    pub(crate) fn segments(&self) -> Result<Vec<(PathBuf, u64)>> {
+        let (disk, log) = (&self.running.folder.disk, self.log());
+        let entries = disk.read_dir(&log).with_context(|| format!("cannot list {}", log.display()))?;
+        let segments = entries.iter().filter(|entry| entry.name.bytes().all(|byte| byte.is_ascii_digit()));
+        segments.map(|entry| log.join(&entry.name)).map(|path| Ok((path.clone(), disk.metadata(&path)?.len))).collect()
+    }
+
     /// Has it read its files from the disk again.
     pub fn evict(&self) -> Result<()> {
-        process::evict(&self.running.folder.path).context("cannot evict the broker's files from the page cache")
+        self.running.folder.evict()
     }
 
     /// Stops it and starts it again.
@@ -251,12 +267,7 @@ pub struct Probe {
 impl Probe {
     /// Starts one with a log of `bytes` bytes.
     pub fn start(ground: &Ground, bytes: u64) -> Result<Probe> {
-        // On a disk its pages are written back and evicted between rounds, and a probe that faults is no ceiling.
-        let memory = Path::new("/dev/shm");
-        let fits = ground.env.disk.space(memory).is_ok_and(|space| space.available > 2 * bytes);
-        let data = if fits { memory.to_owned() } else { ground.data.clone() };
-        let place = Ground { env: ground.env.clone(), data, settings: Vec::new(), cpu: ground.cpu };
-        let folder = DataFolder::temporary(&place, "probe")?;
+        let folder = DataFolder::temporary(ground, "probe")?;
         let log: &Path = &folder.path.join("log");
         let arguments = ["bench", "probe-server", "--log", &log.display().to_string(), "--bytes", &bytes.to_string()];
         let addresses = |line: &str| {

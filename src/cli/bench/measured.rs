@@ -33,6 +33,12 @@ impl Measured {
         self.errors.entry(code).or_insert_with(|| (0, remark())).0 += 1;
     }
 
+    /// Fails if a send was refused.
+    pub(crate) fn refuse_errors(&self) -> anyhow::Result<()> {
+        let error = self.errors.iter().next();
+        error.map_or(Ok(()), |(code, (_, remark))| anyhow::bail!("a send was refused with code {code}: {remark}"))
+    }
+
     /// Messages per second.
     pub fn rate(&self) -> f64 {
         self.messages as f64 / self.elapsed.as_secs_f64().max(1e-9)

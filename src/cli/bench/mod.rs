@@ -2,7 +2,7 @@
 //!
 //! The client is one thread with its own small loop ([`client`]) that sends requests encoded once ([`frames`]).
 //! [`probe`] shows what the machine gives at most, [`ceiling`] puts a broker beside it, [`table`] does so for all that
-//! has a goal.
+//! has a goal. [`neighbour`] shows what one client's disk work costs another.
 
 mod backlog;
 mod ballast;
@@ -15,7 +15,9 @@ mod frames;
 mod histogram;
 mod library;
 mod local;
+mod markdown;
 mod measured;
+mod neighbour;
 mod probe;
 mod produce;
 mod queues;
@@ -36,11 +38,12 @@ use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use serde_json::{json, Value};
 
+use self::ballast::Ballast;
 use self::ceiling::{Case, Metric, Row, Work};
 use self::consume::AtEnd;
 use self::local::{Ground, PrivateBroker};
 use self::measured::Measured;
-use self::table::Table;
+use self::table::{Format, Table};
 use self::target::Target;
 use self::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::console::{say, tell};
@@ -56,6 +59,7 @@ use crate::env::real::{self, process};
 ///   metaq bench produce --connections 64 --in-flight 1
 ///   metaq bench produce --start --rate 50000 --connections 8
 ///   metaq bench ceiling         compare with this machine's upper bound
+///   metaq bench neighbour       send latency beside other clients' disk work
 #[derive(Debug, Args)]
 #[command(verbatim_doc_comment)]
 pub struct BenchArgs {
@@ -112,13 +116,30 @@ enum BenchCommand {
         common: Common,
     },
     /// Compare temporary brokers with the ceiling probe, a minimal server that shows this machine's upper bound
+    ///
+    /// The probe appends to a mapped file in `--data` and fsyncs it every 500 ms. A run takes under two minutes on two cores.
     Ceiling {
         #[command(flatten)]
         common: Common,
-        /// Run only cases whose name contains this: send, batch, pull, lone, open, sync, roundtrip, idle
+        /// Run only cases whose name contains this: send, batch, pull, lone, open, sync, roundtrip, idle; repeatable
         #[arg(long, value_name = "NAME")]
-        only: Option<String>,
+        only: Vec<String>,
+        /// Also run two consumer groups, the open loop and the probe against an echo, and longer sync and roundtrip cases
+        #[arg(long)]
+        all: bool,
+        /// Fill free memory with page cache before each round of sends, as on a machine that has run for long; can take minutes
+        #[arg(long)]
+        fill_memory: bool,
+        /// Print the result as a Markdown table
+        #[arg(long, conflicts_with = "json")]
+        markdown: bool,
     },
+    /// Measure a producer's p99 beside a backlog consumer, key queries and an expiring segment
+    ///
+    /// The producer sends 2,000 messages per second to a topic of its own. In the control it sends to a second broker process
+    /// while the same neighbour runs. The verdict is `ok` if the median p99 is within twice the control's, or under 10 ms; it
+    /// does not change the exit code. The command fails if a neighbour did no work or its data was in the page cache.
+    Neighbour(neighbour::NeighbourArgs),
     /// Measure replication on temporary brokers, compared with a plain TCP copy and the loopback round trip
     Replication(replication::ReplicationArgs),
     #[command(hide = true)]
@@ -144,7 +165,7 @@ struct Common {
     /// Message body size
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     size: usize,
-    /// How long to measure (a comparison round defaults to 1.5 s)
+    /// How long to measure (a comparison round defaults to 1.5 s; in `ceiling`, to 1 s)
     #[arg(long, value_name = "DURATION", value_parser = seconds_f64)]
     seconds: Option<f64>,
     /// Stop early after this many messages
@@ -236,7 +257,7 @@ impl Common {
             _ => None,
         };
         let data = self.data.clone().unwrap_or_else(std::env::temp_dir);
-        Ok(Ground { env: real::env(), data, settings: self.set.clone(), cpu })
+        Ok(Ground { env: real::env(), data, settings: self.set.clone(), cpu, program: None })
     }
 
     /// The broker to measure, and, if it was started for that, what ends it when dropped.
@@ -280,7 +301,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                     &common,
                     &ground,
                     &target,
-                    Case { name: "send", work: Work::Sends(sends), metrics, disk_beside_probe: None },
+                    Case { name: "send", work: Work::Sends(sends), metrics, is_extra: false },
                 );
             }
             let measured = bench.produce(&target, sends, common.extent(5.0))?;
@@ -294,7 +315,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                     name: "pull",
                     work: Work::Pulls { pulls, size: common.size },
                     metrics: vec![Metric::Rate],
-                    disk_beside_probe: None,
+                    is_extra: false,
                 };
                 return against(&bench, &common, &ground, &target, case);
             }
@@ -338,9 +359,9 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
         BenchCommand::Transactions(args) => return transactions::run(args),
         BenchCommand::Backlog(args) => return backlog::run(&bench, args),
         BenchCommand::Queues(args) => return queues::run(&bench, args),
-        BenchCommand::Ceiling { common, only } => {
+        BenchCommand::Ceiling { common, only, all, fill_memory, markdown } => {
             let ground = common.ground()?;
-            let extent = Extent { messages: Some(common.messages.unwrap_or(600_000)), ..common.extent(1.5) };
+            let extent = Extent { messages: Some(common.messages.unwrap_or(600_000)), ..common.extent(1.0) };
             let table = Table {
                 bench: &bench,
                 ground: &ground,
@@ -348,13 +369,14 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                 size: common.size,
                 rounds: common.rounds.max(1),
                 extent,
-                only: only.as_deref(),
+                only: &only,
+                all,
+                fills_memory: fill_memory,
             };
-            let value = table.run(common.json)?;
-            if common.json {
-                say!("{value}");
-            }
+            let for_people = if markdown { Format::Markdown } else { Format::Text };
+            table.run(if common.json { Format::Json } else { for_people })?;
         }
+        BenchCommand::Neighbour(args) => neighbour::run(&bench, args)?,
         BenchCommand::Replication(args) => replication::run(&bench, &args)?,
         BenchCommand::ProbeServer(_) | BenchCommand::CopySink(_) => {}
     }
@@ -365,7 +387,13 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
 fn against(bench: &Bench, common: &Common, ground: &Ground, target: &Target, case: Case) -> Result<ExitCode> {
     let probe = ceiling::probe(ground)?;
     let targets = (&probe.target(&common.topic), target);
-    let rows = ceiling::compare((bench, ground), &case, targets, common.rounds.max(1), common.extent(1.5))?;
+    let rows = ceiling::compare(
+        (bench, Some(&Ballast::new(ground)?)),
+        &case,
+        targets,
+        common.rounds.max(1),
+        common.extent(1.5),
+    )?;
     if common.json {
         say!("{}", json!({ "rows": rows.iter().map(Row::to_json).collect::<Vec<_>>() }));
     } else {

@@ -19,7 +19,7 @@ pub struct Produce {
     limit: u64,
     started: bool,
     stopped: bool,
-    next_key: u64,
+    requests: u64,
     next_queue: u32,
     next_template: usize,
     next_link: usize,
@@ -57,7 +57,7 @@ impl Produce {
             limit: limit.unwrap_or(u64::MAX),
             started: false,
             stopped: false,
-            next_key: 0,
+            requests: 0,
             next_queue: 0,
             next_template: 0,
             next_link: 0,
@@ -65,15 +65,21 @@ impl Produce {
         }
     }
 
+    /// The number in the key of the request that follows `requests` others.
+    pub(crate) fn key_of(requests: u64, messages_each: u32) -> u64 {
+        requests * (u64::from(messages_each) + 1)
+    }
+
     fn send(&mut self, link: &mut Link, since: u64) -> bool {
         let Some(slot) = link.take(since) else { return false };
-        let numbers = Numbers { slot, queue: self.next_queue, key: self.next_key, offset: 0 };
+        let key = Produce::key_of(self.requests, self.messages_each);
+        let numbers = Numbers { slot, queue: self.next_queue, key, offset: 0 };
         self.templates[self.next_template].write(link.out(), numbers);
         self.next_template = (self.next_template + 1) % self.templates.len();
         if self.next_template == 0 {
             self.next_queue = (self.next_queue + 1) % self.queues;
         }
-        self.next_key += u64::from(self.messages_each) + 1;
+        self.requests += 1;
         true
     }
 }

@@ -82,7 +82,7 @@ impl Holds {
 /// Runs `metaq bench queues`.
 pub fn run(bench: &Bench, args: QueuesArgs) -> Result<ExitCode> {
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
-    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None };
+    let ground = Ground { env: real::env(), data, settings: args.set.clone(), cpu: None, program: None };
     let folder = DataFolder::temporary(&ground, "queues")?;
     let broker = PrivateBroker::start_in(&ground, &folder, &[])?;
     let target = broker.target(&bench.clock, TOPIC)?;

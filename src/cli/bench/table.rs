@@ -5,18 +5,36 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{json, Value};
 
+use super::ballast::Ballast;
 use super::ceiling::{self, Case, Row};
 use super::local::{Ground, PrivateBroker};
+use super::markdown::TableRow;
 use super::measured::{grouped, median, span, Measured};
-use super::work::{Bench, Extent, Sends};
-use crate::cli::console::say;
-use crate::env::real::poll::Poller;
+use super::work::{wait, Bench, Extent, Sends};
+use crate::cli::console::{say, tell};
 use crate::env::real::process;
 
 /// How long an idle broker is watched.
 const IDLE: Duration = Duration::from_secs(5);
 /// Syncs measured for comparison.
-const SYNCS: usize = 300;
+const SYNCS: usize = 100;
+/// Unless all is asked for, rounds that are not compared with the probe are shorter by this factor.
+const SHORTER: u32 = 3;
+
+/// How results are printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Format {
+    Text,
+    Json,
+    Markdown,
+}
+
+/// What a part without a probe found, in each format.
+struct Found {
+    lines: Vec<String>,
+    value: Value,
+    rows: Vec<TableRow>,
+}
 
 /// What is measured, and how.
 pub struct Table<'a> {
@@ -32,67 +50,87 @@ pub struct Table<'a> {
     pub rounds: usize,
     /// Of one round.
     pub extent: Extent,
-    /// Only cases whose name holds this.
-    pub only: Option<&'a str>,
+    /// Only cases whose name holds one of these, extra ones included.
+    pub only: &'a [String],
+    /// Also the extra cases.
+    pub(crate) all: bool,
+    /// Whether a [`Ballast`] fills the memory before rounds of sends.
+    pub(crate) fills_memory: bool,
 }
 
 impl Table<'_> {
-    /// Runs everything and prints it as it comes; returns it for programs.
-    pub fn run(&self, quiet: bool) -> Result<Value> {
-        let mut rows = Vec::new();
-        let mut more = serde_json::Map::new();
-        if !quiet {
-            Row::print_head();
-        }
-        for case in ceiling::cases(self.size).iter().filter(|case| self.wants(case.name)) {
-            for row in self.case(case)? {
-                if !quiet {
-                    row.print();
-                }
-                rows.push(row.to_json());
-            }
-        }
+    /// Runs the cases. Results come at the end, so that progress does not tear the table apart.
+    pub fn run(&self, format: Format) -> Result<()> {
+        let rows = self.cases()?;
         let others: [(&str, Part<'_>); 3] =
             [("sync", Self::sync_flush), ("roundtrip", Self::roundtrip), ("idle", Self::idle)];
-        for (name, part) in others.into_iter().filter(|(name, _)| self.wants(name)) {
-            let (lines, value) = part(self)?;
-            if !quiet {
-                lines.iter().for_each(|line| say!("{line}"));
+        let mut parts = Vec::new();
+        for (name, part) in others.into_iter().filter(|(name, _)| self.wants(name, false)) {
+            tell!("{name}: measuring");
+            parts.push((name, part(self)?));
+        }
+        match format {
+            Format::Text => {
+                Row::print_head();
+                rows.iter().for_each(Row::print);
+                parts.iter().flat_map(|(_, found)| &found.lines).for_each(|line| say!("{line}"));
             }
-            more.insert(name.to_owned(), value);
+            Format::Json => {
+                let rows = ("rows".to_owned(), rows.iter().map(Row::to_json).collect());
+                let parts = parts.into_iter().map(|(name, found)| (name.to_owned(), found.value));
+                say!("{}", Value::Object(parts.chain([rows]).collect()));
+            }
+            Format::Markdown => {
+                TableRow::print_head("metaq bench ceiling", "the probe");
+                rows.iter().for_each(|row| row.to_table_row().print());
+                parts.iter().flat_map(|(_, found)| &found.rows).for_each(TableRow::print);
+            }
         }
-        more.insert("rows".to_owned(), Value::Array(rows));
-        Ok(Value::Object(more))
+        Ok(())
     }
 
-    fn wants(&self, name: &str) -> bool {
-        self.only.is_none_or(|only| name.contains(only))
+    fn wants(&self, name: &str, is_extra: bool) -> bool {
+        match self.only {
+            [] => self.all || !is_extra,
+            only => only.iter().any(|only| name.contains(only)),
+        }
     }
 
-    fn case(&self, case: &Case) -> Result<Vec<Row>> {
-        let (probe, broker) = ceiling::servers(self.ground, &[])?;
+    /// All that is compared with the probe.
+    fn cases(&self) -> Result<Vec<Row>> {
+        // One for all cases: filling the memory anew takes seconds.
+        let ballast = self.fills_memory.then(|| Ballast::new(self.ground)).transpose()?;
         let mut rows = Vec::new();
-        if case.name == "lone send" {
-            rows.push(ceiling::honesty(self.bench, &probe, self.topic, self.size, self.rounds, self.extent)?);
+        for case in ceiling::cases(self.size).iter().filter(|case| self.wants(case.name, case.is_extra)) {
+            rows.extend(self.case(case, ballast.as_ref())?);
         }
-        let targets = (probe.target(self.topic), broker.target(&self.bench.clock, self.topic)?);
-        rows.extend(ceiling::compare(
-            (self.bench, self.ground),
-            case,
-            (&targets.0, &targets.1),
-            self.rounds,
-            self.extent,
-        )?);
         Ok(rows)
     }
 
+    fn case(&self, case: &Case, ballast: Option<&Ballast>) -> Result<Vec<Row>> {
+        let (probe, broker) = ceiling::servers(self.ground, &[])?;
+        let mut rows = Vec::new();
+        if case.name == "lone send" && self.wants(case.name, true) {
+            rows.push(ceiling::honesty(self.bench, &probe, self.topic, self.size, self.rounds, self.extent)?);
+        }
+        let targets = (probe.target(self.topic), broker.target(&self.bench.clock, self.topic)?);
+        rows.extend(ceiling::compare((self.bench, ballast), case, (&targets.0, &targets.1), self.rounds, self.extent)?);
+        Ok(rows)
+    }
+
+    /// One round of the part `name`.
+    fn extent_of(&self, name: &str) -> Extent {
+        let shorter = if self.wants(name, true) { 1 } else { SHORTER };
+        Extent { warmup: self.extent.warmup / shorter, span: self.extent.span / shorter, ..self.extent }
+    }
+
     /// Sends that wait for the disk.
-    fn sync_flush(&self) -> Result<(Vec<String>, Value)> {
+    fn sync_flush(&self) -> Result<Found> {
         let broker = PrivateBroker::start(self.ground, &["flushDiskType=SYNC_FLUSH".to_owned()])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
         let file = self.ground.data.join(format!("metaq-bench-sync-{:016x}", self.ground.env.rng.next_u64()));
         let (mut lines, mut value) = (Vec::new(), serde_json::Map::new());
-        let mut bare = Vec::new();
+        let (mut bare, mut rows, mut lone) = (Vec::new(), Vec::new(), 0.0);
         for (name, connections, in_flight) in [("64 x 1", 64, 1), ("1 x 64", 1, 64), ("lone", 1, 1)] {
             let sends = Sends { connections, in_flight, size: self.size, batch: 1, rate: None };
             let mut rates = Vec::new();
@@ -100,7 +138,7 @@ impl Table<'_> {
             for _ in 0..self.rounds {
                 let times = process::sync_times(&file, SYNCS)?;
                 bare.push(median(&mut times.iter().map(|time| time.as_secs_f64() * 1e6).collect::<Vec<_>>()));
-                let measured = self.bench.produce(&target, sends, self.extent)?;
+                let measured = self.bench.produce(&target, sends, self.extent_of("sync"))?;
                 rates.push(measured.rate());
                 middles.push(measured.micros(0.5));
             }
@@ -112,19 +150,31 @@ impl Table<'_> {
                 span(p50)
             ));
             value.insert(name.to_owned(), json!({ "messagesPerSecond": rate, "p50Micros": p50 }));
+            if connections * in_flight == 1 {
+                lone = p50;
+            } else {
+                rows.push(TableRow::plain(
+                    &format!("`SYNC_FLUSH`, send {name}"),
+                    format!("{}/s", grouped(rate as u64)),
+                    "",
+                ));
+            }
         }
         self.ground.env.disk.remove_file(&file)?;
         let bare = median(&mut bare);
         lines.push(format!("{:<20} p50 {}", "bare fdatasync 4 KiB", span(bare)));
         value.insert("bareSyncMicros".to_owned(), json!(bare));
-        Ok((lines, Value::Object(value)))
+        let row = TableRow::plain("`SYNC_FLUSH`, lone send, p50", span(lone), "");
+        rows.push(TableRow { reference: format!("a bare fdatasync: {}", span(bare)), ratio: Some(lone / bare), ..row });
+        Ok(Found { lines, value: Value::Object(value), rows })
     }
 
     /// Pulls that wait.
-    fn roundtrip(&self) -> Result<(Vec<String>, Value)> {
+    fn roundtrip(&self) -> Result<Found> {
         let broker = PrivateBroker::start(self.ground, &[])?;
         let target = broker.target(&self.bench.clock, self.topic)?;
-        let extent = Extent { span: self.extent.span * self.rounds as u32, ..self.extent };
+        let round = self.extent_of("roundtrip");
+        let extent = Extent { span: round.span * self.rounds as u32, ..round };
         let delivered = self.bench.roundtrip(&target, self.size, 1000.0, extent)?;
         let Measured { messages, .. } = delivered.delivery;
         let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|quantile| delivered.delivery.micros(quantile));
@@ -140,11 +190,13 @@ impl Table<'_> {
             "messages": messages, "missed": delivered.missed,
             "p50Micros": p50, "p99Micros": p99, "p999Micros": p999,
         });
-        Ok((vec![line], value))
+        let row =
+            TableRow::plain("send to delivery by long polling: p50; p99", format!("{}; {}", span(p50), span(p99)), "");
+        Ok(Found { lines: vec![line], value, rows: vec![row] })
     }
 
     /// A broker that nobody uses.
-    fn idle(&self) -> Result<(Vec<String>, Value)> {
+    fn idle(&self) -> Result<Found> {
         let clock = &self.bench.clock;
         let (mut readies, mut firsts) = (Vec::new(), Vec::new());
         let mut last = None;
@@ -159,7 +211,7 @@ impl Table<'_> {
             last = Some(broker);
         }
         let (ready, first) = (median(&mut readies), median(&mut firsts));
-        let Some(broker) = last else { return Ok((Vec::new(), Value::Null)) };
+        let broker = last.expect("there is at least one round");
         wait(Duration::from_secs(2))?;
         let before = process::cpu_time(broker.process())?;
         wait(IDLE)?;
@@ -172,15 +224,17 @@ impl Table<'_> {
         let value = json!({
             "readyMicros": ready, "firstSendMicros": first, "anonymousBytes": memory, "cpuPercent": cpu,
         });
-        Ok((lines, value))
+        let idle = format!("{:.1} MB; {cpu:.1} %", memory as f64 / 1e6);
+        let rows = vec![
+            TableRow::plain(
+                "start: ready; first acknowledged send",
+                format!("{}; {}", span(ready), span(first)),
+                "ready ≤ 100 ms",
+            ),
+            TableRow::plain("idle: anonymous memory; CPU", idle, "≤ 10 MB; ≤ 0.3 %"),
+        ];
+        Ok(Found { lines, value, rows })
     }
 }
 
-type Part<'a> = fn(&Table<'a>) -> Result<(Vec<String>, Value)>;
-
-/// Lets time pass.
-fn wait(time: Duration) -> Result<()> {
-    Poller::new()?.wait(Some(time), &mut Vec::new())?;
-    anyhow::ensure!(!process::interrupted(), "interrupted");
-    Ok(())
-}
+type Part<'a> = fn(&Table<'a>) -> Result<Found>;

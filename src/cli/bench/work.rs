@@ -12,6 +12,7 @@ use super::measured::Measured;
 use super::produce::Produce;
 use super::roundtrip::Roundtrip;
 use super::target::Target;
+use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
 
@@ -29,6 +30,13 @@ pub struct Extent {
     pub span: Duration,
     /// Messages.
     pub messages: Option<u64>,
+}
+
+impl Extent {
+    /// Without a warm-up, until so many messages are done; an hour at most.
+    pub(crate) fn until(messages: u64) -> Extent {
+        Extent { warmup: Duration::ZERO, span: Duration::from_secs(3600), messages: Some(messages) }
+    }
 }
 
 /// Sends.
@@ -179,7 +187,14 @@ impl Bench {
     }
 }
 
-fn in_flight(sends: Sends) -> usize {
+/// Lets time pass.
+pub(crate) fn wait(time: Duration) -> Result<()> {
+    Poller::new()?.wait(Some(time), &mut Vec::new())?;
+    anyhow::ensure!(!process::interrupted(), "interrupted");
+    Ok(())
+}
+
+pub(crate) fn in_flight(sends: Sends) -> usize {
     if sends.rate.is_some() {
         OPEN_LOOP_IN_FLIGHT
     } else {
@@ -187,7 +202,7 @@ fn in_flight(sends: Sends) -> usize {
     }
 }
 
-fn producer(target: &Target, sends: Sends, messages: Option<u64>) -> Produce {
+pub(crate) fn producer(target: &Target, sends: Sends, messages: Option<u64>) -> Produce {
     let template = Template::send(&target.topic, &target.broker, sends.size, sends.batch);
     Produce::new(vec![template], target.queues, sends.rate, messages)
 }

@@ -4,6 +4,8 @@
 
 #[cfg(target_os = "linux")]
 mod cgroup;
+#[cfg(feature = "tokio")]
+pub(crate) mod files;
 #[cfg_attr(target_os = "linux", path = "process/linux.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "process/other.rs")]
 mod system;
@@ -160,6 +162,16 @@ pub fn beside_writes<T>(path: &Path, bytes_per_second: f64, work: impl FnOnce() 
         is_done.store(true, Ordering::Relaxed);
         writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(|()| result)
     })
+}
+
+/// Does `work` every `period` on a thread of its own, for as long as this process lives.
+#[cfg(feature = "tokio")]
+pub(crate) fn every(period: Duration, mut work: impl FnMut() + Send + 'static) {
+    std::thread::spawn(move || loop {
+        let start = Instant::now();
+        work();
+        std::thread::sleep(period.saturating_sub(start.elapsed()));
+    });
 }
 
 /// Asks a process that we started to end.

@@ -1,16 +1,24 @@
-//! The probe's log: whole records in one mapped file whose pages are all present, and queue entries that point to them.
+//! The probe's log: whole records appended to one mapped file on the disk, and queue entries that point to them.
 
 use std::collections::HashMap;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::env::{Disk, Mapping, Millis, OpenMode};
+use crate::cli::console::tell;
+use crate::env::real::process;
+use crate::env::{Disk, File, Mapping, Millis, OpenMode};
 use crate::proto::message::record::{MAGIC_V1, OVERHEAD_V1};
 
 /// Bytes of the fields before the body, with IPv4 addresses.
 const BEFORE_BODY: usize = 88;
+/// Pages are made, and handed to the device, so many bytes at a time: a page fault for each would cost more.
+const STEP_BYTES: usize = 512 << 10;
+/// A broker's default `flushIntervalCommitLog`.
+const SYNC_EVERY: Duration = Duration::from_millis(500);
 
 /// Where a record is.
 #[derive(Clone, Copy)]
@@ -23,8 +31,13 @@ struct Entry {
 
 /// The log. When it is full it begins anew, with empty queues.
 pub struct Log {
+    file: Arc<dyn File>,
     mapping: Arc<dyn Mapping>,
     position: usize,
+    /// Up to here pages are present.
+    prepared: usize,
+    /// Up to here they were handed to the device.
+    written: usize,
     topics: HashMap<Vec<u8>, usize>,
     queues: Vec<Vec<Entry>>,
 }
@@ -49,19 +62,38 @@ pub struct Message<'a> {
 }
 
 impl Log {
-    /// Makes the file and all its pages.
+    /// Makes the file, which takes space only as it is written.
     pub fn create(disk: &dyn Disk, path: &Path, bytes: u64) -> Result<Log> {
         let file = disk.open(path, OpenMode::Truncate).with_context(|| format!("cannot create {}", path.display()))?;
-        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-        let mapping = runtime.block_on(async {
-            file.allocate(bytes).await?;
-            let mapping = file.map(bytes)?;
-            file.make_pages(0, bytes)?;
-            mapping.prefault(0, mapping.len());
-            std::io::Result::Ok(mapping)
+        let mapping = file.set_len(bytes).and_then(|()| file.map(bytes));
+        let mapping = mapping.with_context(|| format!("cannot map {bytes} bytes of {}", path.display()))?;
+        Ok(Log { file, mapping, position: 0, prepared: 0, written: 0, topics: HashMap::new(), queues: Vec::new() })
+    }
+
+    /// From now on another thread fsyncs the file. A failure ends the process: a probe that loses bytes is no reference.
+    pub(crate) fn keep_synced(&self) -> Result<()> {
+        let (file, runtime) = (Arc::clone(&self.file), tokio::runtime::Builder::new_current_thread().build()?);
+        process::every(SYNC_EVERY, move || {
+            if let Err(error) = runtime.block_on(file.sync()) {
+                tell!("error: the probe cannot fsync its log: {error}");
+                std::process::exit(1);
+            }
         });
-        let mapping = mapping.with_context(|| format!("{} needs {bytes} bytes", path.display()))?;
-        Ok(Log { mapping, position: 0, topics: HashMap::new(), queues: Vec::new() })
+        Ok(())
+    }
+
+    /// Hands the steps that are full to the device, and makes the pages up to `end`.
+    fn advance(&mut self, end: usize) -> io::Result<()> {
+        let full = self.position / STEP_BYTES * STEP_BYTES;
+        if full > self.written {
+            self.mapping.write_back(self.written, full - self.written);
+            self.written = full;
+        }
+        let len = end.next_multiple_of(STEP_BYTES).min(self.mapping.len()) - self.prepared;
+        self.file.make_pages(self.prepared as u64, len as u64)?;
+        self.mapping.prefault(self.prepared, len);
+        self.prepared += len;
+        Ok(())
     }
 
     /// The handle of a topic's first queue; the others follow it.
@@ -76,15 +108,18 @@ impl Log {
     }
 
     /// Stores a message in the queues that begin with handle `first`; returns where, and its number in the queue.
-    pub fn append(&mut self, first: usize, message: &Message<'_>) -> (u64, u64) {
+    pub fn append(&mut self, first: usize, message: &Message<'_>) -> io::Result<(u64, u64)> {
         let Message { topic, body, properties, .. } = *message;
         let size = BEFORE_BODY + body.len() + 1 + topic.len() + 2 + properties.len();
         debug_assert_eq!(size - body.len() - topic.len() - properties.len(), OVERHEAD_V1);
         if self.position + size > self.mapping.len() {
-            self.position = 0;
+            (self.position, self.prepared, self.written) = (0, 0, 0);
             self.queues.iter_mut().for_each(Vec::clear);
         }
         let at = self.position;
+        if at + size > self.prepared {
+            self.advance(at + size).inspect_err(|error| tell!("error: the probe cannot write its log: {error}"))?;
+        }
         let queue = &mut self.queues[first + message.queue.clamp(0, QUEUES as i64 - 1) as usize];
         let number = queue.len() as u64;
         let head = head(message, size as u32, at as u64, number);
@@ -97,7 +132,7 @@ impl Log {
         }
         self.position = position;
         queue.push(Entry { at: at as u64, size: size as u32, _tags_code: 2_598_919 });
-        (at as u64, number)
+        Ok((at as u64, number))
     }
 
     /// Messages in a queue.

@@ -1,6 +1,6 @@
 //! The ceiling probe: the least a server can do for the same requests on this machine, in one thread.
 //!
-//! Real frames, a hand-scanned header, the body's CRC, the whole record in a mapped log whose pages are present, a
+//! Real frames, a hand-scanned header, the body's CRC, the whole record in a mapped file that a second thread fsyncs, a
 //! queue entry, a JSON answer, the answers of one read joined, pulls. No recovery, no filters, no limits, no topics to
 //! look up: no features. A second port echoes, which is what the machine's network alone costs.
 
@@ -41,6 +41,7 @@ const ECHO: u64 = u64::MAX - 1;
 pub fn serve(args: &ProbeArgs) -> Result<std::convert::Infallible> {
     let env = real::env();
     let log = Log::create(&*env.disk, &args.log, args.bytes)?;
+    log.keep_synced()?;
     let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let mut acceptors = [(Acceptor::listen(any_port)?, SERVE), (Acceptor::listen(any_port)?, ECHO)];
     let mut poller = Poller::new()?;
@@ -121,7 +122,7 @@ impl Connection {
             if self.topic.0 != head.topic {
                 self.topic = (head.topic.to_vec(), probe.log.topic(head.topic));
             }
-            probe.answer(self.topic.1, &head, &frame, now, &mut self.out);
+            probe.answer(self.topic.1, &head, &frame, now, &mut self.out)?;
         }
         Ok(used)
     }
@@ -147,7 +148,14 @@ struct Probe {
 }
 
 impl Probe {
-    fn answer(&mut self, topic: usize, head: &Head<'_>, frame: &RawFrame<'_>, now: Millis, out: &mut Vec<u8>) {
+    fn answer(
+        &mut self,
+        topic: usize,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        now: Millis,
+        out: &mut Vec<u8>,
+    ) -> Result<()> {
         match head.code as i32 {
             request::SEND_MESSAGE_V2 => {
                 self.scratch.clear();
@@ -160,7 +168,7 @@ impl Probe {
                     properties: &self.scratch,
                     stored: now,
                 };
-                let (at, number) = self.log.append(topic, &message);
+                let (at, number) = self.log.append(topic, &message)?;
                 self.ids.clear();
                 push_id(&mut self.ids, at);
                 write_stored(out, head, &self.ids, number, unique_key(&self.scratch));
@@ -177,7 +185,7 @@ impl Probe {
                         properties,
                         stored: now,
                     };
-                    let (at, number) = self.log.append(topic, &message);
+                    let (at, number) = self.log.append(topic, &message)?;
                     if first.is_some() {
                         self.ids.push(b',');
                     }
@@ -189,6 +197,7 @@ impl Probe {
             request::PULL_MESSAGE => self.pull(topic, head, out),
             _ => write_frame(out, head.opaque, 3, |_| {}, |_| {}),
         }
+        Ok(())
     }
 
     fn pull(&mut self, topic: usize, head: &Head<'_>, out: &mut Vec<u8>) {
@@ -312,7 +321,7 @@ mod tests {
             let frame = frame::next(&request).unwrap().unwrap();
             let head = Head::scan(frame.header);
             let topic = probe.log.topic(head.topic);
-            probe.answer(topic, &head, &frame, Millis(5), &mut out);
+            probe.answer(topic, &head, &frame, Millis(5), &mut out).unwrap();
             out
         };
         let numbers = Numbers { slot: 9, queue: 1, ..Numbers::default() };

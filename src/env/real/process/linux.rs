@@ -9,13 +9,15 @@ use std::process::{Child, Command};
 
 use super::{bytes_of, cgroup};
 
-/// Takes the pages of all files below `folder` out of memory, but for those that are mapped or still to be written.
+/// Takes the pages of all files below `folder` out of memory, but for those that are mapped.
 pub fn evict(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             evict(&entry.path())?;
         } else if let Ok(file) = fs::File::open(entry.path()) {
+            // The kernel keeps pages that are still to be written.
+            let _ = file.sync_data();
             // SAFETY: the descriptor is open for the whole call; no memory is passed.
             unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
         }

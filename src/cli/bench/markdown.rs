@@ -1,0 +1,34 @@
+//! Results as rows of the table in docs/performance.md.
+
+use crate::cli::console::say;
+
+/// One row; cells that do not apply stay empty.
+#[derive(Default)]
+pub(crate) struct TableRow {
+    pub(crate) workload: String,
+    pub(crate) result: String,
+    pub(crate) reference: String,
+    pub(crate) ratio: Option<f64>,
+    pub(crate) target: &'static str,
+    pub(crate) is_missed: bool,
+}
+
+impl TableRow {
+    /// A result that has no reference.
+    pub(crate) fn plain(workload: &str, result: String, target: &'static str) -> TableRow {
+        TableRow { workload: workload.to_owned(), result, target, ..TableRow::default() }
+    }
+
+    /// The table's head, and the row that names a command and what it compares with.
+    pub(crate) fn print_head(command: &str, reference: &str) {
+        say!("| workload | metaq | reference | ratio | target |");
+        say!("| --- | --- | --- | --- | --- |");
+        say!("| **`{command}`** | | **{reference}** | | |");
+    }
+
+    pub(crate) fn print(&self) {
+        let bold = if self.is_missed { "**" } else { "" };
+        let ratio = self.ratio.map(|ratio| format!("{bold}{ratio:.2}{bold}")).unwrap_or_default();
+        say!("| {} | {} | {} | {ratio} | {} |", self.workload, self.result, self.reference, self.target);
+    }
+}

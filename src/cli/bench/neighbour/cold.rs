@@ -1,0 +1,107 @@
+//! A backlog that is not in the page cache, and the neighbours that read it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{ensure, Context, Result};
+
+use super::queries::Queries;
+use super::{Done, Neighbour, Scene, Turn};
+use crate::cli::bench::consume::{AtEnd, Consume};
+use crate::cli::bench::frames::Template;
+use crate::cli::bench::local::{DataFolder, PrivateBroker};
+use crate::cli::bench::measured::grouped;
+use crate::cli::bench::target::Target;
+use crate::cli::bench::work::{Extent, Sends, GROUP};
+use crate::cli::console::tell;
+use crate::env::real::process::files;
+
+/// They alternate in the log message by message. Neighbours read the first.
+const TOPICS: [&str; 4] = ["metaq_backlog_0", "metaq_backlog_1", "metaq_backlog_2", "metaq_backlog_3"];
+/// Messages of one pull, and queries in flight: the same number of records is asked for at once.
+const AT_ONCE: u32 = 32;
+/// The share of the backlog that may be cached when a turn begins; a start reads a little of the log.
+const CACHED_PERCENT_MAX: u64 = 25;
+
+/// The data of a broker that is stopped between turns.
+pub(super) struct ColdStore {
+    folder: Arc<DataFolder>,
+    messages: u64,
+}
+
+impl ColdStore {
+    pub(super) fn fill(scene: &Scene<'_>, messages: u64) -> Result<ColdStore> {
+        tell!("storing a backlog of {} messages", grouped(messages));
+        let folder = DataFolder::temporary(&scene.ground, "backlog")?;
+        let broker = PrivateBroker::start_in(&scene.ground, &folder, &[])?;
+        let targets =
+            TOPICS.iter().map(|topic| broker.target(&scene.bench.clock, topic)).collect::<Result<Vec<_>>>()?;
+        let sends = Sends { connections: 1, in_flight: 64, size: scene.size, batch: 1, rate: None };
+        let sent = scene.bench.produce_to(&targets[0], &TOPICS.map(str::to_owned), sends, Extent::until(messages))?;
+        sent.refuse_errors()?;
+        Ok(ColdStore { folder, messages })
+    }
+
+    /// Evicts the store, starts a broker on it, and runs `neighbour` beside the producer.
+    pub(super) fn turn(
+        &self,
+        scene: &Scene<'_>,
+        neighbour: Neighbour,
+        control: Option<&PrivateBroker>,
+    ) -> Result<Turn> {
+        // Only now: the kernel keeps the pages that a running broker has mapped.
+        self.folder.evict()?;
+        let broker = PrivateBroker::start_in(&scene.ground, &self.folder, &[])?;
+        let backlog = broker.target(&scene.bench.clock, TOPICS[0])?;
+        let producer = scene.warm_up(control.unwrap_or(&broker))?;
+        self.check_cold(scene, &broker)?;
+        let reads = || files::device_reads(broker.process()).context("cannot read the broker's I/O counters");
+        scene.beside(&producer, || {
+            let before = reads()?;
+            let (count, elapsed) = match neighbour {
+                Neighbour::Query => self.query(scene, &backlog)?,
+                _ => consume(scene, &backlog)?,
+            };
+            let (read, name) = (reads()? - before, neighbour.name());
+            ensure!(count > 0, "the neighbour `{name}` received no message in {:.1} s", elapsed.as_secs_f64());
+            ensure!(read > 0, "the data was not cold: the broker read nothing from the disk for `{name}`");
+            let per_second = |amount: u64| amount as f64 / elapsed.as_secs_f64();
+            Ok(Done { rate: per_second(count), read_bytes_per_second: per_second(read) })
+        })
+    }
+
+    fn check_cold(&self, scene: &Scene<'_>, broker: &PrivateBroker) -> Result<()> {
+        // Records are longer than their bodies, so this much of the log is backlog for certain.
+        let bytes = self.messages * scene.size as u64;
+        let (mut left, mut cached) = (bytes, 0);
+        for (path, len) in broker.segments()? {
+            let len = len.min(left);
+            if len > 0 {
+                cached += files::cached_bytes(&path, len).context("cannot inspect the page cache")?;
+                left -= len;
+            }
+        }
+        let percent = cached * 100 / bytes;
+        ensure!(
+            percent <= CACHED_PERCENT_MAX,
+            "the data is not cold: {percent} % of the backlog is in the page cache; use --data on a disk, or more --messages"
+        );
+        Ok(())
+    }
+
+    fn query(&self, scene: &Scene<'_>, target: &Target) -> Result<(u64, Duration)> {
+        let topics = TOPICS.len() as u64;
+        let mut load = Queries::new(&target.topic, self.messages / topics, topics);
+        let elapsed = scene.bench.run(target, AT_ONCE as usize, &mut load, scene.span)?;
+        Ok((load.found, elapsed))
+    }
+}
+
+/// Reads all queues from their beginning, and nothing twice: that would come from memory.
+fn consume(scene: &Scene<'_>, target: &Target) -> Result<(u64, Duration)> {
+    let pull = Template::pull(&target.topic, &target.broker, GROUP, AT_ONCE, false);
+    let queues = target.queues as usize;
+    let mut load = Consume::new(vec![pull], vec![0; queues], AtEnd::Stop, None);
+    let elapsed = scene.bench.run(target, queues, &mut load, scene.span)?;
+    Ok((load.measured.messages, elapsed))
+}

@@ -1,0 +1,67 @@
+//! A segment that expires and is deleted.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{ensure, Context, Result};
+
+use super::{Done, Scene, Turn};
+use crate::cli::bench::local::PrivateBroker;
+use crate::cli::bench::target::call;
+use crate::cli::bench::work::{wait, Extent, Sends};
+use crate::env::real::process::files;
+use crate::proto::remoting::{request, response, Command};
+
+const TOPIC: &str = "metaq_expiring";
+/// Older than any retention time.
+const AGE: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
+/// How long a deletion may take.
+const LIMIT: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(5);
+/// The measurement goes on so much longer for each GiB of the segment. The kernel frees pages and blocks after a file has
+/// left the process's tables, and does not show when it is done.
+const AFTERMATH: Duration = Duration::from_secs(1);
+/// Bodies in one batch of the filling, at most.
+const BATCH_BYTES: usize = 32 << 10;
+
+/// A broker whose oldest segment is full. It was just written, so deleting it also has to free its cached pages.
+pub(super) struct FullSegment {
+    broker: PrivateBroker,
+    path: PathBuf,
+    bytes: u64,
+}
+
+impl FullSegment {
+    pub(super) fn fill(scene: &Scene<'_>) -> Result<FullSegment> {
+        let broker = PrivateBroker::start(&scene.ground, &[])?;
+        let target = broker.target(&scene.bench.clock, TOPIC)?;
+        let (path, bytes) = broker.segments()?.into_iter().next().context("the broker has no segment")?;
+        let batch = (BATCH_BYTES / scene.size).clamp(1, 32) as u32;
+        let sends = Sends { connections: 1, in_flight: 8, size: scene.size, batch, rate: None };
+        scene.bench.produce(&target, sends, Extent::until(bytes / scene.size as u64 + 1))?.refuse_errors()?;
+        // A stop fsyncs the consume queues, which retention would otherwise wait for.
+        let broker = broker.restart(&scene.ground, &[])?;
+        Ok(FullSegment { broker, path: scene.ground.env.disk.resolve(&path)?, bytes })
+    }
+
+    /// Has the segment deleted beside the producer.
+    pub(super) fn turn(&self, scene: &Scene<'_>, control: Option<&PrivateBroker>) -> Result<Turn> {
+        let producer = scene.warm_up(control.unwrap_or(&self.broker))?;
+        let (clock, disk) = (&scene.bench.clock, &scene.ground.env.disk);
+        let reads = || files::device_reads(self.broker.process()).context("cannot read the broker's I/O counters");
+        scene.beside(&producer, || {
+            files::backdate(&self.path, AGE).context("the segment was deleted too early; is the disk nearly full?")?;
+            let (start, before) = (clock.monotonic(), reads()?);
+            let answer = call(clock, self.broker.address(), &Command::request(request::DELETE_EXPIRED_COMMITLOG))?;
+            ensure!(answer.code == response::SUCCESS, "the deletion was refused with code {}", answer.code);
+            while disk.exists(&self.path) || files::holds_deleted(self.broker.process(), &self.path)? {
+                let is_early = clock.monotonic() - start < LIMIT;
+                ensure!(is_early, "the broker did not free the expired segment within {} s", LIMIT.as_secs());
+                wait(POLL)?;
+            }
+            wait(AFTERMATH.mul_f64(self.bytes as f64 / f64::from(1 << 30)))?;
+            let (seconds, read) = ((clock.monotonic() - start).as_secs_f64(), reads()? - before);
+            Ok(Done { rate: self.bytes as f64 / 1e6 / seconds, read_bytes_per_second: read as f64 / seconds })
+        })
+    }
+}

@@ -1,0 +1,187 @@
+//! `metaq bench neighbour`: what another client's disk work costs a producer.
+//!
+//! The neighbour always works on the same broker. The producer sends to that broker, and for the control to a second one,
+//! so both turns share the disk and the processors alike and differ only in sharing a process.
+
+mod cold;
+mod expiry;
+mod queries;
+mod report;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{ensure, Context, Result};
+use clap::{Args, ValueEnum};
+use serde_json::json;
+
+use self::cold::ColdStore;
+use self::expiry::FullSegment;
+use self::report::Report;
+use super::client::Client;
+use super::local::{Ground, PrivateBroker};
+use super::markdown::TableRow;
+use super::measured::{span, Measured};
+use super::target::Target;
+use super::work::{in_flight, producer, Bench, Extent, Sends};
+use crate::cli::console::{say, tell};
+use crate::cli::show::seconds_f64;
+use crate::env::real;
+
+/// The producer's own topic.
+const TOPIC: &str = "metaq_producer";
+/// Its messages per second.
+const RATE: f64 = 2_000.0;
+/// How often it looks whether the neighbour has finished.
+const STEP: Duration = Duration::from_millis(10);
+
+/// Arguments of `metaq bench neighbour`.
+#[derive(Debug, Args)]
+pub(crate) struct NeighbourArgs {
+    /// Run only this neighbour; repeatable
+    #[arg(long, value_name = "NAME")]
+    only: Vec<Neighbour>,
+    /// Size of the backlog, in messages of all four topics
+    #[arg(long, value_name = "N", default_value_t = 2_000_000, value_parser = clap::value_parser!(u64).range(16..))]
+    messages: u64,
+    /// Message body size
+    #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..))]
+    size: u32,
+    /// How long the consumer and the queries run in a round, unless they reach the end of the backlog
+    #[arg(long, value_name = "DURATION", default_value_t = 2.0, value_parser = seconds_f64)]
+    seconds: f64,
+    /// How long the producer runs alone before a round, which is not measured
+    #[arg(long, value_name = "DURATION", default_value_t = 1.0, value_parser = seconds_f64)]
+    warmup: f64,
+    /// Comparison rounds
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: u32,
+    /// Run the brokers with this metaq binary (default: this one)
+    #[arg(long, value_name = "PATH")]
+    metaq: Option<PathBuf>,
+    /// Set a broker.conf key for brokers that the benchmark starts; repeatable
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
+    /// Directory on a disk for temporary data (default: the system's temporary directory)
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// Print the result as JSON
+    #[arg(long)]
+    json: bool,
+    /// Print the result as a Markdown table
+    #[arg(long, conflicts_with = "json")]
+    markdown: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Neighbour {
+    Backlog,
+    Query,
+    Expiry,
+}
+
+/// What a neighbour got done in one turn.
+struct Done {
+    /// Messages, queries or deleted megabytes per second.
+    rate: f64,
+    /// What the broker read from the device meanwhile.
+    read_bytes_per_second: f64,
+}
+
+/// The producer's sends, and the neighbour's work beside them.
+struct Turn {
+    sends: Measured,
+    neighbour: Done,
+}
+
+/// What all turns share.
+struct Scene<'a> {
+    bench: &'a Bench,
+    ground: Ground,
+    size: usize,
+    warmup: Duration,
+    span: Duration,
+    rounds: u32,
+}
+
+/// Runs `metaq bench neighbour`.
+pub(crate) fn run(bench: &Bench, args: NeighbourArgs) -> Result<()> {
+    let data = args.data.unwrap_or_else(std::env::temp_dir);
+    let ground = Ground { env: real::env(), data, settings: args.set, cpu: None, program: args.metaq };
+    let [warmup, span] = [args.warmup, args.seconds].map(|seconds| Duration::from_secs_f64(seconds.clamp(0.0, 1e6)));
+    let scene = Scene { bench, ground, size: args.size as usize, warmup, span, rounds: args.rounds };
+    let wants = |neighbour| args.only.is_empty() || args.only.contains(&neighbour);
+    let mut reports = Vec::new();
+    if wants(Neighbour::Backlog) || wants(Neighbour::Query) {
+        let store = ColdStore::fill(&scene, args.messages)?;
+        for neighbour in [Neighbour::Backlog, Neighbour::Query].into_iter().filter(|neighbour| wants(*neighbour)) {
+            reports.push(scene.compare(neighbour, |control| store.turn(&scene, neighbour, control))?);
+        }
+    }
+    if wants(Neighbour::Expiry) {
+        reports.push(scene.compare(Neighbour::Expiry, |control| FullSegment::fill(&scene)?.turn(&scene, control))?);
+    }
+    if args.json {
+        say!("{}", json!({ "rows": reports.iter().map(Report::to_json).collect::<Vec<_>>() }));
+    } else if args.markdown {
+        TableRow::print_head("metaq bench neighbour", "the producer on a second broker");
+        reports.iter().for_each(|report| report.to_table_row().print());
+    } else {
+        Report::print_head();
+        reports.iter().for_each(Report::print);
+    }
+    Ok(())
+}
+
+impl Scene<'_> {
+    /// Runs the rounds of one neighbour. `turn` is given the second broker if the producer is to send there.
+    fn compare(&self, neighbour: Neighbour, turn: impl Fn(Option<&PrivateBroker>) -> Result<Turn>) -> Result<Report> {
+        let second = PrivateBroker::start(&self.ground, &[])?;
+        let mut rounds = Vec::new();
+        for round in 1..=self.rounds {
+            // They take turns to go first.
+            let (shared, control) = if round % 2 == 1 {
+                (turn(None)?, turn(Some(&second))?)
+            } else {
+                let control = turn(Some(&second))?;
+                (turn(None)?, control)
+            };
+            let [p99, control_p99] = [&shared, &control].map(|turn| span(turn.sends.micros(0.99)));
+            tell!("{}: round {round} of {}: p99 {p99}, control {control_p99}", neighbour.name(), self.rounds);
+            rounds.push((shared, control));
+        }
+        Ok(Report::of(neighbour, &rounds))
+    }
+
+    fn sends(&self) -> Sends {
+        Sends { connections: 1, in_flight: 1, size: self.size, batch: 1, rate: Some(RATE) }
+    }
+
+    /// Runs the producer alone, so that what a start leaves to the first sends is not blamed on the neighbour.
+    fn warm_up(&self, broker: &PrivateBroker) -> Result<Target> {
+        let target = broker.target(&self.bench.clock, TOPIC)?;
+        let extent = Extent { warmup: Duration::ZERO, span: self.warmup, messages: None };
+        self.bench.produce(&target, self.sends(), extent)?;
+        Ok(target)
+    }
+
+    /// Measures the producer for exactly as long as `neighbour` works, which has a thread of its own.
+    fn beside(&self, target: &Target, neighbour: impl FnOnce() -> Result<Done> + Send) -> Result<Turn> {
+        let mut client = Client::connect(&self.bench.clock, target.address, 1, in_flight(self.sends()))?;
+        let mut load = producer(target, self.sends(), None);
+        let neighbour = std::thread::scope(|scope| {
+            let neighbour = scope.spawn(neighbour);
+            loop {
+                client.run(&mut load, STEP)?;
+                if neighbour.is_finished() {
+                    return neighbour.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                }
+            }
+        })?;
+        client.drain(&mut load)?;
+        // Sends that fail or never return have no latency, and would make the p99 look better.
+        ensure!(client.outstanding() == 0, "the broker did not respond to {} sends", client.outstanding());
+        load.measured.refuse_errors().context("the producer failed")?;
+        Ok(Turn { sends: load.measured, neighbour })
+    }
+}

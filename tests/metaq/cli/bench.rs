@@ -1,0 +1,49 @@
+//! The benchmarks that compare, at sizes that measure nothing.
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::process::{run, Ended};
+use super::{text, SMALL};
+
+/// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
+fn bench(parent: &str, words: &str) -> Ended {
+    let data = TempDir::new_in(parent).unwrap();
+    let common = "--rounds 1 --warmup 0 --set maxHashSlotNum=1000 --set maxIndexNum=100000";
+    let words: Vec<&str> = words.split(' ').chain(common.split(' ')).collect();
+    let ended = run(&[&["bench"], &words[..], &["--data", text(data.path())], &SMALL[..]].concat());
+    assert_eq!(data.path().read_dir().unwrap().count(), 0, "{ended:?}");
+    ended
+}
+
+/// The system's temporary directory may be in memory.
+const ON_DISK: &str = env!("CARGO_TARGET_TMPDIR");
+
+#[test]
+fn ceiling_shows_progress_and_prints_the_chosen_rows() {
+    let ended = bench(ON_DISK, "ceiling --only lone --seconds 50ms --markdown");
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    assert!(ended.says("lone send: round 1 of 1"), "{ended:?}");
+    assert_eq!(ended.lines_with("| lone send, p").count(), 2, "{ended:?}");
+    assert!(!ended.says("batch"), "{ended:?}");
+}
+
+#[test]
+fn each_neighbour_does_its_work() {
+    // The backlog ends long before the time does.
+    let ended = bench(ON_DISK, "neighbour --messages 1000 --size 32768 --seconds 20 --json");
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    let result: Value = serde_json::from_str(ended.lines_with("\"rows\"").next().unwrap()).unwrap();
+    let rows = result["rows"].as_array().unwrap();
+    assert_eq!(rows.iter().map(|row| &row["neighbour"]).collect::<Vec<_>>(), ["backlog", "query", "expiry"]);
+    for key in ["p99Micros", "controlP99Micros", "neighbourRate", "controlNeighbourRate"] {
+        assert!(rows.iter().all(|row| row[key].as_f64().unwrap() > 0.0), "{key}: {result}");
+    }
+}
+
+#[test]
+fn neighbour_refuses_a_backlog_that_stays_in_memory() {
+    let ended = bench("/dev/shm", "neighbour --only backlog --messages 100");
+    assert_eq!(ended.code, Some(1), "{ended:?}");
+    assert!(ended.says("the data is not cold: 100 % of the backlog"), "{ended:?}");
+}
