@@ -34,6 +34,10 @@ class Child:
         )
         _children.append(self)
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     def alive(self):
         return self._process.poll() is None
 
