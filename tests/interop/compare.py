@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import signal
@@ -23,6 +24,9 @@ SENDS_MAX = 600_000
 PULLED_MESSAGES = 200_000
 # Between turns, so that one broker's fsync, indexing and garbage collection do not run into the other's turn.
 PAUSE_SECONDS = 1.0
+# The JVM is warm after a turn of this length in which its compilers used less than this share of one core.
+WARMUP_TURN_SECONDS = 4.0
+COMPILING_SHARE_MAX = 0.1
 # The collector of Apache's runbroker.sh. Its heap of 8 GB, all touched at the start, would only inflate the memory row.
 COLLECTOR = ["-XX:+UseG1GC", "-XX:G1HeapRegionSize=16m", "-XX:G1ReservePercent=25"]
 COLLECTOR += ["-XX:InitiatingHeapOccupancyPercent=30", "-XX:SoftRefLRUPolicyMSPerMB=0"]
@@ -72,7 +76,7 @@ class FastApacheBroker(cluster.ApacheBroker):
     def argv(self) -> list[str]:
         quick_start = ("-Xmx", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel")
         java, *rest = (word for word in super().argv() if not word.startswith(quick_start))
-        return [java, "-server", f"-Xmx{self.heap}", *COLLECTOR, *rest]
+        return [java, "-server", f"-Xmx{self.heap}", *COLLECTOR, "-XX:-UseDynamicNumberOfCompilerThreads", *rest]
 
 
 class Side:
@@ -115,12 +119,34 @@ class Side:
         self.nameserver.kill()
 
 
+def compiler_seconds(pid: int) -> float:
+    """CPU time that a JVM's compiler threads have used."""
+    ticks = 0
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            name, _, fields = (thread / "stat").read_text().rpartition(")")
+            if "CompilerThre" in name:
+                ticks += sum(map(int, fields.split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def warm_up_jvm(side: Side, load: Load, limit: float) -> None:
+    """No fixed time will do: the first load takes the compilers over 20 s of CPU, and they share the cores with it."""
+    deadline = time.monotonic() + limit
+    while time.monotonic() < deadline:
+        before = compiler_seconds(side.broker.child.pid)
+        seconds = side.run(load, min(WARMUP_TURN_SECONDS, limit))["seconds"]
+        if compiler_seconds(side.broker.child.pid) - before < COMPILING_SHARE_MAX * seconds:
+            return
+    tell(f"warning: the JVM still compiles after {limit:g} s, so `{load.name}` understates Apache; raise --warmup")
+
+
 def measure(load: Load, ours: Side, theirs: Side, options: argparse.Namespace) -> list[Row]:
     tell(f"{load.name}: warming up")
     if load.work == "consume":
         for side in (ours, theirs):
             side.run(PRELOAD, 60, PULLED_MESSAGES)
-    theirs.run(load, options.warmup)
+    warm_up_jvm(theirs, load, options.warmup)
     ours.run(load, min(options.warmup, 1))
     results: dict[Side, list[dict[str, float]]] = {ours: [], theirs: []}
     for number in range(1, options.rounds + 1):
@@ -183,7 +209,7 @@ def parse() -> argparse.Namespace:
     add("--metaq", type=Path, default=toolchain.REPOSITORY / "target/release/metaq", metavar="PATH", help="the binary")
     add("--rounds", type=int, default=5, metavar="N", help="rounds of each load (default: 5)")
     add("--seconds", type=float, default=3, metavar="S", help="length of a broker's turn in a round (default: 3)")
-    add("--warmup", type=float, default=15, metavar="S", help="the JVM's warm-up with each load (default: 15)")
+    add("--warmup", type=float, default=120, metavar="S", help="longest JVM warm-up with each load (default: 120)")
     add("--heap", default=FastApacheBroker.heap, metavar="SIZE", help="the JVM's maximum heap (default: %(default)s)")
     add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting of metaq; repeatable")
     add("--data", type=Path, metavar="DIR", help="directory on a disk for about 20 GB of temporary data")
