@@ -53,5 +53,6 @@ pub mod client;
 #[doc(hidden)]
 pub mod cli;
 mod compat;
+mod sync;
 
 pub use server::Embedded;

@@ -14,6 +14,7 @@ use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
+use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
 
@@ -78,6 +79,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::DelayProgressUnsynced, "delayed_messages", &[VOUCHED, ON_TIME]),
     row(Canary::TimerDoneUnsynced, "timers_async_power_cut", &[VOUCHED]),
     row(Canary::QueuesNotSynced, "store_long", &[VOUCHED]),
+    row(Canary::ColdPullBlocks, "cold_neighbours", &[WARM_WAITS]),
+    row(Canary::ColdPullBlocks, "cold_cache", &[NEVER_BLOCKED]),
+    row(Canary::ColdReadsUnfair, "cold_neighbours", &[SHARED]),
+    row(Canary::ColdReadsInTurn, "cold_neighbours", &[SIDE_BY_SIDE]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
     // The last look that every run gets.
     row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),

@@ -48,6 +48,8 @@ const FIXED: &[&str] = &[
     "storePathRootDir",
     "storePathCommitLog",
     "filterModulesDir",
+    // A simulation has one thread.
+    "sessionThreads",
     "kvConfigPath",
     "configStorePath",
     "configBlackList",

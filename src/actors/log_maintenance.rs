@@ -1,7 +1,7 @@
 //! `LogMaintenance` follows the log writer: it builds the index, and deletes what has expired.
 //!
-//! It works in small steps between which other actors get their turn. The log writer signals that there is work; with no
-//! sends there is nothing to do but to look at the disk every 10 s.
+//! It works on a thread that may wait for the device. The log writer signals that there is work; with no sends there is
+//! nothing to do but to look at the disk every 10 s.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use super::address::{Address, Stopping};
 use super::ha::HaState;
 use super::log_writer::DispatchSignal;
+use crate::actors::offloaded::Offloaded;
 use crate::env::Env;
 use crate::proto::PhysicalOffset;
 use crate::store::retention::{DiskGuard, RetentionPolicy};
@@ -24,8 +25,8 @@ const GATHER: Duration = Duration::from_millis(50);
 const SETTLE: Duration = Duration::from_millis(1_100);
 /// Bytes of the log that are looked through for damage with each look at the disk: 8 GiB a day.
 const SCRUBBED_BYTES: u64 = 1 << 20;
-/// An index that is so many bytes of log behind lets no connection go first between its steps.
-const HURRIES_BYTES: u64 = 8 << 20;
+/// Steps of indexing before other messages get their turn.
+const STEPS_MAX: usize = 256;
 
 /// Messages of [`LogMaintenance`].
 pub enum MaintenanceMessage {
@@ -124,7 +125,7 @@ impl LogMaintenance {
 
 impl Actor for LogMaintenance {
     type Msg = MaintenanceMessage;
-    type State = State;
+    type State = Offloaded<State>;
     type Arguments = (MaintenanceArguments, Arc<AtomicBool>);
 
     async fn pre_start(
@@ -139,7 +140,7 @@ impl Actor for LogMaintenance {
         myself.cast(MaintenanceMessage::Clean)?;
         let [cleaning, trimming, scrubbing, indexing, syncing] = [(); 5].map(|()| Trouble::listed_in(&arguments.env));
         let scrubbed_to = PhysicalOffset(0);
-        Ok(State {
+        let state = State {
             arguments,
             queued,
             settling: false,
@@ -151,7 +152,8 @@ impl Actor for LogMaintenance {
             scrubbed_to,
             indexing,
             syncing,
-        })
+        };
+        Ok(Offloaded::new(Arc::clone(&state.arguments.env.disk), state))
     }
 
     async fn handle(
@@ -160,60 +162,64 @@ impl Actor for LogMaintenance {
         message: Self::Msg,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        if state.draining {
+        state.run(|state| Box::pin(state.handle(myself, message))).await
+    }
+}
+
+impl State {
+    async fn handle(
+        &mut self,
+        myself: ActorRef<MaintenanceMessage>,
+        message: MaintenanceMessage,
+    ) -> Result<(), ActorProcessingErr> {
+        if self.draining {
             return Ok(());
         }
         match message {
-            MaintenanceMessage::Dispatch => state.dispatch(&myself).await?,
+            MaintenanceMessage::Dispatch => self.dispatch(&myself)?,
             MaintenanceMessage::Settle => {
-                state.settling = false;
-                if !state.queued.load(Ordering::Acquire) {
-                    state.dispatch(&myself).await?;
+                self.settling = false;
+                if !self.queued.load(Ordering::Acquire) {
+                    self.dispatch(&myself)?;
                 }
             }
             MaintenanceMessage::DeleteExpired => {
-                state.arguments.guard.request_deletion();
+                self.arguments.guard.request_deletion();
                 myself.cast(MaintenanceMessage::Clean)?;
             }
-            MaintenanceMessage::Retain { policy } => state.arguments.guard.set_policy(policy),
+            MaintenanceMessage::Retain { policy } => self.arguments.guard.set_policy(policy),
             MaintenanceMessage::Clean => {
-                let cleaned = state.arguments.store.clean(&mut state.arguments.guard).await;
-                state.cleaning.note("delete expired segments", &cleaned);
-                state.trimming.note("forget expired epochs", &state.arguments.ha.trim_epochs().await);
-                let scrubbed = state.arguments.store.scrub(state.scrubbed_to, SCRUBBED_BYTES);
-                state.scrubbed_to = *scrubbed.as_ref().unwrap_or(&state.scrubbed_to);
-                state.scrubbing.note("scan the commit log for corruption", &scrubbed);
-                if let Some(sync) = state.arguments.dispatcher.sync_finished() {
-                    state.syncing.note("fsync the index", &sync.await);
+                let cleaned = self.arguments.store.clean(&mut self.arguments.guard).await;
+                self.cleaning.note("delete expired segments", &cleaned);
+                self.trimming.note("forget expired epochs", &self.arguments.ha.trim_epochs().await);
+                let scrubbed = self.arguments.store.scrub(self.scrubbed_to, SCRUBBED_BYTES);
+                self.scrubbed_to = *scrubbed.as_ref().unwrap_or(&self.scrubbed_to);
+                self.scrubbing.note("scan the commit log for corruption", &scrubbed);
+                if let Some(sync) = self.arguments.dispatcher.sync_finished() {
+                    self.syncing.note("fsync the index", &sync.await);
                 }
             }
             MaintenanceMessage::Drain { done } => {
-                state.draining = true;
-                let drained = state.arguments.dispatcher.drain(state.arguments.env.clock.now());
-                state.indexing.note("update the index", &drained);
+                self.draining = true;
+                let drained = self.arguments.dispatcher.drain(self.arguments.env.clock.now());
+                self.indexing.note("update the index", &drained);
                 let _ = done.send(());
             }
         }
         Ok(())
     }
-}
 
-impl State {
-    /// One step. However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
-    async fn dispatch(&mut self, myself: &ActorRef<MaintenanceMessage>) -> Result<(), ActorProcessingErr> {
+    /// However long sends go on, one `Dispatch` and one `Settle` are on their way at most.
+    fn dispatch(&mut self, myself: &ActorRef<MaintenanceMessage>) -> Result<(), ActorProcessingErr> {
         let MaintenanceArguments { env, dispatcher, .. } = &mut self.arguments;
         // Before the look at the log: what comes after it is signalled.
-        self.queued.store(false, Ordering::Release);
-        let dispatched = dispatcher.dispatch_some(env.clock.now());
+        self.queued.swap(false, Ordering::AcqRel);
+        let mut steps = std::iter::repeat_with(|| dispatcher.dispatch_some(env.clock.now())).take(STEPS_MAX);
+        let dispatched = steps.find(|step| !matches!(step, Ok(Dispatched::More))).unwrap_or(Ok(Dispatched::More));
         self.indexing.note("update the index", &dispatched);
         match dispatched {
             Ok(Dispatched::More) if self.queued.swap(true, Ordering::AcqRel) => {}
-            Ok(Dispatched::More) => {
-                if dispatcher.behind() < HURRIES_BYTES {
-                    env.clock.yield_now().await;
-                }
-                myself.cast(MaintenanceMessage::Dispatch)?;
-            }
+            Ok(Dispatched::More) => myself.cast(MaintenanceMessage::Dispatch)?,
             Ok(Dispatched::CaughtUp) if dispatcher.position() == self.settled => {}
             // Entries that gathered are written a second later, and what failed is tried again then.
             Ok(Dispatched::CaughtUp) | Err(_) => {

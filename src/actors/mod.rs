@@ -25,6 +25,7 @@ pub mod ha;
 pub(crate) mod log_maintenance;
 pub mod log_writer;
 pub mod nameserver;
+pub(crate) mod offloaded;
 pub(crate) mod overrides;
 pub mod settings_file;
 pub(crate) mod state;

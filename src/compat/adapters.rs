@@ -14,6 +14,7 @@ use crate::actors::broker::registration::{self, RegistrarMessage};
 use crate::actors::broker::slave_sync::{self, MetadataSyncMessage};
 use crate::actors::broker::timed::{self, TimerMessage};
 use crate::actors::broker::transaction_checker::{self, TransactionMessage};
+use crate::actors::offloaded::Offloaded;
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{FlusherMessage, QueueCache, QueueHandles, Saved};
 use crate::broker::admin::facts::DelayProgress;
@@ -63,13 +64,13 @@ pub struct DelayArguments {
     pub file: Saved,
 }
 
-adapter!(DelayActor, delayed::DelayActor, DelayMessage, delayed::State, |myself, given: DelayArguments| {
+adapter!(DelayActor, delayed::DelayActor, DelayMessage, Offloaded<delayed::State>, |myself, given: DelayArguments| {
     let parts = &given.shared.backend;
     let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
     delayed::DelayArguments { node, log, tables, file: given.file }
 });
 
-adapter!(TimerActor, timed::TimerActor, TimerMessage, timed::State, |myself, shared: Arc<Shared>| {
+adapter!(TimerActor, timed::TimerActor, TimerMessage, Offloaded<timed::State>, |myself, shared: Arc<Shared>| {
     let parts = &shared.backend;
     let (node, log, tables) = (parts.node.clone(), parts.log.clone(), parts.tables.clone());
     timed::TimerArguments { node, log, tables, status: parts.timer.clone() }
@@ -79,7 +80,7 @@ adapter!(
     TransactionActor,
     transaction_checker::TransactionChecker,
     TransactionMessage,
-    transaction_checker::State,
+    Offloaded<transaction_checker::State>,
     |myself, shared: Arc<Shared>| transaction_checker::TransactionArguments {
         node: shared.backend.node.clone(),
         log: shared.backend.log.clone(),
@@ -216,7 +217,8 @@ impl Call {
 
 /// Serves a request other than a send or a pull.
 pub async fn handle(Call { shared, connection, peer, command }: Call) -> Response {
-    handlers::handle(handlers::Call { backend: Arc::clone(&shared.backend), connection, peer, command }).await
+    let lane = shared.backend.log.cold_reads.lane(None);
+    handlers::handle(handlers::Call { backend: Arc::clone(&shared.backend), connection, lane, peer, command }).await
 }
 
 /// Refuses a change at a slave.

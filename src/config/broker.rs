@@ -178,7 +178,7 @@ settings! {
     max_transfer_count_on_message_in_disk: u32 = 32;
     /// Maximum bytes per pull from the older part of the log.
     max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024;
-    /// Size of the recent part of the log, which is assumed to be in the page cache, in percent of the machine's
+    /// Size of the part of the log that counts as recent for the limits of pulls, in percent of the machine's
     /// memory.
     access_message_in_memory_max_ratio: u32 = 40;
     /// Interval between writes of the consumer offsets to disk, in ms.

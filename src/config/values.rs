@@ -83,12 +83,20 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "brokerIP1" | "brokerIP2" if ip(value).is_some_and(|ip| ip.is_unspecified()) => {
             "clients cannot connect to a wildcard address"
         }
+        "sessionThreads" if !is_thread_count(value) => THREAD_COUNT,
         "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
         _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",
         _ if SIZES.contains(&key) && number > Some(i32::MAX as u64) => "it has to be below 2 GiB",
         _ => return Ok(()),
     };
     Err(reason.to_owned())
+}
+
+/// Why a value is no `sessionThreads`.
+pub(super) const THREAD_COUNT: &str = "a number from 1 to 256 or `auto` is expected";
+
+pub(super) fn is_thread_count(value: &str) -> bool {
+    value.trim() == "auto" || value.trim().parse::<u16>().is_ok_and(|count| (1..=256).contains(&count))
 }
 
 /// The further check of a value that a request changes. A start looks up these hosts and binds to `bindAddress`. A request

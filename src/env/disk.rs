@@ -5,6 +5,7 @@
 //! crash alone, everything written is there. After a failed sync the state of the unsynced bytes is unknown, and a
 //! later sync that succeeds proves nothing about them.
 
+use std::future::Future;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -57,9 +58,15 @@ pub struct Space {
     pub available: u64,
 }
 
-/// The disk of one node. Paths are used as given. Calls that may wait for the device are futures; the others touch
-/// metadata or the page cache only.
+/// The disk of one node. Paths are used as given. Syncs and allocations are futures. Reading what is not in the page cache
+/// and freeing a large file block the calling thread: that belongs into [`Disk::offload`].
 pub trait Disk: Send + Sync + 'static {
+    /// Runs `work` on a thread that serves no connection, so that it may wait for the device. Dropping the future ends the
+    /// work at its next await. The default is for a disk that never blocks.
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        work
+    }
+
     /// Opens or makes a file.
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>>;
 
@@ -135,6 +142,17 @@ pub trait Disk: Send + Sync + 'static {
     }
 }
 
+/// [`Disk::offload`] for work that has a result.
+pub(crate) async fn offload<T: Send + 'static>(disk: &dyn Disk, work: impl Future<Output = T> + Send + 'static) -> T {
+    let (send, result) = futures::channel::oneshot::channel();
+    disk.offload(Box::pin(async move { drop(send.send(work.await)) })).await;
+    match result.await {
+        Ok(result) => result,
+        // The runtime is shutting down, and drops the caller too.
+        Err(_) => std::future::pending().await,
+    }
+}
+
 /// A held [`Disk::lock`].
 pub trait FileLock: Send + Sync + 'static {}
 
@@ -150,6 +168,14 @@ pub trait File: Send + Sync + 'static {
 
     /// Reads from position `at` until `into` is full or the file ends; returns the number of bytes read.
     fn read_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize>;
+
+    /// [`File::read_at`] that never waits for the device: `WouldBlock` unless all of the range is in the page cache.
+    fn read_cached_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        self.read_at(at, into)
+    }
+
+    /// Starts to read a range into the page cache and does not wait for it, so that the device can work on several at once.
+    fn prefetch(&self, _at: u64, _len: u64) {}
 
     /// Writes all of `bytes` at position `at`, making the file longer if needed. A failed call may have written a part.
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()>;
@@ -191,6 +217,11 @@ pub trait Mapping: Send + Sync + 'static {
     /// True if it maps no byte.
     fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// How many of the `len` bytes from `at` on are in the page cache, up to the first that is not. Reading any other blocks.
+    fn cached_len(&self, _at: usize, len: usize) -> usize {
+        len
     }
 
     /// Copies out.

@@ -247,6 +247,12 @@ pub enum Canary {
     TimerDoneUnsynced,
     /// The queue table is saved without an fsync of the queue files.
     QueuesNotSynced,
+    /// A pull reads from the device on the thread that serves connections.
+    ColdPullBlocks,
+    /// One connection may use all reader threads.
+    ColdReadsUnfair,
+    /// A pull waits for each of its records in turn.
+    ColdReadsInTurn,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.
@@ -297,4 +303,9 @@ pub trait Faults: Send + Sync + 'static {
 
     /// True if the rare behaviour at `site` happens this time.
     fn buggify(&self, site: BuggifySite) -> bool;
+
+    /// True if one thread runs all tasks, so that a lock which is held is the caller's own.
+    fn is_simulation(&self) -> bool {
+        false
+    }
 }

@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 pub use clock::{Clock, Millis};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
+pub(crate) use disk::offload;
 pub use disk::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 pub(crate) use failures::Failures;
 pub use faults::{BuggifySite, Canaries, Canary, Faults};
@@ -28,7 +29,7 @@ pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
 pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
-pub use net::{ConnectionId, Listener, Net, Stream};
+pub use net::{ConnectionId, Executor, Listener, Net, Stream};
 pub use rng::Rng;
 
 /// All doors of one node, cheap to clone.
@@ -82,6 +83,12 @@ impl Env {
     /// The same environment with an empty list of failures, for one of several brokers in a process.
     pub(crate) fn with_own_failures(&self) -> Self {
         Env { failures: Failures::default(), ..self.clone() }
+    }
+
+    /// True in a simulation, where one thread runs everything. Constant `false` in the shipped build.
+    #[inline]
+    pub(crate) fn is_simulated(&self) -> bool {
+        cfg!(feature = "sim") && self.faults.as_ref().is_some_and(|faults| faults.is_simulation())
     }
 
     /// True if the planted bug `canary` is switched on. Constant `false` in the shipped build.

@@ -31,8 +31,24 @@ pub trait Net: Send + Sync + 'static {
         Box::pin(async { Err(io::ErrorKind::NotFound.into()) })
     }
 
+    /// The processor cores that this process may use.
+    fn cores(&self) -> usize {
+        1
+    }
+
+    /// Starts a thread that can serve connections. `None` if there are no threads: the caller's executor serves them.
+    fn start_thread(&self, _name: String) -> io::Result<Option<Box<dyn Executor>>> {
+        Ok(None)
+    }
+
     /// Connects to `host:port`, an address or a name. It may wait for minutes if nobody answers: bound it by a time-out.
     fn connect<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>>;
+}
+
+/// A thread of [`Net::start_thread`]. Dropping it ends the thread and its tasks.
+pub trait Executor: Send + Sync + 'static {
+    /// Runs a task there.
+    fn spawn(&self, task: BoxFuture<'static, ()>);
 }
 
 /// A listening socket.
@@ -53,6 +69,11 @@ pub trait Stream: Send + Unpin + 'static {
 
     /// Address of this side.
     fn local_addr(&self) -> io::Result<SocketAddr>;
+
+    /// From now on the calling thread polls for this connection's events, not the one that accepted it.
+    fn adopt(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Reads at least one byte unless the stream has ended.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;

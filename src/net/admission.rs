@@ -86,6 +86,10 @@ impl Stream for Counted {
         self.stream.local_addr()
     }
 
+    fn adopt(&mut self) -> io::Result<()> {
+        self.stream.adopt()
+    }
+
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
         self.stream.poll_read(cx, into)
     }

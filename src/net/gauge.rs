@@ -1,9 +1,10 @@
 //! Counts bytes that connections hold, against a bound that they share.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, PoisonError};
 use std::task::{Context, Waker};
+
+use crate::sync::{AtomicUsize, Mutex, MutexGuard, Ordering};
 
 /// Bytes are counted once they are in memory, so the count can pass the bound. Callers take on no more until it is back.
 pub(crate) struct Gauge {

@@ -248,7 +248,7 @@ impl<S: Service> State<S> {
         let id = next_connection_id();
         let (handle, outbound) = ConnectionHandle::new(id);
         let last_active = Arc::new(AtomicU64::new(self.env.clock.monotonic().as_millis() as u64));
-        let session = Session {
+        let mut session = Session {
             stream,
             service: Arc::clone(&self.service),
             handle: handle.clone(),
@@ -259,7 +259,12 @@ impl<S: Service> State<S> {
         };
         self.sessions.insert(id, Watched { handle, last_active });
         let (myself, budget) = (myself.clone(), Arc::clone(&self.budget));
-        ractor::concurrency::spawn(async move {
+        let threads = self.service.threads().filter(|threads| !threads.is_empty());
+        let moves = threads.is_some();
+        let serve = async move {
+            if let Some(Err(error)) = moves.then(|| session.stream.adopt()) {
+                tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
+            }
             let end = session.run().await;
             tracing::debug!(%peer, %end, "connection ended");
             let malformed = match end {
@@ -273,7 +278,11 @@ impl<S: Service> State<S> {
             };
             // The listener may be gone already: then nobody needs to know.
             let _ = myself.cast(ListenerMessage::Ended { id, peer, malformed });
-        });
+        };
+        match threads {
+            Some(threads) => threads.spawn(serve),
+            None => drop(ractor::concurrency::spawn(serve)),
+        }
     }
 
     fn sweep(&self) {

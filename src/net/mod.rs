@@ -10,6 +10,7 @@ mod listener;
 mod output;
 mod room;
 mod session;
+mod threads;
 
 pub(crate) use admission::within_open_files;
 pub(crate) use budget::{Budget, BudgetOptions};
@@ -19,6 +20,7 @@ pub(crate) use gauge::{Charge, Gauge};
 pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
 pub use output::{Answer, Output};
 pub use session::Malformed;
+pub(crate) use threads::SessionThreads;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -43,6 +45,12 @@ pub trait Service: Send + Sync + 'static {
     /// The memory that all listeners of this service share. Without one, each listener has its own with default bounds.
     #[doc(hidden)]
     fn budget(&self) -> Option<Arc<Budget>> {
+        None
+    }
+
+    /// The threads that run its sessions. Without any, the listener's does.
+    #[doc(hidden)]
+    fn threads(&self) -> Option<&SessionThreads> {
         None
     }
 

@@ -1,10 +1,12 @@
-//! Stored messages, looked up by key or by position.
+//! Stored messages, looked up by key or by position. Queries by key block their thread: run them in a [`Lane`].
 
-use crate::actors::state::{store_failure, Log};
+use std::sync::Arc;
+
+use crate::actors::state::{store_failure, Lane, Log};
 use crate::broker::BrokerError;
 use crate::proto::PhysicalOffset;
 use crate::store::index::KeyQuery;
-use crate::store::{QueryAnswer, StoreError};
+use crate::store::{QueryAnswer, StoreError, Wait};
 
 /// Records that a query for a unique key returns at most (`defaultQueryMaxNum`).
 const UNIQUE_KEY_RECORDS_MAX: usize = 32;
@@ -28,10 +30,23 @@ fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerE
     (answer.records > 0).then_some(answer).ok_or(BrokerError::NoMessageByKey)
 }
 
-/// Appends the record at a commit log offset. RocketMQ's error for a `missing` one differs by request.
-pub(crate) fn record_at(log: &Log, offset: i64, out: &mut Vec<u8>, missing: BrokerError) -> Result<(), BrokerError> {
-    let Ok(at) = u64::try_from(offset) else { return Err(missing) };
-    log.store.record_at(PhysicalOffset(at), out).map_err(|error| match error {
+/// The record at a commit log offset. RocketMQ's error for a `missing` one differs by request.
+pub(crate) async fn record_at(
+    log: &Log,
+    lane: &Lane,
+    offset: i64,
+    missing: BrokerError,
+) -> Result<Vec<u8>, BrokerError> {
+    let Ok(at) = u64::try_from(offset).map(PhysicalOffset) else { return Err(missing) };
+    let (store, mut record) = (Arc::clone(&log.store), Vec::new());
+    let read = match store.record_as(Wait::Never, at, &mut record) {
+        Err(error) if error.is_cold() => {
+            let read = move || store.record_at(at, &mut record).map(|()| record);
+            lane.run_for_response(read, |read| read.as_ref().map_or(0, Vec::len)).await
+        }
+        read => read.map(|()| record),
+    };
+    read.map_err(|error| match error {
         StoreError::NoRecord { .. } => missing,
         error => store_failure(&error),
     })

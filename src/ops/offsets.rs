@@ -1,7 +1,9 @@
 //! Consumer offsets, and the offsets that queues hold.
 
+use std::sync::Arc;
+
 use super::found_room;
-use crate::actors::state::{store_failure, Log, Node, Tables};
+use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::offsets::{check_commit, Commit, QueueFacts, Who};
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{ConnectionId, Millis};
@@ -17,15 +19,30 @@ pub(crate) struct GroupQueue<'a> {
 }
 
 /// Where a group goes on. With `zero_if_none`, a group without an offset starts at the beginning of a young queue.
-pub(crate) fn query(log: &Log, tables: &Tables, of: GroupQueue<'_>, zero_if_none: bool) -> Result<i64, BrokerError> {
+pub(crate) async fn query(
+    log: &Log,
+    tables: &Tables,
+    lane: &Lane,
+    of: GroupQueue<'_>,
+    zero_if_none: bool,
+) -> Result<i64, BrokerError> {
     let GroupQueue { group, topic, queue_id } = of;
     let queue = log.queue(topic, queue_id);
+    let is_new = zero_if_none && tables.offsets().committed_offset(group, topic, queue_id).is_none();
+    let first_is_recent = match queue.clone().filter(|queue| is_new && queue.min().0 == 0 && queue.max().0 > 0) {
+        Some(queue) => {
+            let store = Arc::clone(&log.store);
+            lane.run(move || store.is_recent(&queue, QueueOffset(0))).await
+        }
+        // Whatever has been stored since is recent.
+        None => true,
+    };
     let view = tables.topic_directory.get(topic);
     let facts = QueueFacts {
         topic_exists: view.is_some_and(|topic| topic.has_queue(queue_id) || queue.is_some()),
         min: queue.as_ref().map_or(0, |queue| queue.min().0 as i64),
         max: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
-        first_is_recent: queue.as_ref().is_some_and(|queue| log.store.is_recent(queue, QueueOffset(0))),
+        first_is_recent,
     };
     let offsets = tables.offsets();
     if offsets.committed_offset(group, topic, queue_id).is_none() && !offsets.knows_who_is_new() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::admin::offsets::clone_offsets;
 use super::{found_room, offsets, only_on_master};
-use crate::actors::state::{Log, LongPolls, Node, Tables};
+use crate::actors::state::{Lane, Log, LongPolls, Node, Tables};
 use crate::broker::offsets::{reset_target, ResetRequest};
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, Effect};
@@ -39,16 +39,19 @@ pub(crate) struct Reset<'a> {
 /// when this returns.
 pub(crate) async fn reset(
     node: &Node,
-    log: &Log,
+    log: &Arc<Log>,
     tables: &Tables,
     long_polls: &LongPolls,
+    lane: &Lane,
     request: &Reset<'_>,
 ) -> Result<QueueOffsets, BrokerError> {
     let topic = request.check(node, tables)?;
     let mut targets = QueueOffsets::new();
     for queue_id in request.queues(topic.read_queues()) {
-        targets.insert(queue_id, request.offset_in(log, queue_id)?);
+        targets.insert(queue_id, request.offset_in(log, lane, queue_id).await?);
     }
+    // A search by time may have waited for the disk.
+    request.check(node, tables)?;
     let mut effects = Vec::new();
     for (queue_id, target) in &targets {
         tables.offsets().reset(request.group, (request.topic, *queue_id), *target, &mut effects);
@@ -59,10 +62,11 @@ pub(crate) async fn reset(
 }
 
 /// Where the group's members should move, for a reset that they carry out themselves. Without `force` no queue moves forward.
-pub(crate) fn member_targets(
+pub(crate) async fn member_targets(
     node: &Node,
-    log: &Log,
+    log: &Arc<Log>,
     tables: &Tables,
+    lane: &Lane,
     request: &Reset<'_>,
     force: bool,
 ) -> Result<QueueOffsets, BrokerError> {
@@ -71,7 +75,7 @@ pub(crate) fn member_targets(
     for queue_id in request.queues(topic.write_queues()) {
         let committed = tables.offsets().committed_offset(group, request.topic, queue_id);
         let committed = committed.ok_or_else(|| BrokerError::ResetGroupWithoutOffsets { group: group.to_owned() })?;
-        let target = request.offset_in(log, queue_id)?;
+        let target = request.offset_in(log, lane, queue_id).await?;
         targets.insert(queue_id, if force { target } else { target.min(committed) });
     }
     Ok(targets)
@@ -99,12 +103,13 @@ impl Reset<'_> {
         self.queue_id.map_or(0..count, |queue_id| queue_id..queue_id.saturating_add(1))
     }
 
-    fn offset_in(&self, log: &Log, queue_id: i32) -> Result<i64, BrokerError> {
+    async fn offset_in(&self, log: &Arc<Log>, lane: &Lane, queue_id: i32) -> Result<i64, BrokerError> {
         let request = match self.target {
             Target::Offset(offset) => ResetRequest::Offset(offset),
             Target::Latest => ResetRequest::Latest,
             Target::Time(time) => {
-                let found = offsets::at_time(log, self.topic, queue_id, time, Boundary::Lower)?;
+                let (log, topic) = (Arc::clone(log), self.topic.to_owned());
+                let found = lane.run(move || offsets::at_time(&log, &topic, queue_id, time, Boundary::Lower)).await?;
                 ResetRequest::AtTime { found: found.0 as i64 }
             }
         };

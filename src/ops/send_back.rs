@@ -2,7 +2,7 @@
 
 use super::messages::record_at;
 use super::send::tags_code;
-use crate::actors::state::{store_failure, Log, Node, Tables};
+use crate::actors::state::{store_failure, Lane, Log, Node, Tables};
 use crate::broker::clients::UNIT_SUBSCRIPTION;
 use crate::broker::send_back::{plan, precheck, RetryQueues, SendBackRequest};
 use crate::broker::{BrokerError, Effect};
@@ -16,11 +16,14 @@ pub(crate) async fn send_back(
     node: &Node,
     log: &Log,
     tables: &Tables,
+    lane: &Lane,
     request: &SendBackRequest<'_>,
     unit_mode: bool,
 ) -> Result<(), BrokerError> {
+    let record =
+        record_at(log, &lane.unmetered(), request.offset, BrokerError::NoRecord { offset: request.offset }).await;
     let mut effects = Vec::new();
-    let copied = copy(node, log, tables, request, unit_mode, &mut effects);
+    let copied = copy(node, log, tables, request, record, unit_mode, &mut effects);
     // The group and its topics are saved whatever came of the rest, and before the copy can be met under their names.
     tables.apply(effects).await?;
     let Some(batch) = copied? else { return Ok(()) };
@@ -37,6 +40,7 @@ fn copy(
     log: &Log,
     tables: &Tables,
     request: &SendBackRequest<'_>,
+    record: Result<Vec<u8>, BrokerError>,
     unit_mode: bool,
     effects: &mut Vec<Effect>,
 ) -> Result<Option<AppendBatch>, BrokerError> {
@@ -50,8 +54,7 @@ fn copy(
     let retry_topic = names::retry_topic(request.group);
     let retry_topic = tables.topics().ensure(&retry_topic, count, false, sys_flag, wall, effects)?;
 
-    let mut bytes = Vec::new();
-    record_at(log, request.offset, &mut bytes, BrokerError::NoRecord { offset: request.offset })?;
+    let bytes = record?;
     // A damaged body must not be copied under a checksum that fits.
     let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else {
         return Err(BrokerError::NoRecord { offset: request.offset });

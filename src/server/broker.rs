@@ -30,7 +30,7 @@ use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
 use crate::frontend::remoting::service::BrokerService;
 use crate::frontend::Backend;
-use crate::net::{ListenerHandle, ListenerOptions};
+use crate::net::{ListenerHandle, ListenerOptions, SessionThreads};
 use crate::store::Opened;
 
 /// How long sessions get to take their last answers.
@@ -232,7 +232,9 @@ async fn listen(
         },
         large_frame_bytes_max: config.in_flight_bytes_per_broker,
     };
-    let service = Arc::new(BrokerService::serving(Arc::clone(backend)));
+    let threads = backend.node.extra().session_thread_count(env.net.cores());
+    let threads = SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?;
+    let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(threads));
     let listener = ListenerHandle::serve(env, listener, Arc::clone(&service), options).await?;
     let address = listener.address();
     let below = SocketAddr::new(address.ip(), address.port().saturating_sub(2));

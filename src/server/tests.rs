@@ -109,10 +109,11 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     let Backend { node, log, tables, long_polls, .. } = backend;
     changes::update_topics(node, tables, vec![TopicConfig::new("Orders", 1, 6)]).await.unwrap();
 
+    let lane = log.cold_reads.lane(None);
     let (mut pull, mut records) = (begin_pull(backend), Vec::new());
     assert!(matches!(pull.read(backend.reader(), &mut records), Ok(Attempt::Wait)));
     let pulled = {
-        let mut long_poll = pin!(pull.wait(backend.reader(), &mut records));
+        let mut long_poll = pin!(pull.finish(Attempt::Wait, backend.reader(), &lane, &mut records));
         assert!(futures::poll!(long_poll.as_mut()).is_pending());
         assert_eq!(long_polls.waiting(), 1);
         assert_eq!(send(backend, b"a book").await, (RequestNumber(7), Durability::AsPromised, QueueOffset(0)));
@@ -123,6 +124,6 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
 
     let queue = GroupQueue { group: "billing", topic: "Orders", queue_id: 0 };
     offsets::commit(node, log, tables, queue, pulled.answer.next, CONNECTION).unwrap();
-    assert_eq!(offsets::query(log, tables, queue, false), Ok(1));
+    assert_eq!(offsets::query(log, tables, &lane, queue, false).await, Ok(1));
     broker.stop(Duration::from_secs(30)).await.unwrap();
 }

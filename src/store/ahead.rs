@@ -1,92 +1,141 @@
-//! Old records are read from the file, several at once where they lie close together: a read costs more than the bytes
-//! between two messages of a queue. What has been loaded for them (`preload`) needs no read.
+//! Fetches the records of one pull.
+//!
+//! Recent and preloaded records are copied from the mapping, after one question to the kernel about all their pages. Others
+//! are read from the file, several at once where they lie close together: a read costs more than the bytes between them.
 
 use std::io;
+use std::ops::Range;
 
-use super::commit_log::{CommitLog, Segments};
+use super::cold::Wait;
+use super::commit_log::Segments;
 use super::consume_queue::QueueEntry;
 use super::handle::Store;
 use super::preload::STRETCH_BYTES;
+use super::segment::Segment;
+use crate::env::Mapping;
 
 /// Bytes that are read at once, at most, unless one record is longer.
 const SPAN_MAX: u64 = 64 << 10;
 /// Bytes of other queues' records between two of this queue that are read along. To copy more of them takes longer than
 /// another read.
 const GAP_MAX: u64 = 2 << 10;
+/// Bytes that one question covers, at most. Beyond that, one for each record is cheaper.
+const ASKED_MAX: u64 = 512 << 10;
 
-/// Bytes of the log that were read ahead.
-#[derive(Default)]
-pub(super) struct Ahead {
+/// See the module's text.
+pub(super) struct Ahead<'a> {
+    store: &'a Store,
+    segments: &'a Segments,
+    wait: Wait,
+    /// Where the last record that the pull probably wants ends.
+    pub horizon: u64,
+    /// A part of the log that is in the page cache, its mapping and the base of its segment.
+    cached: Option<(Range<u64>, &'a dyn Mapping, u64)>,
+    /// Bytes that were read from the file, and their position.
     at: u64,
     bytes: Vec<u8>,
-    /// The stretch of the last record, and whether it is loaded.
-    stretch: Option<(u64, bool)>,
+    /// The stretch of the last record that may have come from the device.
+    pub stretch: Option<u64>,
+    /// The last stretch that was looked up, and whether it is preloaded.
+    looked_up: Option<(u64, bool)>,
 }
 
-impl Ahead {
-    /// Appends the record of `entry` to `out`. If it is not here it is read, and with it those of the entries `behind` it.
-    /// `false` if it is not there.
+impl<'a> Ahead<'a> {
+    pub(super) fn new(store: &'a Store, segments: &'a Segments, wait: Wait) -> Ahead<'a> {
+        let bytes = Vec::new();
+        Ahead { store, segments, wait, horizon: 0, cached: None, at: 0, bytes, stretch: None, looked_up: None }
+    }
+
+    /// Appends the record of `entry` to `out`. If it has to be read from the file, those of the entries `behind` it are read
+    /// along. `false` if it is not there.
     ///
     /// # Errors
     /// If the record cannot be read. That others behind it cannot be is no error.
     #[inline]
     pub(super) fn read(
         &mut self,
-        store: &Store,
-        segments: &Segments,
         entry: &QueueEntry,
         behind: impl Iterator<Item = QueueEntry>,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        match self.is_loaded(store, entry) {
-            true => store.log.read_loaded(segments, entry.physical.0, entry.size as usize, out),
-            false => self.read_file(&store.log, segments, entry, behind, out),
+        match self.copy_cached(entry, out) {
+            true => Ok(true),
+            false => self.find(entry, behind, out),
         }
-    }
-
-    fn read_file(
-        &mut self,
-        log: &CommitLog,
-        segments: &Segments,
-        entry: &QueueEntry,
-        behind: impl Iterator<Item = QueueEntry>,
-        out: &mut Vec<u8>,
-    ) -> io::Result<bool> {
-        let (at, size) = (entry.physical.0, entry.size as usize);
-        if self.give(at, size, out) {
-            return Ok(true);
-        }
-        let span = segments.find(at).map_or(0, |segment| span(entry, behind, segment.end()));
-        if span > u64::from(entry.size) {
-            self.at = at;
-            self.bytes.clear();
-            if let Ok(true) = log.read(segments, at, span as usize, &mut self.bytes) {
-                return Ok(self.give(at, size, out));
-            }
-            self.bytes.clear();
-        }
-        log.read(segments, at, size, out)
-    }
-
-    /// The stretch of the last record.
-    pub(super) fn stretch(&self) -> Option<u64> {
-        self.stretch.map(|(stretch, _)| stretch)
     }
 
     #[inline]
-    fn is_loaded(&mut self, store: &Store, entry: &QueueEntry) -> bool {
-        let stretch = entry.physical.0 / STRETCH_BYTES;
-        self.stretch.take_if(|(last, _)| *last != stretch);
-        let ask = || (stretch, store.preload().is_loaded(stretch, store.env.clock.monotonic()));
-        self.stretch.get_or_insert_with(ask).1 && entry.end().0 / STRETCH_BYTES == stretch
+    fn copy_cached(&self, entry: &QueueEntry, out: &mut Vec<u8>) -> bool {
+        let (at, size) = (entry.physical.0, entry.size);
+        match &self.cached {
+            Some((range, mapping, base)) if range.start <= at && at.saturating_add(size.into()) <= range.end => {
+                mapping.append_to((at - base) as usize, size as usize, out);
+                true
+            }
+            _ => false,
+        }
     }
 
-    /// Appends the `size` bytes at `at` to `out`, if they are here.
-    fn give(&self, at: u64, size: usize, out: &mut Vec<u8>) -> bool {
-        let start = at.checked_sub(self.at).and_then(|start| usize::try_from(start).ok());
-        let bytes = start.and_then(|start| self.bytes.get(start..start.checked_add(size)?));
-        bytes.map(|bytes| out.extend_from_slice(bytes)).is_some()
+    fn find(
+        &mut self,
+        entry: &QueueEntry,
+        behind: impl Iterator<Item = QueueEntry>,
+        out: &mut Vec<u8>,
+    ) -> io::Result<bool> {
+        let (log, at, size) = (&self.store.log, entry.physical.0, entry.size as usize);
+        let confirmed = log.confirmed();
+        let Some(segment) = self.segments.holding(at, size, confirmed) else { return Ok(false) };
+        let limit = segment.end().min(confirmed);
+        let is_preloaded = self.is_preloaded(at / STRETCH_BYTES);
+        if is_preloaded {
+            self.stretch = Some(at / STRETCH_BYTES);
+        }
+        if let Some(Ok(mapping)) = (is_preloaded || log.is_recent(at)).then(|| segment.mapping()) {
+            let end = if self.horizon.wrapping_sub(at) <= ASKED_MAX { self.horizon } else { 0 };
+            let len = end.clamp(entry.end().0, limit) - at;
+            let cached = mapping.cached_len((at - segment.base()) as usize, len as usize);
+            self.cached = Some((at..at + cached as u64, &**mapping, segment.base()));
+            if self.copy_cached(entry, out) {
+                return Ok(true);
+            }
+            self.wait.check()?;
+        }
+        self.stretch = Some(at / STRETCH_BYTES);
+        if !self.give(at, size, out) {
+            self.read_file(segment, entry, span(entry, behind, limit), out)?;
+        }
+        Ok(true)
     }
+
+    fn read_file(&mut self, segment: &Segment, entry: &QueueEntry, span: u64, out: &mut Vec<u8>) -> io::Result<()> {
+        let (at, size) = (entry.physical.0, entry.size as usize);
+        if span > size as u64 {
+            self.at = at;
+            self.bytes.clear();
+            if segment.append_from_file(self.wait, at, span as usize, &mut self.bytes).is_ok() {
+                out.extend_from_slice(&self.bytes[..size]);
+                return Ok(());
+            }
+        }
+        segment.append_from_file(self.wait, at, size, out)
+    }
+
+    fn is_preloaded(&mut self, stretch: u64) -> bool {
+        self.looked_up.take_if(|(last, _)| *last != stretch);
+        let look_up = || (stretch, self.store.preload().is_loaded(stretch, || self.store.env.clock.monotonic()));
+        self.looked_up.get_or_insert_with(look_up).1
+    }
+
+    /// Appends the `size` bytes at `at` to `out`, if they were read along.
+    fn give(&self, at: u64, size: usize, out: &mut Vec<u8>) -> bool {
+        part(&self.bytes, self.at, at, size).map(|bytes| out.extend_from_slice(bytes)).is_some()
+    }
+}
+
+/// The `size` bytes at position `at`, if they are among `bytes`, which begin at `base`.
+fn part(bytes: &[u8], base: u64, at: u64, size: usize) -> Option<&[u8]> {
+    let start = usize::try_from(at.checked_sub(base)?).ok()?;
+    bytes.get(start..start.checked_add(size)?)
 }
 
 /// How many bytes to read at once: from the beginning of an entry's record on, below `end`.
@@ -132,11 +181,8 @@ mod tests {
 
     #[test]
     fn bytes_that_are_here_are_given() {
-        let ahead = Ahead { at: 1_000, bytes: (0..100).collect(), stretch: None };
-        let mut out = vec![7];
-        assert!(ahead.give(1_010, 3, &mut out));
-        assert_eq!(out, [7, 10, 11, 12]);
-        assert!(!ahead.give(999, 3, &mut out) && !ahead.give(1_098, 3, &mut out) && !ahead.give(5_000, 1, &mut out));
-        assert_eq!(out.len(), 4);
+        let bytes: Vec<u8> = (0..100).collect();
+        assert_eq!(part(&bytes, 1_000, 1_010, 3), Some(&[10, 11, 12][..]));
+        assert!([(999, 3), (1_098, 3), (5_000, 1)].iter().all(|&(at, size)| part(&bytes, 1_000, at, size).is_none()));
     }
 }

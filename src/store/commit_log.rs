@@ -4,19 +4,28 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::ops::Deref;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
+use super::cold::Wait;
+use super::positions::Positions;
 use super::segment::Segment;
 
 /// The log. One writer appends; readers never wait for it.
 pub(crate) struct CommitLog {
-    /// Positions closer to the end than this are read through the mapping.
+    /// Positions closer to the end than this are read through the mapping, if they are in the page cache.
     memory_window: AtomicU64,
     segments: RwLock<Arc<Segments>>,
-    end: AtomicU64,
-    flushed: AtomicU64,
-    confirmed: AtomicU64,
+    positions: Positions,
+}
+
+impl Deref for CommitLog {
+    type Target = Positions;
+
+    fn deref(&self) -> &Positions {
+        &self.positions
+    }
 }
 
 /// Segments without a gap, oldest first. Replaced as a whole when one comes or goes.
@@ -31,57 +40,13 @@ impl CommitLog {
         CommitLog {
             memory_window: AtomicU64::new(memory_window),
             segments: RwLock::new(Arc::new(segments)),
-            end: AtomicU64::new(end),
-            flushed: AtomicU64::new(end),
-            confirmed: AtomicU64::new(end),
+            positions: Positions::at(end),
         }
     }
 
     /// Where the oldest segment begins; the end if there is none.
     pub(crate) fn min(&self) -> u64 {
         self.segments().first().map_or_else(|| self.end(), |segment| segment.base())
-    }
-
-    pub(crate) fn end(&self) -> u64 {
-        self.end.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn flushed(&self) -> u64 {
-        self.flushed.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn confirmed(&self) -> u64 {
-        self.confirmed.load(Ordering::Acquire)
-    }
-
-    /// The writer has appended up to here.
-    pub(crate) fn publish_end(&self, end: u64) {
-        self.end.store(end, Ordering::Release);
-    }
-
-    /// A sync has covered everything up to here.
-    pub(crate) fn publish_flushed(&self, flushed: u64) {
-        assert!(flushed <= self.end(), "flushed passed the end");
-        self.flushed.fetch_max(flushed, Ordering::AcqRel);
-    }
-
-    /// Readers may see everything up to here.
-    pub(crate) fn publish_confirmed(&self, confirmed: u64) {
-        assert!(confirmed <= self.end(), "confirmed passed the end");
-        self.confirmed.fetch_max(confirmed, Ordering::AcqRel);
-    }
-
-    /// Before anybody reads: less is confirmed than recovery found.
-    pub(crate) fn lower_confirmed(&self, confirmed: u64) {
-        assert!(confirmed <= self.end(), "confirmed passed the end");
-        self.confirmed.store(confirmed, Ordering::Release);
-    }
-
-    /// The writer takes back what lies above `end`. Nothing confirmed does.
-    pub(crate) fn lower_end(&self, end: u64) {
-        assert!(self.confirmed() <= end, "what is confirmed is never taken back");
-        self.flushed.fetch_min(end, Ordering::AcqRel);
-        self.end.store(end, Ordering::Release);
     }
 
     pub(crate) fn segments(&self) -> Arc<Segments> {
@@ -99,53 +64,38 @@ impl CommitLog {
         self.memory_window.store(bytes, Ordering::Relaxed);
     }
 
-    /// Whether the bytes at `at` are near enough to the end to be in memory.
+    /// Whether the bytes at `at` lie within the memory window. That does not say that they are in the page cache.
     pub(crate) fn is_recent(&self, at: u64) -> bool {
         self.end().saturating_sub(at) <= self.memory_window.load(Ordering::Relaxed)
     }
 
-    /// Appends `len` bytes from position `at` on to `out`. `false` if they are not there: expired, above the confirmed
-    /// position, or not within one segment.
-    pub(crate) fn read(&self, segments: &Segments, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<bool> {
-        self.read_below(self.confirmed(), segments, at, len, out)
-    }
-
-    /// [`CommitLog::read`] with another limit than the confirmed position.
-    pub(crate) fn read_below(
+    /// Appends `len` bytes from position `at` on to `out`. `false` if they are not there: expired, above `limit`, or not
+    /// within one segment.
+    pub(crate) fn read(
         &self,
+        wait: Wait,
         limit: u64,
         segments: &Segments,
         at: u64,
         len: usize,
         out: &mut Vec<u8>,
     ) -> io::Result<bool> {
-        segments.holding(at, len, limit).map_or(Ok(false), |segment| copy(segment, self.is_recent(at), at, len, out))
+        let Some(segment) = segments.holding(at, len, limit) else { return Ok(false) };
+        if let Some(Ok(mapping)) = self.is_recent(at).then(|| segment.mapping()) {
+            let within = (at - segment.base()) as usize;
+            if mapping.cached_len(within, len) == len {
+                mapping.append_to(within, len, out);
+                return Ok(true);
+            }
+            wait.check()?;
+        }
+        segment.append_from_file(wait, at, len, out).map(|()| true)
     }
-
-    /// [`CommitLog::read`] of bytes that are known to be in memory.
-    pub(crate) fn read_loaded(&self, segments: &Segments, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<bool> {
-        segments.holding(at, len, self.confirmed()).map_or(Ok(false), |segment| copy(segment, true, at, len, out))
-    }
-}
-
-fn copy(segment: &Segment, in_memory: bool, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<bool> {
-    if let Some(Ok(mapping)) = in_memory.then(|| segment.mapping()) {
-        mapping.append_to((at - segment.base()) as usize, len, out);
-        return Ok(true);
-    }
-    // A bad sector is an error here and would be the end of the process in a mapping.
-    let start = out.len();
-    out.resize(start + len, 0);
-    let read = segment.read_file(at, &mut out[start..]);
-    if read.is_err() {
-        out.truncate(start);
-    }
-    read.map(|()| true)
 }
 
 impl Segments {
     /// The segment that holds all `len` bytes at `at`, if they lie below `limit`.
-    fn holding(&self, at: u64, len: usize, limit: u64) -> Option<&Arc<Segment>> {
+    pub(super) fn holding(&self, at: u64, len: usize, limit: u64) -> Option<&Arc<Segment>> {
         let end = at.checked_add(len as u64)?;
         self.find(at).filter(|segment| end <= segment.end().min(limit))
     }
@@ -182,8 +132,11 @@ impl Segments {
         self.list.push_back(segment);
     }
 
-    pub(crate) fn pop_first(&mut self) -> Option<Arc<Segment>> {
-        self.list.pop_front()
+    /// Removes `oldest`, unless that is done: retention and a slave that begins anew may both be at it.
+    pub(crate) fn remove_oldest(&mut self, oldest: &Arc<Segment>) {
+        if self.list.front().is_some_and(|first| Arc::ptr_eq(first, oldest)) {
+            self.list.pop_front();
+        }
     }
 
     pub(crate) fn pop_last(&mut self) -> Option<Arc<Segment>> {

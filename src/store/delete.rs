@@ -5,10 +5,12 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use futures::future::join;
+
 use super::consume_queue::ConsumeQueue;
 use super::error::StoreError;
 use super::handle::Store;
-use super::paths;
+use super::{paths, trash};
 use crate::env::Canary;
 use crate::proto::message::system;
 use crate::proto::PhysicalOffset;
@@ -29,12 +31,10 @@ impl Store {
         let directory = paths::consume_queue_dir(&self.options.root);
         let its_own = directory.join(topic);
         // Before anything is waited for: a new topic of that name may make the directory again.
-        let files_gone = match self.env.disk.exists(&its_own) {
-            true => self.env.disk.remove_dir_all(&its_own),
-            false => Ok(()),
-        };
+        let removal = trash::discard(&self.env.disk, &directory, &its_own, removed.first());
         let had_messages = removed.iter().any(|queue| queue.next() > 0) || self.has_waiting_messages();
-        self.note_deleted(topic, had_messages.then_some(log_end)).await?;
+        let (files_gone, noted) = join(removal, self.note_deleted(topic, had_messages.then_some(log_end))).await;
+        noted?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
         self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;
         Ok(removed)
@@ -57,14 +57,21 @@ impl Store {
         let is_old = |queue: &ConsumeQueue| queue.extent().last_end <= deleted_at.0;
         let removed = self.queues.remove_some(topic, is_old);
         self.abandon(&removed);
-        let (mut files_gone, directory) = (Ok(()), paths::consume_queue_dir(&self.options.root).join(topic));
-        for queue in &removed {
-            match self.env.disk.remove_dir_all(&directory.join(queue.id().to_string())) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => files_gone = Err(error),
-                _ => {}
+        let queues_folder = paths::consume_queue_dir(&self.options.root);
+        let directory = queues_folder.join(topic);
+        let discard = |queue: &Arc<ConsumeQueue>| {
+            trash::discard(&self.env.disk, &queues_folder, &directory.join(queue.id().to_string()), Some(queue))
+        };
+        let removals: Vec<_> = removed.iter().map(discard).collect();
+        let removal = async {
+            let mut files_gone = Ok(());
+            for removal in removals {
+                files_gone = removal.await.and(files_gone);
             }
-        }
-        self.note_deleted(topic, None).await?;
+            files_gone
+        };
+        let (files_gone, noted) = join(removal, self.note_deleted(topic, None)).await;
+        noted?;
         files_gone.map_err(StoreError::io("delete the topic's queues"))?;
         if self.env.disk.exists(&directory) {
             self.env.disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the consume queue directory"))?;

@@ -6,6 +6,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use super::cold::Wait;
 use super::error::StoreError;
 use super::handle::Store;
 use super::index::{Fed, IndexRecord, Progress};
@@ -146,7 +147,8 @@ impl Dispatcher {
         let read = |len: usize, into: &mut Vec<u8>| {
             into.clear();
             let len = len.min((limit - self.position) as usize);
-            log.read(&segments, self.position, len, into).map_err(StoreError::io("read the commit log"))
+            log.read(Wait::ForDevice, log.confirmed(), &segments, self.position, len, into)
+                .map_err(StoreError::io("read the commit log"))
         };
         read(4, &mut self.buffer)?;
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));

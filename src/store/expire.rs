@@ -1,10 +1,7 @@
 //! Carrying out what the retention rules decide: deleting the oldest segments and what points into them.
 
-use std::future::Future;
 use std::io;
-use std::pin::Pin;
 use std::sync::atomic::Ordering;
-use std::task::{Context, Poll};
 
 use super::consume_queue::search::first_living;
 use super::consume_queue::{ConsumeQueue, CQ_UNIT_SIZE};
@@ -15,12 +12,9 @@ use crate::env::{Canary, Millis};
 use crate::proto::body::ExpiredQueues;
 use crate::proto::PhysicalOffset;
 
-/// Queues looked at before others get their turn.
-const QUEUES_PER_TURN: usize = 256;
-
 impl Store {
     /// One pass of retention: shows `guard` the disk and carries out what it decides. To be called every 10 s, from one
-    /// task.
+    /// task. It blocks its thread while it reads queues and frees files.
     pub async fn clean(&self, guard: &mut DiskGuard) -> Result<(), StoreError> {
         let (disk, mut now) = (&self.env.disk, self.env.clock.now());
         if self.env.canary(Canary::DeleteYoungFiles) {
@@ -110,7 +104,7 @@ impl Store {
                 break;
             }
         }
-        self.correct_queues().await.map_err(StoreError::io("delete expired queue files"))?;
+        self.correct_queues().map_err(StoreError::io("delete expired queue files"))?;
         if let Some(index) = &self.index {
             index.expire(self.min()).map_err(StoreError::index)?;
         }
@@ -137,7 +131,7 @@ impl Store {
         if self.env.canary(Canary::ExpiredSegmentsHeld) {
             std::mem::forget(oldest.clone());
         }
-        self.log.change_segments(|segments| drop(segments.pop_first()));
+        self.log.change_segments(|segments| segments.remove_oldest(oldest));
         tracing::info!(segment = %oldest.path().display(), "deleted an expired segment");
         // One after the other: a power cut must not bring back an older one without its successor.
         let directory = &self.options.commit_log_dir;
@@ -145,11 +139,8 @@ impl Store {
     }
 
     /// Brings every queue in line with the log's minimum.
-    async fn correct_queues(&self) -> io::Result<()> {
-        for (number, queue) in self.queues.all().iter().enumerate() {
-            if number % QUEUES_PER_TURN == QUEUES_PER_TURN - 1 {
-                Turn::default().await;
-            }
+    fn correct_queues(&self) -> io::Result<()> {
+        for queue in &self.queues.all() {
             if !queue.is_deleted() {
                 let (min, max) = (queue.min().0, queue.max().0);
                 let min = first_living(min, max, self.log.min(), |number| queue.entry(&self.files, number))?;
@@ -168,30 +159,7 @@ impl Store {
         // Files of entries that are still in memory do not exist, but they do not matter here either.
         let last = self.files.base(queue.max().0.saturating_sub(1) * CQ_UNIT_SIZE as u64);
         let end = self.files.base(queue.min().0 * CQ_UNIT_SIZE as u64).min(last);
-        for base in (first..end).step_by(self.files.file_size() as usize) {
-            match self.files.remove(queue, base) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => queue.set_first_file(Some(base + self.files.file_size())),
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Lets other tasks run once.
-#[derive(Default)]
-struct Turn {
-    given: bool,
-}
-
-impl Future for Turn {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        if std::mem::replace(&mut self.given, true) {
-            return Poll::Ready(());
-        }
-        context.waker().wake_by_ref();
-        Poll::Pending
+        let mut bases = (first..end).step_by(self.files.file_size() as usize);
+        bases.try_for_each(|base| queue.remove_first_file(&self.files, base))
     }
 }

@@ -1,9 +1,8 @@
-//! Old parts of the log, brought into memory ahead of consumers that work off a backlog.
+//! Read-ahead for consumers that work off a backlog.
 //!
-//! A read from the file waits for the device, and every connection waits with it. So where much of a stretch of the log is
-//! read, a job loads the next ones, and for a while those are read through the mapping like the newest. A stretch that the
-//! device refuses stays with reads from the file, for which a bad sector is an error and not the end of the process.
-//! The entries of a queue are loaded ahead of its reader too.
+//! Where much of a stretch of the log is read from the device, a job loads it and the next ones in large pieces, so that the
+//! following pulls find their records in the page cache. For a while those are read through the mapping, like the newest. A
+//! stretch that the device refuses stays with reads from the file. The entries of a queue are loaded ahead of its reader too.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -24,7 +23,7 @@ const DENSE_BYTES: u64 = STRETCH_BYTES / 8;
 const AHEAD: u64 = 4;
 /// Stretches of which something is known: enough for a dozen readers at different places.
 const KNOWN_MAX: usize = 64;
-/// How long pages are trusted to stay in memory.
+/// How long a stretch is not loaded again.
 const STAYS: Duration = Duration::from_secs(5);
 /// How long a stretch that could not be loaded is left alone: a device may take seconds over each try at a bad sector.
 const SHUNNED: Duration = Duration::from_secs(600);
@@ -38,7 +37,7 @@ pub(crate) struct Preload {
     read: VecDeque<(u64, u64)>,
     /// The youngest last.
     tried: VecDeque<Tried>,
-    /// The stretch behind which loading is due.
+    /// The stretch from which on loading is due.
     due: Option<u64>,
     under_way: bool,
 }
@@ -66,8 +65,11 @@ impl Preload {
         self.read.push_back((stretch, bytes));
     }
 
-    pub(super) fn is_loaded(&self, stretch: u64, now: Duration) -> bool {
-        self.outcome(stretch, now) == Some(true)
+    pub(super) fn is_loaded(&self, stretch: u64, now: impl FnOnce() -> Duration) -> bool {
+        self.tried
+            .iter()
+            .find(|tried| tried.stretch == stretch)
+            .is_some_and(|tried| tried.loaded && now() < tried.until)
     }
 
     fn outcome(&self, stretch: u64, now: Duration) -> Option<bool> {
@@ -77,8 +79,7 @@ impl Preload {
     /// What a job is to load now; nothing while another one is under way.
     fn begin(&mut self, now: Duration) -> Vec<u64> {
         let Some(due) = self.due.take_if(|_| !self.under_way) else { return Vec::new() };
-        let missing: Vec<u64> =
-            (due + 1..=due + AHEAD).filter(|stretch| self.outcome(*stretch, now).is_none()).collect();
+        let missing: Vec<u64> = (due..=due + AHEAD).filter(|stretch| self.outcome(*stretch, now).is_none()).collect();
         self.under_way = !missing.is_empty();
         missing
     }
@@ -148,17 +149,17 @@ mod tests {
         assert!(preload.begin(NOW).is_empty() && preload.read.len() == KNOWN_MAX);
         preload.on_tried(1_001, true, NOW);
         preload.on_read(999, 1);
-        assert_eq!(preload.begin(NOW), [1_000, 1_002, 1_003]);
+        assert_eq!(preload.begin(NOW), [999, 1_000, 1_002, 1_003]);
         preload.on_read(0, DENSE_BYTES);
         assert!(preload.begin(NOW).is_empty(), "one job at a time");
     }
 
     #[test]
     fn what_the_device_refused_is_not_asked_for_again_soon() {
-        for (now, wanted) in [(STAYS, &[1, 3, 4][..]), (SHUNNED, &[1, 2, 3, 4])] {
+        for (now, wanted) in [(STAYS, &[0, 1, 3, 4][..]), (SHUNNED, &[0, 1, 2, 3, 4])] {
             let mut preload = Preload::default();
             preload.on_tried(2, false, NOW);
-            assert!(!preload.is_loaded(2, NOW));
+            assert!(!preload.is_loaded(2, || NOW));
             preload.on_read(0, DENSE_BYTES);
             assert_eq!(preload.begin(now), wanted);
         }
@@ -169,6 +170,6 @@ mod tests {
         let mut preload = Preload::default();
         assert!((0..KNOWN_MAX as u64).all(|stretch| preload.on_tried(stretch, true, NOW).is_none()));
         assert_eq!(preload.on_tried(100, true, NOW), Some(0));
-        assert!(preload.is_loaded(1, NOW) && !preload.is_loaded(1, STAYS) && !preload.is_loaded(0, NOW));
+        assert!(preload.is_loaded(1, || NOW) && !preload.is_loaded(1, || STAYS) && !preload.is_loaded(0, || NOW));
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use super::ahead::Ahead;
-use super::commit_log::Segments;
+use super::cold::Wait;
 use super::consume_queue::{ConsumeQueue, EntryBlock, QueueEntry};
 use super::damage::is_whole;
 use super::error::StoreError;
@@ -14,7 +14,7 @@ use crate::env::Millis;
 use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// Entries one read looks at, at least, before it gives up finding a match (`maxFilterMessageSize` of 16,000 bytes).
-const EXAMINED_MIN: u64 = 800;
+pub(super) const EXAMINED_MIN: u64 = 800;
 
 /// How much a read may return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,8 +139,21 @@ impl Store {
         filter: &mut dyn MessageFilter,
         out: &mut Vec<u8>,
     ) -> Result<ReadOutcome, StoreError> {
+        self.read_as(Wait::ForDevice, queue, from, limits, filter, out).map(|(outcome, _)| outcome)
+    }
+
+    /// [`Store::read`], which also says whether records may have come from the device: see [`Store::preload_job`].
+    pub(crate) fn read_as(
+        &self,
+        wait: Wait,
+        queue: &ConsumeQueue,
+        from: QueueOffset,
+        limits: &ReadLimits,
+        filter: &mut dyn MessageFilter,
+        out: &mut Vec<u8>,
+    ) -> Result<(ReadOutcome, bool), StoreError> {
         let (min, max) = (queue.min(), queue.max());
-        let outcome = |status, next| ReadOutcome { status, next, min, max, records: 0, cold: false };
+        let outcome = |status, next| (ReadOutcome { status, next, min, max, records: 0, cold: false }, false);
         if from > max {
             let stored = queue.stored_end();
             if from <= stored {
@@ -160,9 +173,10 @@ impl Store {
         if from == max {
             return Ok(outcome(ReadStatus::OffsetOverflowOne, from));
         }
-        let mut scan = Scan::new(self, limits, out);
+        let segments = self.log.segments();
+        let mut scan = Scan::new(self, limits, Ahead::new(self, &segments, wait), out);
         let end = max.0.min(from.0.saturating_add(EXAMINED_MIN.max(u64::from(limits.records))));
-        scan.run(queue, from.0, end, filter)?;
+        scan.run(wait, queue, from.0, end, filter)?;
         let (records, cold) = (scan.records, scan.cold);
         let status = match scan {
             Scan { records: 1.., .. } => ReadStatus::Found,
@@ -177,10 +191,11 @@ impl Store {
         self.counters.messages_read.fetch_add(records as u64, Ordering::Relaxed);
         let bytes = (scan.out.len() - scan.start) as u64;
         self.counters.bytes_read.fetch_add(bytes, Ordering::Relaxed);
-        if let Some(stretch) = scan.ahead.stretch() {
+        if let Some(stretch) = scan.ahead.stretch {
             self.preload().on_read(stretch, bytes);
         }
-        Ok(ReadOutcome { records: records as u32, cold, ..outcome(status, QueueOffset(next)) })
+        let outcome = ReadOutcome { status, next: QueueOffset(next), min, max, records: records as u32, cold };
+        Ok((outcome, scan.ahead.stretch.is_some()))
     }
 
     /// Appends up to `max` entries of `queue` from number `from` on to `out`, each with its number, and reads no records.
@@ -250,7 +265,7 @@ impl Store {
         self.store_time(queue, queue.min())
     }
 
-    /// What counts as being in memory from now on, see [`StoreOptions::memory_window`](super::StoreOptions).
+    /// What counts as recent from now on, see [`StoreOptions::memory_window`](super::StoreOptions).
     pub fn set_memory_window(&self, bytes: u64) {
         self.log.set_memory_window(bytes);
     }
@@ -279,47 +294,38 @@ struct Scan<'a> {
     /// A matching entry's record is gone.
     missing: bool,
     cold: bool,
-    ahead: Ahead,
+    ahead: Ahead<'a>,
     /// The next entry, as long as none was passed over.
     unbroken: u64,
 }
 
 impl<'a> Scan<'a> {
-    fn new(store: &'a Store, limits: &'a ReadLimits, out: &'a mut Vec<u8>) -> Scan<'a> {
+    fn new(store: &'a Store, limits: &'a ReadLimits, ahead: Ahead<'a>, out: &'a mut Vec<u8>) -> Scan<'a> {
         let start = out.len();
-        Scan {
-            store,
-            limits,
-            out,
-            start,
-            records: 0,
-            next: 0,
-            missing: false,
-            cold: false,
-            ahead: Ahead::default(),
-            unbroken: 0,
-        }
+        Scan { store, limits, out, start, records: 0, next: 0, missing: false, cold: false, ahead, unbroken: 0 }
     }
 
     fn run(
         &mut self,
+        wait: Wait,
         queue: &ConsumeQueue,
         from: u64,
         end: u64,
         filter: &mut dyn MessageFilter,
     ) -> Result<(), StoreError> {
-        let segments = self.store.log.segments();
         let mut block = EntryBlock::default();
         (self.next, self.unbroken) = (from, from);
         while self.next < end {
-            let read = queue.entries(&self.store.files, self.next, end, &mut block);
+            let read = queue.entries_as(wait, &self.store.files, self.next, end, &mut block);
             if let Err(error) = read {
                 return self.failed(StoreError::io("read the consume queue")(error));
             }
             let before = self.next;
+            let last = block.len().min(self.limits.records as usize).saturating_sub(1);
+            self.ahead.horizon = block.iter_from(last).next().map_or(0, |entry| entry.end().0);
             for (index, entry) in block.iter().enumerate() {
                 let behind = block.iter_from(index + 1);
-                match self.add(queue, &segments, &entry, behind, filter) {
+                match self.add(queue, &entry, behind, filter) {
                     Ok(true) if filter.is_exhausted() => {
                         self.next += 1;
                         return Ok(());
@@ -360,7 +366,6 @@ impl<'a> Scan<'a> {
     fn add(
         &mut self,
         queue: &ConsumeQueue,
-        segments: &Segments,
         entry: &QueueEntry,
         behind: impl Iterator<Item = QueueEntry>,
         filter: &mut dyn MessageFilter,
@@ -377,8 +382,8 @@ impl<'a> Scan<'a> {
             return Ok(true);
         }
         let before = self.out.len();
-        let found = self.read_record(segments, entry, behind)?;
-        let verifies = self.store.verifies(physical);
+        let found = self.read_record(entry, behind)?;
+        let verifies = self.ahead.stretch.is_some() || self.store.verifies(physical);
         if !found || verifies && !is_whole(&self.out[before..], queue, self.next) {
             self.out.truncate(before);
             let is_there = physical >= self.store.min() && physical < self.store.confirmed();
@@ -398,25 +403,19 @@ impl<'a> Scan<'a> {
     /// Appends an entry's record; `false` if none begins there.
     fn read_record(
         &mut self,
-        segments: &Segments,
         entry: &QueueEntry,
         behind: impl Iterator<Item = QueueEntry>,
     ) -> Result<bool, StoreError> {
-        let QueueEntry { physical, size, .. } = *entry;
         // Where a filter wants few messages those between them are not worth reading.
         let wants_all = self.unbroken == self.next;
         self.unbroken = self.next + 1;
-        if !self.cold || !wants_all {
-            return self.store.read_record(segments, self.store.log.confirmed(), physical, size as usize, self.out);
-        }
         let before = self.out.len();
-        let wanted = self.limits.records.min(self.limits.cold.records) as usize;
-        let behind = behind.take(wanted.saturating_sub(self.records + 1));
-        let read = self.ahead.read(self.store, segments, entry, behind, self.out);
+        let wanted = if wants_all { self.limits.records.min(self.limits.cold.records) as usize } else { 0 };
+        let read = self.ahead.read(entry, behind.take(wanted.saturating_sub(self.records + 1)), self.out);
         if !read.map_err(StoreError::io("read the commit log"))? {
             return Ok(false);
         }
-        Ok(keep_record_of(self.out, before, physical))
+        Ok(keep_record_of(self.out, before, entry.physical))
     }
 
     /// An entry's message is not where it should be: if it has not expired it is damaged, and its consumers miss it.

@@ -1,5 +1,6 @@
 //! Reading single records.
 
+use super::cold::Wait;
 use super::commit_log::Segments;
 use super::consume_queue::QueueEntry;
 use super::error::StoreError;
@@ -16,7 +17,11 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoRecord`] if none does, or if it is not confirmed.
     pub fn record_at(&self, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
-        self.record_below(self.log.confirmed(), at, out)
+        self.record_as(Wait::ForDevice, at, out)
+    }
+
+    pub(crate) fn record_as(&self, wait: Wait, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
+        self.record_below(wait, self.log.confirmed(), at, out)
     }
 
     /// As [`Store::record_at`], for the broker itself: a record that is not confirmed yet is there as well. A slave that
@@ -25,18 +30,18 @@ impl Store {
     /// # Errors
     /// [`StoreError::NoRecord`] if no record begins there.
     pub fn stored_record_at(&self, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
-        self.record_below(self.log.end(), at, out)
+        self.record_below(Wait::ForDevice, self.log.end(), at, out)
     }
 
-    fn record_below(&self, limit: u64, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
+    fn record_below(&self, wait: Wait, limit: u64, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
         let segments = self.log.segments();
         let start = out.len();
         // Its head first: any four bytes would do for a size, of up to a whole segment.
-        let found = self.read_record(&segments, limit, at, record::OVERHEAD_V1, out)?;
+        let found = self.read_record(wait, &segments, limit, at, record::OVERHEAD_V1, out)?;
         let size = out[start..].first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
         out.truncate(start);
         let size = if found && size >= record::OVERHEAD_V1 as u32 { size as usize } else { 0 };
-        if size == 0 || !self.read_record(&segments, limit, at, size, out)? {
+        if size == 0 || !self.read_record(wait, &segments, limit, at, size, out)? {
             return Err(StoreError::NoRecord { at });
         }
         if self.verifies(at) && is_damaged(&out[start..]) {
@@ -49,8 +54,9 @@ impl Store {
 
     /// Appends the `size` bytes at `at`, a record below `limit` or its beginning; `false` if none begins there, because it
     /// has expired, or never was. Nothing is compared with a checksum.
-    pub(super) fn read_record(
+    fn read_record(
         &self,
+        wait: Wait,
         segments: &Segments,
         limit: u64,
         at: PhysicalOffset,
@@ -59,7 +65,7 @@ impl Store {
     ) -> Result<bool, StoreError> {
         let start = out.len();
         let failed = StoreError::io("read the commit log");
-        if !self.log.read_below(limit, segments, at.0, size, out).map_err(failed)? {
+        if !self.log.read(wait, limit, segments, at.0, size, out).map_err(failed)? {
             return Ok(false);
         }
         Ok(keep_record_of(out, start, at))
@@ -70,7 +76,7 @@ impl Store {
         let mut head = Vec::with_capacity(record::OVERHEAD_V1);
         let segments = self.log.segments();
         let len = record::OVERHEAD_V1.min(entry.size as usize);
-        if !self.read_record(&segments, self.log.confirmed(), entry.physical, len, &mut head)? {
+        if !self.read_record(Wait::ForDevice, &segments, self.log.confirmed(), entry.physical, len, &mut head)? {
             return Ok(None);
         }
         let sys_flag = head[record::SYS_FLAG_AT..].first_chunk().map_or(0, |bytes| i32::from_be_bytes(*bytes));

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use self::file::SegmentFile;
+use super::cold::Wait;
 use super::paths;
 use crate::env::{Canary, Env, File, Mapping, OpenMode};
 
@@ -140,7 +141,18 @@ impl Segment {
 
     /// Reads from the file. Fewer bytes than asked for are an error.
     pub(crate) fn read_file(&self, at: u64, into: &mut [u8]) -> io::Result<()> {
-        match self.file()?.read_at(at - self.base, into)? {
+        self.fill(Wait::ForDevice, at, into)
+    }
+
+    /// Appends `len` bytes to `out`, or none. A bad sector is an error here and would be the end of the process in a mapping.
+    pub(super) fn append_from_file(&self, wait: Wait, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<()> {
+        let start = out.len();
+        out.resize(start + len, 0);
+        self.fill(wait, at, &mut out[start..]).inspect_err(|_| out.truncate(start))
+    }
+
+    fn fill(&self, wait: Wait, at: u64, into: &mut [u8]) -> io::Result<()> {
+        match wait.read_at(&*self.file()?, at - self.base, into)? {
             read if read == into.len() => Ok(()),
             _ => Err(io::ErrorKind::UnexpectedEof.into()),
         }

@@ -17,6 +17,7 @@ mod saves;
 mod settings;
 mod slaves;
 pub mod support;
+mod threads;
 mod timers;
 mod transactions;
 mod wire;

@@ -28,6 +28,8 @@ mod nameserver;
 #[cfg(feature = "tokio")]
 mod released;
 mod rules;
+#[cfg(feature = "tokio")]
+mod session_threads;
 mod store;
 mod store_check;
 #[path = "../tidy.rs"]

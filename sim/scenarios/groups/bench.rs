@@ -43,14 +43,14 @@ pub(super) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
 
 /// The broker went down and serves again.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Restart {
+pub(crate) struct Restart {
     pub down_at: Duration,
     pub up_at: Duration,
     pub was_clean: bool,
 }
 
 /// See the module's text.
-pub(super) struct Bench {
+pub(crate) struct Bench {
     pub world: World,
     pub cluster: Cluster,
     pub random: Stream,

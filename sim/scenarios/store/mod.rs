@@ -1,6 +1,7 @@
 //! The store and the disk under one broker.
 
 mod cluster;
+pub(crate) mod cold;
 mod deduplication;
 mod disks;
 mod hoarders;
@@ -55,6 +56,8 @@ pub const SUBJECT: Subject = Subject {
         (load::LARGE, 1),
         (load::HALF_OPEN, 1),
         (hoarders::HOARDERS, 3),
+        (cold::CACHE, 2),
+        (cold::NEIGHBOURS, 2),
         (store_damaged::DAMAGED, 16),
     ],
 };
@@ -74,4 +77,6 @@ pub const MARKS: &[&str] = &[
     "a broker wrote into a segment whose name it had not made",
     "retention kept an expired segment and deleted it later",
     "a key was known after a restart",
+    "a page was read from the device",
+    "warm requests were served beside cold ones",
 ];

@@ -11,7 +11,7 @@ use crate::random::Stream;
 
 /// A half message that is stored.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Prepared {
+pub(crate) struct Prepared {
     pub message: u64,
     pub offset: i64,
     pub position: i64,
@@ -44,7 +44,7 @@ impl Prepared {
 }
 
 /// A half message, which may ask not to be checked for so many seconds.
-pub(super) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random: &mut Stream) -> Command {
+pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random: &mut Stream) -> Command {
     let mut text = String::new();
     let key = key(message);
     let pairs = [
@@ -78,7 +78,7 @@ pub(super) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
 }
 
 /// Where the response to a half message says that it is stored.
-pub(super) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
+pub(crate) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
     if answer.code != response::SUCCESS {
         return None;
     }

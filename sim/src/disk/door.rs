@@ -4,9 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, FutureExt};
 use metaq::env::{DirEntry, Disk, File, FileLock, Mapping, Metadata, OpenMode, Space};
 
+use super::cache::LARGE_FILE;
 use super::drive::Drive;
 use super::faults::Call;
 use super::pages::PAGE;
@@ -28,6 +29,10 @@ impl SimDisk {
 }
 
 impl Disk for SimDisk {
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        Box::pin(self.drive.clone().offload(work))
+    }
+
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         self.life.check()?;
         let now = self.drive.now();
@@ -115,17 +120,18 @@ impl Disk for SimDisk {
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         self.life.check()?;
         self.drive.trace.note(self.drive.node, "disk remove", &[], &path.display().to_string());
-        let mut state = self.drive.lock();
-        state.tree.file(path)?;
-        state.tree.remove(path)
+        if self.drive.len_of(path)? >= LARGE_FILE {
+            self.drive.free(path);
+        }
+        self.drive.lock().tree.remove(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         self.life.check()?;
         self.drive.trace.note(self.drive.node, "disk remove", &[], &path.display().to_string());
-        let mut state = self.drive.lock();
-        state.tree.directory(path)?;
-        state.tree.remove(path)
+        self.drive.lock().tree.directory(path)?;
+        self.drive.free(path);
+        self.drive.lock().tree.remove(path)
     }
 
     fn sync_dir(&self, path: &Path) -> BoxFuture<'static, io::Result<()>> {
@@ -217,7 +223,19 @@ impl File for SimFile {
         self.life.check()?;
         self.drive.check_call(Call::Read)?;
         self.drive.check_sectors(self.id, at, into.len())?;
+        self.drive.read(&self.inode, at, into.len());
         Ok(lock(&self.inode).cache.read(at, into))
+    }
+
+    fn read_cached_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        match self.drive.cached_len(&self.inode, at, into.len()) == into.len() {
+            true => self.read_at(at, into),
+            false => Err(io::ErrorKind::WouldBlock.into()),
+        }
+    }
+
+    fn prefetch(&self, at: u64, len: u64) {
+        self.drive.prefetch(&self.inode, at, len as usize);
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
@@ -318,8 +336,14 @@ impl Mapping for SimMapping {
         self.len
     }
 
+    fn cached_len(&self, at: usize, len: usize) -> usize {
+        self.check(at, len);
+        self.drive.cached_len(&self.inode, at as u64, len)
+    }
+
     fn read(&self, at: usize, into: &mut [u8]) {
         self.check(at, into.len());
+        self.drive.read(&self.inode, at as u64, into.len());
         let read = lock(&self.inode).cache.read(at as u64, into);
         assert!(read == into.len() || !self.life.is_alive(), "bus error: a mapped page behind the end of its file");
     }
@@ -357,8 +381,10 @@ impl Mapping for SimMapping {
 
     fn load(&self, at: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {
         self.check(at, len);
-        let id = lock(&self.inode).id;
-        Box::pin(std::future::ready(self.drive.check_sectors(id, at as u64, len)))
+        let (drive, inode, id) = (self.drive.clone(), self.inode.clone(), lock(&self.inode).id);
+        let readable = drive.check_sectors(id, at as u64, len);
+        let loading = self.drive.clone().offload(Box::pin(async move { drive.read(&inode, at as u64, len) }));
+        Box::pin(loading.map(|()| readable))
     }
 
     fn release(&self, at: usize, len: usize) -> BoxFuture<'static, ()> {

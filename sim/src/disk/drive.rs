@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use metaq::env::{Clock, Millis};
 
+use super::cache::Cache;
 use super::crash::{Choose, Style};
 use super::faults::{eio, DiskFaults, FailedPages};
 use super::pages::PAGE;
@@ -57,6 +58,7 @@ pub(super) struct State {
     pub(super) settings: DriveSettings,
     pub(super) locks: BTreeSet<PathBuf>,
     pub(super) faults: DiskFaults,
+    pub(super) cache: Cache,
     pub(super) stalled_until: Duration,
     latency: Stream,
     pub(super) crashes: Stream,
@@ -87,6 +89,7 @@ impl Drive {
             settings,
             locks: BTreeSet::new(),
             faults: DiskFaults::default(),
+            cache: Cache::default(),
             stalled_until: Duration::ZERO,
             latency: Stream::new(seed, &format!("disk {}", node.0)),
             crashes: Stream::new(seed, &format!("crash {}", node.0)),

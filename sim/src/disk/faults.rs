@@ -316,7 +316,7 @@ impl Drive {
         Ok(len)
     }
 
-    fn note_fault(&self, what: &str, count: u32) {
+    pub(super) fn note_fault(&self, what: &str, count: u32) {
         self.trace.note(self.node, "disk fault", &[u64::from(count)], what);
     }
 

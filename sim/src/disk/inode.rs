@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metaq::env::Millis;
 
+use super::cache::pages;
 use super::crash::{Choose, Style};
 use super::pages::{Pages, PAGE, SECTOR};
 
@@ -46,6 +47,8 @@ pub(super) struct Inode {
     pub(super) error_told: bool,
     /// Pages that a failed sync left clean in the cache though the device does not have them.
     lost: BTreeSet<usize>,
+    /// Pages that were evicted. `cache` keeps their content.
+    pub(super) cold: BTreeSet<usize>,
 }
 
 impl Inode {
@@ -62,6 +65,7 @@ impl Inode {
             errors: 0,
             error_told: true,
             lost: BTreeSet::new(),
+            cold: BTreeSet::new(),
         }
     }
 
@@ -75,11 +79,30 @@ impl Inode {
             self.set_len(end);
         }
         self.cache.write(at, bytes);
+        self.warm(at, bytes.len());
         let start = self.arena_start + self.arena.len() as u64;
         self.arena.extend_from_slice(bytes);
         self.changes.push(Change::Write { at, start, len: bytes.len() });
         if self.arena.len() > DIRTY_MAX {
             self.settle(self.settled + self.changes.len() as u64 / 2);
+        }
+    }
+
+    /// All pages but the dirty ones leave the page cache.
+    pub(super) fn evict(&mut self) {
+        self.cold = pages(0, self.cache.len() as usize).collect();
+        for change in self.changes.clone() {
+            if let Change::Write { at, len, .. } = change {
+                self.warm(at, len);
+            }
+        }
+    }
+
+    pub(super) fn warm(&mut self, at: u64, len: usize) {
+        if !self.cold.is_empty() {
+            for page in pages(at, len) {
+                self.cold.remove(&page);
+            }
         }
     }
 

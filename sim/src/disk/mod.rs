@@ -6,6 +6,7 @@
 //! until their directory is synced, so a rename may be there before the data. A crash of the kernel alone tears no
 //! write. A failed sync leaves the device without some of the bytes and the cache in one of three states
 //! ([`FailedPages`]). Calls fail; space, names and open files run out; everything takes time, and now and then long.
+//! Pages leave the page cache, and then reads take time too.
 //!
 //! What no broker can survive without a second copy: a device that lies about syncs, loses or misplaces writes, rots, or
 //! is replaced. [`Atlas`] knows what may be destroyed so.
@@ -13,6 +14,7 @@
 //! Handles of a dead incarnation do nothing.
 
 mod atlas;
+mod cache;
 mod crash;
 mod door;
 mod drive;
@@ -27,6 +29,7 @@ mod tests;
 mod tree;
 
 pub use atlas::{Atlas, Content};
+pub use cache::Blocked;
 pub use crash::{Choose, Odometer, Style};
 pub use door::SimDisk;
 pub use drive::{Drive, DriveSettings};

@@ -66,6 +66,8 @@ pub enum DiskFault {
     SlowDisk(Limit),
     /// After so many bytes the disk pauses for a second.
     ThrottledDisk(Limit),
+    /// Clean pages leave the page cache, and reading one takes so many microseconds.
+    ColdCache(Limit),
     /// The process may have so many files open.
     FewFiles(Limit),
     /// There is space, but no new file can be made.
@@ -150,6 +152,11 @@ pub(super) const KINDS: &[Kind] = &[
         draw: |d| Fault::Disk(DiskFault::ThrottledDisk(limit(d, &[4_096, 65_536, 1 << 20]))),
     },
     Kind {
+        name: "cold_cache",
+        harm: Harm::Delay,
+        draw: |d| Fault::Disk(DiskFault::ColdCache(limit(d, &[100, 1_000, 10_000]))),
+    },
+    Kind {
         name: "few_files",
         harm: Harm::Process,
         draw: |d| Fault::Disk(DiskFault::FewFiles(limit(d, &[0, 3, 8, 20]))),
@@ -191,6 +198,7 @@ impl DiskFault {
             | DiskFault::DirSyncErrors(calls) => calls.for_us,
             DiskFault::SlowDisk(limit)
             | DiskFault::ThrottledDisk(limit)
+            | DiskFault::ColdCache(limit)
             | DiskFault::FewFiles(limit)
             | DiskFault::NoInodes(limit) => limit.for_us,
         }
@@ -208,6 +216,7 @@ impl DiskFault {
         | DiskFault::DirSyncErrors(Calls { machine, .. })
         | DiskFault::SlowDisk(Limit { machine, .. })
         | DiskFault::ThrottledDisk(Limit { machine, .. })
+        | DiskFault::ColdCache(Limit { machine, .. })
         | DiskFault::FewFiles(Limit { machine, .. })
         | DiskFault::NoInodes(Limit { machine, .. })
         | DiskFault::DiskFull { machine, .. }) = self;
@@ -217,6 +226,7 @@ impl DiskFault {
             DiskFault::Stall { .. } => disk.stall(lasts),
             DiskFault::SlowDisk(limit) => disk.slow_down(limit.amount as u32, lasts),
             DiskFault::ThrottledDisk(limit) => disk.throttle(limit.amount, lasts),
+            DiskFault::ColdCache(limit) => disk.evict(Duration::from_micros(limit.amount), lasts),
             DiskFault::FewFiles(limit) => {
                 world.excuse(node);
                 disk.limit_files(Some(limit.amount as usize));

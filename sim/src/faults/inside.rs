@@ -32,6 +32,10 @@ impl Faults for SimFaults {
         self.canaries.contains(&canary)
     }
 
+    fn is_simulation(&self) -> bool {
+        true
+    }
+
     fn buggify(&self, site: BuggifySite) -> bool {
         if !self.quirks {
             return false;

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 pub use client::ClientFault;
 pub use clock::ClockFault;
 pub use data::DataFault;
-pub use disk::{Calls, DiskFault};
+pub use disk::{Calls, DiskFault, Limit};
 pub use inside::SimFaults;
 pub use net::NetFault;
 pub use process::ProcessFault;

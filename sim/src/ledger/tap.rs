@@ -134,6 +134,10 @@ impl Drop for Waiting {
 struct TappedDisk(Arc<Tap>);
 
 impl Disk for TappedDisk {
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        self.0.disk.offload(work)
+    }
+
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let file = self.0.disk.open(path, mode)?;
         Ok(Arc::new(TappedFile { tap: self.0.clone(), file, path: path.into(), role: self.0.role(path) }))
@@ -152,6 +156,7 @@ impl Disk for TappedDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.0.ledger().claims.has_removed_queues |= from.starts_with(self.0.root.join("consumequeue"));
         self.0.disk.rename(from, to)?;
         if from.extension().is_some_and(|extension| extension == "tmp") {
             self.0.check(|ledger| ledger.on_save(&self.0, to));
@@ -207,6 +212,14 @@ impl File for TappedFile {
         self.file.read_at(at, into)
     }
 
+    fn read_cached_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        self.file.read_cached_at(at, into)
+    }
+
+    fn prefetch(&self, at: u64, len: u64) {
+        self.file.prefetch(at, len);
+    }
+
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {
         let result = self.file.write_at(at, bytes);
         if result.is_ok() {
@@ -256,6 +269,10 @@ struct TappedMapping {
 impl Mapping for TappedMapping {
     fn len(&self) -> usize {
         self.mapping.len()
+    }
+
+    fn cached_len(&self, at: usize, len: usize) -> usize {
+        self.mapping.cached_len(at, len)
     }
 
     fn read(&self, at: usize, into: &mut [u8]) {

@@ -92,7 +92,7 @@ impl Following {
         // For 0 an Apache master begins with its newest file.
         let from = end.saturating_sub(COMPARED_BYTES).max(last_file).max(1);
         let mut own = Vec::new();
-        if from >= end || !store.transfer(PhysicalOffset(from), (end - from) as usize, &mut own)? {
+        if from >= end || !store.fetch(PhysicalOffset(from), (end - from) as usize, &mut own).await? {
             return Ok(());
         }
         if MasterLink::open(self, protocol, true).await?.differs(from, &own).await? {

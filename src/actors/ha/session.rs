@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 
 use super::alarm::Alarm;
 use super::HaState;
-use crate::env::{Millis, Stream};
+use crate::env::{offload, Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
 use crate::proto::{foreign, PhysicalOffset};
@@ -87,7 +87,7 @@ impl Session {
                     return Err(End::Replaced { id });
                 }
             }
-            self.gather(now)?;
+            self.gather(now).await?;
             alarm.set(&*self.ha.env().clock, now, self.link.wake_at());
             poll_fn(|cx| self.poll(cx, &mut alarm)).await?;
         }
@@ -95,7 +95,7 @@ impl Session {
     }
 
     /// Has the next parts of the log ready to be written.
-    fn gather(&mut self, now: Millis) -> Result<(), End> {
+    async fn gather(&mut self, now: Millis) -> Result<(), End> {
         if self.written < self.out.len() {
             return Ok(());
         }
@@ -104,17 +104,22 @@ impl Session {
         if let Some(options) = self.ha.transfer() {
             self.link.set_limits(options.batch_max, options.bytes_per_second);
         }
-        let epochs = self.ha.epochs();
         // One that comes again and again cannot take what is there.
         if let Some(begins) = self.link.begins_at().filter(|_| !std::mem::replace(&mut self.looked, true)) {
-            self.ha.store().look_at(PhysicalOffset(begins));
+            let store = Arc::clone(self.ha.store());
+            offload(&*self.ha.env().disk, async move { store.look_at(PhysicalOffset(begins)) }).await;
         }
+        let epochs = self.ha.epochs();
         while self.out.len() < GATHERED_BYTES {
             let Some(batch) = self.link.next(now, &self.ha, &epochs, &mut self.out)? else { break };
             let at = PhysicalOffset(batch.at);
-            if batch.len > 0 && !self.ha.store().transfer(at, batch.len as usize, &mut self.out)? {
+            if batch.len > 0 && !self.ha.store().fetch(at, batch.len as usize, &mut self.out).await? {
                 return Err(End::Expired { at: batch.at });
             }
+        }
+        // While it waited for the disk, this broker may have begun to follow another log.
+        if self.stopped.load(Ordering::Acquire) {
+            return Err(End::Stopped);
         }
         Ok(())
     }

@@ -1,8 +1,9 @@
 //! Tells tasks that the log has grown, at the cost of one atomic operation where none waits.
 
-use std::sync::atomic::{fence, AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 use std::task::{Context, Poll, Waker};
+
+use crate::sync::{fence, AtomicBool, AtomicU64, Mutex, Ordering};
 
 /// See the module's text. Cheap to clone.
 #[derive(Clone, Default)]

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 
+use super::cold_reads::ColdReads;
 use super::Node;
 use crate::actors::log_writer::{Durability, LogWriterHandle};
 use crate::broker::flow::SessionFlow;
@@ -21,12 +22,19 @@ pub(crate) struct Log {
     pub writer: LogWriterHandle,
     /// This slave's master reports where its log ended when it deleted a topic. An Apache master does not.
     pub knows_deletions: Arc<AtomicBool>,
+    pub cold_reads: ColdReads,
     pub(super) node: Arc<Node>,
 }
 
 impl Log {
     pub(crate) fn new(node: &Arc<Node>, store: Arc<Store>, writer: LogWriterHandle) -> Arc<Log> {
-        Arc::new(Log { store, writer, knows_deletions: Arc::default(), node: Arc::clone(node) })
+        Arc::new(Log {
+            store,
+            writer,
+            knows_deletions: Arc::default(),
+            cold_reads: ColdReads::new(&node.env),
+            node: Arc::clone(node),
+        })
     }
 
     /// The queue, if anything was ever written to it.

@@ -3,13 +3,14 @@
 //! | part | holds |
 //! | --- | --- |
 //! | [`Node`] | `Env`, addresses, settings, the role (read only), statistics, byte budgets |
-//! | [`Log`] | the store and its writer |
+//! | [`Log`] | the store, its writer, and the threads for reads from the device |
 //! | [`Tables`] | topics, groups, clients, locks, offsets and delay progress, and the actor that applies their effects |
 //! | [`Peers`] | the connected clients, for requests that the broker sends to them |
 //! | [`Replication`] | the state of replication, and the replica group |
 //!
 //! Each part is shared through an `Arc`. No lock is held across an await.
 
+mod cold_reads;
 mod flusher;
 mod log;
 mod long_polls;
@@ -25,6 +26,7 @@ mod tables;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+pub(crate) use cold_reads::Lane;
 pub(crate) use flusher::{Done, FlusherHandle, NotApplied};
 pub use flusher::{FlusherMessage, SettingsError};
 pub use log::store_failure;

@@ -1,7 +1,7 @@
 //! The rule tables of a broker.
 
 use std::future::Future;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
 use super::{lock, FlusherHandle, Node, NotApplied};
 use crate::broker::clients::Clients;
@@ -59,28 +59,52 @@ impl Tables {
         })
     }
 
+    /// Threads that take two locks in opposite orders can deadlock. One thread cannot, so a simulation checks the order itself.
+    #[inline]
+    #[track_caller]
+    fn check_order(&self, taken: usize) {
+        fn is_held<T>(table: &Mutex<T>) -> bool {
+            matches!(table.try_lock(), Err(TryLockError::WouldBlock))
+        }
+        if self.node.env.is_simulated() {
+            let Tables { groups, clients, locks, offsets, delays, .. } = self;
+            let later = [is_held(groups), is_held(clients), is_held(locks), is_held(offsets), is_held(delays)];
+            assert!(!later[taken..].contains(&true), "a table is locked while a later one is held");
+        }
+    }
+
     /// Topics.
+    #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn topics(&self) -> MutexGuard<'_, TopicTable> {
+        self.check_order(0);
         lock(&self.topics)
     }
 
     /// Subscription groups.
+    #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn groups(&self) -> MutexGuard<'_, GroupTable> {
+        self.check_order(1);
         lock(&self.groups)
     }
 
     /// Producers and consumers that are there.
+    #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn clients(&self) -> MutexGuard<'_, Clients> {
+        self.check_order(2);
         lock(&self.clients)
     }
 
     /// Queue locks of orderly consumers.
+    #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn locks(&self) -> MutexGuard<'_, QueueLocks> {
+        self.check_order(3);
         lock(&self.locks)
     }
 
     /// Consumer offsets.
+    #[cfg_attr(feature = "sim", track_caller)]
     pub(crate) fn offsets(&self) -> MutexGuard<'_, OffsetTable> {
+        self.check_order(4);
         lock(&self.offsets)
     }
 

@@ -22,9 +22,19 @@ settings! {
     /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
     /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000;
+
+    /// Threads that serve client connections: 1 to 256, or `auto`. With 1, the log writer's thread does. `auto` is 1
+    /// below four cores, else two fewer than the cores, 16 at most. metaq only.
+    session_threads: String = "1".to_owned();
 }
 
 impl ExtraConfig {
+    /// What `sessionThreads` comes to on so many cores.
+    pub(crate) fn session_thread_count(&self, cores: usize) -> usize {
+        // One core is the log writer's; one is left for the index, fsyncs and the kernel's write-back.
+        self.session_threads.trim().parse().unwrap_or(cores.saturating_sub(2).clamp(1, 16))
+    }
+
     /// The address to listen on: `address`, or `bindAddress` if that is a wildcard. `bindAddress` names the result afterwards.
     pub(crate) fn bind(&mut self, mut address: SocketAddr) -> Result<SocketAddr, String> {
         if address.ip().is_unspecified() {
@@ -42,6 +52,9 @@ impl ExtraConfig {
     pub(super) fn check(&self) -> Result<(), String> {
         if self.bind_address.is_empty() {
             return Err("bindAddress is empty; 0.0.0.0 listens on all addresses".to_owned());
+        }
+        if !values::is_thread_count(&self.session_threads) {
+            return Err(format!("sessionThreads: {}", values::THREAD_COUNT));
         }
         Ok(())
     }

@@ -21,6 +21,10 @@ use crate::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, M
 pub(super) struct FileDisk;
 
 impl Disk for FileDisk {
+    fn offload(&self, work: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        Box::pin(super::thread::offload(work))
+    }
+
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let mut options = OpenOptions::new();
         options.read(true);
@@ -154,6 +158,14 @@ impl File for OpenFile {
             }
         }
         Ok(read)
+    }
+
+    fn read_cached_at(&self, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        super::page_cache::read(&self.file, at, into)
+    }
+
+    fn prefetch(&self, at: u64, len: u64) {
+        super::page_cache::prefetch(&self.file, at, len);
     }
 
     fn write_at(&self, at: u64, bytes: &[u8]) -> io::Result<()> {

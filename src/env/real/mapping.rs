@@ -41,6 +41,11 @@ impl Mapping for SharedMapping {
         self.raw.len()
     }
 
+    fn cached_len(&self, at: usize, len: usize) -> usize {
+        self.range(at, len);
+        super::page_cache::cached_len(&self.raw, at, len)
+    }
+
     fn read(&self, at: usize, into: &mut [u8]) {
         let from = self.range(at, into.len());
         // SAFETY: the source range is mapped (checked above) and lives as long as `self`; `into` is ours alone, so the

@@ -7,9 +7,11 @@ mod clock;
 mod disk;
 mod mapping;
 mod net;
+mod page_cache;
 pub mod poll;
 pub mod process;
 mod rng;
+mod thread;
 
 use std::sync::{Arc, LazyLock};
 

@@ -4,7 +4,7 @@ mod interfaces;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::pin::Pin;
 use std::sync::OnceLock;
 use std::task::{Context, Poll};
@@ -12,7 +12,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{lookup_host, TcpListener, TcpSocket, TcpStream};
 
-use crate::env::{BoxFuture, Listener, Net, Stream};
+use crate::env::{BoxFuture, Executor, Listener, Net, Stream};
 
 /// Connections that the kernel queues while the broker does not accept.
 const ACCEPT_BACKLOG: u32 = 1024;
@@ -54,6 +54,14 @@ impl Net for TcpNet {
         } else {
             String::from_utf8_lossy(&name[..end]).into_owned()
         }
+    }
+
+    fn cores(&self) -> usize {
+        std::thread::available_parallelism().map_or(1, usize::from)
+    }
+
+    fn start_thread(&self, name: String) -> io::Result<Option<Box<dyn Executor>>> {
+        Ok(Some(Box::new(super::thread::Thread::start(name)?)))
     }
 
     fn connect<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
@@ -105,6 +113,12 @@ impl Stream for Connection {
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr().map(unmapped)
+    }
+
+    fn adopt(&mut self) -> io::Result<()> {
+        // Through a second descriptor, so that the connection stays whole if this fails.
+        self.0 = TcpStream::from_std(self.0.as_fd().try_clone_to_owned()?.into())?;
+        Ok(())
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {

@@ -3,8 +3,11 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use futures::FutureExt;
+
 use super::responses::{refusal, ReplyTo};
-use super::service::BrokerConnection;
+use super::service::{BrokerConnection, REQUEST_BYTES};
+use crate::actors::state::Lane;
 use crate::broker::pull::{self, PullRequest, ReadStatus};
 use crate::broker::BrokerError;
 use crate::frontend::Backend;
@@ -18,7 +21,7 @@ thread_local! {
     static HEADER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Takes a pull: it gets its response at once, or becomes a long poll.
+/// Takes a pull: it gets its response at once, becomes a long poll, or waits for the device.
 pub(super) fn take(
     backend: &Arc<Backend>,
     connection: &mut BrokerConnection,
@@ -51,13 +54,13 @@ pub(super) fn take(
     };
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
     match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {
-        Ok(pull) => serve(backend, pull, reply, output),
+        Ok(pull) => serve(backend, connection, pull, reply, output),
         Err(error) => reply.write(&mut output.bytes, &pull_refusal(&error)),
     }
 }
 
 /// The first attempt, in the session's own turn.
-fn serve(backend: &Arc<Backend>, mut pull: Pull, reply: ReplyTo, output: &mut Output) {
+fn serve(backend: &Arc<Backend>, connection: &BrokerConnection, mut pull: Pull, reply: ReplyTo, output: &mut Output) {
     let out = &mut output.bytes;
     let start = out.len();
     // The header comes first but tells what was found. One is written that is nearly always as long as the right
@@ -80,7 +83,17 @@ fn serve(backend: &Arc<Backend>, mut pull: Pull, reply: ReplyTo, output: &mut Ou
         }),
         Ok(Attempt::Wait) => {
             out.truncate(start);
-            output.hold(Box::pin(long_poll(Arc::clone(backend), pull, reply)));
+            output.hold(Box::pin(finish(Arc::clone(backend), connection.lane.unmetered(), pull, Attempt::Wait, reply)));
+        }
+        Ok(Attempt::Cold) => {
+            out.truncate(start);
+            match connection.other_flow.acquire(REQUEST_BYTES) {
+                Ok(permit) => {
+                    let finished = finish(Arc::clone(backend), connection.lane.clone(), pull, Attempt::Cold, reply);
+                    output.later(Box::pin(finished.inspect(|_| drop(permit))));
+                }
+                Err(error) => reply.write(out, &refusal(&error)),
+            }
         }
         Err(error) => {
             out.truncate(start);
@@ -89,9 +102,9 @@ fn serve(backend: &Arc<Backend>, mut pull: Pull, reply: ReplyTo, output: &mut Ou
     }
 }
 
-async fn long_poll(backend: Arc<Backend>, pull: Pull, reply: ReplyTo) -> Option<Answer> {
+async fn finish(backend: Arc<Backend>, lane: Lane, pull: Pull, attempt: Attempt, reply: ReplyTo) -> Option<Answer> {
     let mut records = Vec::new();
-    match pull.wait(backend.reader(), &mut records).await {
+    match pull.finish(attempt, backend.reader(), &lane, &mut records).await {
         Ok(_) if reply.oneway => None,
         Ok(pulled) => Some(Box::new(move |out: &mut Vec<u8>| {
             let frame = begin(out, reply, &pulled);

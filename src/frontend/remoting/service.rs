@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use super::responses::{refusal, ReplyTo};
 use super::{handlers, pull, send};
-use crate::actors::state::QueueCache;
+use crate::actors::state::{Lane, QueueCache};
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::topics::TopicView;
 use crate::frontend::Backend;
-use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service};
+use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service, SessionThreads};
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::Sends;
@@ -26,6 +26,7 @@ pub struct BrokerService {
     budget: Arc<Budget>,
     /// The lookup caches of all connections.
     cached: Arc<Gauge>,
+    threads: SessionThreads,
 }
 
 /// One connection and the handles it has looked up.
@@ -52,6 +53,8 @@ pub struct BrokerConnection {
     pub sends: Sends<ReplyTo>,
     /// What its lookup caches take of the memory for all.
     charge: Option<Charge>,
+    /// Its way to the device.
+    pub(super) lane: Lane,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -78,7 +81,7 @@ impl BrokerConnection {
 }
 
 /// What a request under way costs besides its frame, about: its handler's state.
-const REQUEST_BYTES: usize = 1024;
+pub(super) const REQUEST_BYTES: usize = 1024;
 
 impl BrokerService {
     pub(crate) fn serving(backend: Arc<Backend>) -> Self {
@@ -89,7 +92,11 @@ impl BrokerService {
             stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
         };
         let budget = Budget::new(&backend.node.env.clock, bounds);
-        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX) }
+        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: SessionThreads::default() }
+    }
+
+    pub(crate) fn on_threads(self, threads: SessionThreads) -> Self {
+        BrokerService { threads, ..self }
     }
 }
 
@@ -121,6 +128,10 @@ impl Service for BrokerService {
         Some(Arc::clone(&self.budget))
     }
 
+    fn threads(&self) -> Option<&SessionThreads> {
+        Some(&self.threads)
+    }
+
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {
         self.backend.connections().insert(handle.id(), handle.clone());
         let per_session = self.backend.node.settings().config.in_flight_bytes_per_session;
@@ -136,6 +147,7 @@ impl Service for BrokerService {
             other_flow: SessionFlow::new(per_session, self.backend.node.other_flow.clone()),
             sends: Sends::default(),
             charge: None,
+            lane: self.backend.log.cold_reads.lane(Some(Arc::clone(self.budget.unwritten()))),
         }
     }
 
@@ -166,6 +178,7 @@ impl Service for BrokerService {
                 let call = handlers::Call {
                     backend: Arc::clone(&self.backend),
                     connection: connection.handle.clone(),
+                    lane: connection.lane.clone(),
                     peer: connection.peer,
                     command,
                 };

@@ -1,9 +1,10 @@
 //! Pulls. A session reads the store itself, without the log writer. A pull that finds nothing waits on its queue.
 //!
 //! [`Pull::begin`] checks the request and commits its offset. [`Pull::read`] appends records to the caller's buffer.
-//! If it says so, [`Pull::wait`] goes on as a long poll.
+//! It never blocks. If it says so, [`Pull::finish`] goes on: as a long poll, or on a thread that waits for the device.
 
 mod begin;
+mod cold;
 mod consumed;
 mod wait;
 
@@ -12,7 +13,7 @@ use std::sync::Arc;
 pub(crate) use begin::{Lookups, Wanted};
 pub use consumed::ConsumedCache;
 
-use crate::actors::state::{store_failure, Log, LongPolls, Node, Settings, Tables};
+use crate::actors::state::{store_failure, Lane, Log, LongPolls, Node, Settings, Tables};
 use crate::broker::admin::statistics::GroupCounters;
 use crate::broker::groups::GroupView;
 use crate::broker::pull::{self, Chosen, Read, ReadStatus, Verdict};
@@ -21,13 +22,13 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::filter::Filter;
 use crate::proto::QueueOffset;
-use crate::store::{self, ConsumeQueue, ReadLimits};
+use crate::store::{self, ConsumeQueue, ReadLimits, Wait};
 
 /// The parts of a broker that pulls use.
 #[derive(Clone, Copy)]
 pub(crate) struct Reader<'a> {
-    pub node: &'a Node,
-    pub log: &'a Log,
+    pub node: &'a Arc<Node>,
+    pub log: &'a Arc<Log>,
     pub tables: &'a Tables,
     pub long_polls: &'a LongPolls,
 }
@@ -66,8 +67,10 @@ pub(crate) struct Pulled {
 #[derive(Debug)]
 pub(crate) enum Attempt {
     Done(Pulled),
-    /// There is nothing to deliver yet: go on with [`Pull::wait`].
+    /// There is nothing to deliver yet: go on with [`Pull::finish`].
     Wait,
+    /// What there is to deliver is not in the page cache: go on with [`Pull::finish`].
+    Cold,
 }
 
 impl Pull {
@@ -83,25 +86,49 @@ impl Pull {
         self.attempt(reader, records, false)
     }
 
+    /// Goes on after an `attempt` that gave no response. Dropping the future ends the pull.
+    pub(crate) async fn finish(
+        mut self,
+        mut attempt: Attempt,
+        reader: Reader<'_>,
+        lane: &Lane,
+        records: &mut Vec<u8>,
+    ) -> Result<Pulled, BrokerError> {
+        loop {
+            (attempt, self) = match attempt {
+                Attempt::Done(pulled) => return Ok(pulled),
+                Attempt::Wait => (self.wait(reader, records).await?, self),
+                Attempt::Cold => self.read_cold(reader, lane, records).await?,
+            };
+        }
+    }
+
     fn attempt(&mut self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Attempt, BrokerError> {
-        let (read, verdict) = match self.reset {
-            Some(target) => {
-                let queue = reader.log.queue(self.topic.name(), self.queue_id);
-                let (min, max) = queue.map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
-                let read = self.outcome(ReadStatus::OffsetReset, target, min, max, false);
-                (read, pull::verdict(&read, false, false))
-            }
-            None => {
-                let read = self.read_store(reader, records, woken)?;
-                let has_time = self.deadline.is_some_and(|deadline| reader.node.now() < deadline);
-                let has_room = woken || reader.long_polls.waiting() < self.settings.config.parked_pulls_max;
-                (read, pull::verdict_by_role(&self.settings.pull, &read, has_time && has_room, woken)?)
-            }
-        };
+        if let Some(target) = self.reset {
+            let queue = reader.log.queue(self.topic.name(), self.queue_id);
+            let (min, max) = queue.map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+            let read = self.outcome(ReadStatus::OffsetReset, target, min, max, false);
+            return Ok(self.conclude(reader, read, pull::verdict(&read, false, false)));
+        }
+        let wait = if reader.node.env.canary(Canary::ColdPullBlocks) { Wait::ForDevice } else { Wait::Never };
+        let read = self.read_store((reader.node, reader.log), wait, records, woken)?;
+        self.judge(reader, read, woken)
+    }
+
+    /// What follows from [`Pull::read_store`].
+    fn judge(&mut self, reader: Reader<'_>, read: Option<Read>, woken: bool) -> Result<Attempt, BrokerError> {
+        let Some(read) = read else { return Ok(Attempt::Cold) };
+        let has_time = self.deadline.is_some_and(|deadline| reader.node.now() < deadline);
+        let has_room = woken || reader.long_polls.waiting() < self.settings.config.parked_pulls_max;
+        let verdict = pull::verdict_by_role(&self.settings.pull, &read, has_time && has_room, woken)?;
+        Ok(self.conclude(reader, read, verdict))
+    }
+
+    fn conclude(&mut self, reader: Reader<'_>, read: Read, verdict: Verdict) -> Attempt {
         match verdict {
             Verdict::Wait { from } => {
                 self.from = from;
-                Ok(Attempt::Wait)
+                Attempt::Wait
             }
             Verdict::Answer(answer) => {
                 let queue = || QueueKey::new(Arc::clone(self.topic.name()), self.queue_id);
@@ -109,13 +136,19 @@ impl Pull {
                     reader.tables.submit(vec![moved]);
                 }
                 let suggested_broker_id = pull::suggested_broker_id(&self.settings.pull, &self.group, &read);
-                Ok(Attempt::Done(Pulled { answer, suggested_broker_id }))
+                Attempt::Done(Pulled { answer, suggested_broker_id })
             }
         }
     }
 
-    fn read_store(&self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Read, BrokerError> {
-        let Reader { node, log, .. } = reader;
+    /// `None` if it would have to wait and may not.
+    fn read_store(
+        &self,
+        (node, log): (&Node, &Log),
+        wait: Wait,
+        records: &mut Vec<u8>,
+        woken: bool,
+    ) -> Result<Option<Read>, BrokerError> {
         let found;
         let queue = match &self.queue {
             Some(queue) => queue,
@@ -124,13 +157,13 @@ impl Pull {
                     found = queue;
                     &found
                 }
-                None => return Ok(self.outcome(ReadStatus::NoMessageInQueue, self.from, 0, 0, false)),
+                None => return Ok(Some(self.outcome(ReadStatus::NoMessageInQueue, self.from, 0, 0, false))),
             },
         };
         let Ok(from) = u64::try_from(self.from) else {
             let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
             let status = if max == 0 { ReadStatus::NoMessageInQueue } else { ReadStatus::OffsetTooSmall };
-            return Ok(self.outcome(status, self.from, min, max, false));
+            return Ok(Some(self.outcome(status, self.from, min, max, false)));
         };
         crate::sometimes!(woken, "a waiting pull was woken");
         let mut filter = &*self.filter;
@@ -139,11 +172,12 @@ impl Pull {
         }
         let mut matches = Chosen::new(filter, &node.modules)?;
         let (before, begun) = (records.len(), node.env.clock.monotonic());
-        let outcome = log
-            .store
-            .read(queue, QueueOffset(from), &self.limits, &mut matches, records)
-            .map_err(|error| store_failure(&error))?;
-        if let Some(job) = outcome.cold.then(|| log.store.preload_job(queue, from..outcome.next.0)).flatten() {
+        let (outcome, is_from_device) =
+            match log.store.read_as(wait, queue, QueueOffset(from), &self.limits, &mut matches, records) {
+                Err(error) if wait == Wait::Never && error.is_cold() => return Ok(None),
+                read => read.map_err(|error| store_failure(&error))?,
+            };
+        if let Some(job) = is_from_device.then(|| log.store.preload_job(queue, from..outcome.next.0)).flatten() {
             ractor::concurrency::spawn(job);
         }
         let broker = &node.statistics.broker;
@@ -172,7 +206,7 @@ impl Pull {
         if status == ReadStatus::NoMatchedMessage && node.env.canary(Canary::UnmatchedSkipsAhead) {
             next = max;
         }
-        Ok(self.outcome(status, next, min, max, outcome.cold))
+        Ok(Some(self.outcome(status, next, min, max, outcome.cold)))
     }
 
     fn outcome(&self, status: ReadStatus, examined_to: i64, min: i64, max: i64, far_behind: bool) -> Read {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use tokio::sync::oneshot;
 
-use super::{Attempt, Pull, Pulled, Reader};
+use super::{Attempt, Pull, Reader};
 use crate::actors::state::{store_failure, Tables};
 use crate::broker::offsets::{PullStep, Who};
 use crate::broker::{pull, BrokerError};
@@ -14,20 +14,15 @@ use crate::env::{BuggifySite, Canary};
 use crate::proto::QueueOffset;
 
 impl Pull {
-    /// Waits until the queue has a matching message, the group is reset or the pull's time is up. Dropping the future ends
-    /// the wait.
-    pub(crate) async fn wait(mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Pulled, BrokerError> {
-        loop {
-            let timed_out = self.parked(reader).await?;
-            if timed_out {
-                self.deadline = None;
-            }
-            self.reset = self.reset_meanwhile(reader);
-            self.renew_filter(reader.tables);
-            if let Attempt::Done(pulled) = self.attempt(reader, records, true)? {
-                return Ok(pulled);
-            }
+    /// Waits until the queue grows, the group is reset or the pull's time is up, and reads again.
+    pub(super) async fn wait(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
+        let timed_out = self.parked(reader).await?;
+        if timed_out {
+            self.deadline = None;
         }
+        self.reset = self.reset_meanwhile(reader);
+        self.renew_filter(reader.tables);
+        self.attempt(reader, records, true)
     }
 
     /// The member may have subscribed to more while its pull waited, which the old filter would pass over (SUB-3).

@@ -17,6 +17,7 @@ use super::report::{CheckReport, Severity};
 use crate::env::Disk;
 use crate::proto::message::{names, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::store::trash::is_trash;
 
 /// A queue and how far the log has come in it.
 struct Queue {
@@ -140,7 +141,9 @@ impl QueueChecker {
 
     fn list_queues(&mut self, root: &Path, kind: &str, unit: u64, report: &mut CheckReport) -> io::Result<()> {
         let directory = root.join(kind);
-        for topic in super::list(&*self.disk, &directory)?.into_iter().filter(|entry| entry.is_dir) {
+        for topic in
+            super::list(&*self.disk, &directory)?.into_iter().filter(|entry| entry.is_dir && !is_trash(&entry.name))
+        {
             for queue in super::list(&*self.disk, &directory.join(&topic.name))?.into_iter().filter(|e| e.is_dir) {
                 let Ok(queue_id) = queue.name.parse::<i32>() else { continue };
                 let place = Path::new(&topic.name).join(&queue.name);

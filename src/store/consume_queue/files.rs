@@ -10,6 +10,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 
 use super::{ConsumeQueue, EntryBlock, QueueEntry, CQ_UNIT_SIZE};
 use crate::env::{BoxFuture, Descriptors, Disk, Env, File, FileKey, OpenMode, QueueDescriptors};
+use crate::store::cold::Wait;
 use crate::store::error::is_out_of_descriptors;
 use crate::store::error::Unreadable;
 use crate::store::paths;
@@ -69,7 +70,11 @@ impl QueueFiles {
     }
 
     /// Reads from the byte `at` on, over the ends of files; fewer bytes than asked for if a file is missing.
-    pub(crate) fn read(&self, queue: &ConsumeQueue, mut at: u64, into: &mut [u8]) -> io::Result<usize> {
+    pub(crate) fn read(&self, queue: &ConsumeQueue, at: u64, into: &mut [u8]) -> io::Result<usize> {
+        self.read_as(Wait::ForDevice, queue, at, into)
+    }
+
+    fn read_as(&self, wait: Wait, queue: &ConsumeQueue, mut at: u64, into: &mut [u8]) -> io::Result<usize> {
         let mut read = 0;
         while read < into.len() {
             let base = self.base(at);
@@ -80,8 +85,8 @@ impl QueueFiles {
                 Err(error) => return Err(error),
             };
             let place = || self.directory(queue).join(paths::file_name(base));
-            let got = file
-                .read_at(at - base, &mut into[read..read + len])
+            let got = wait
+                .read_at(&*file, at - base, &mut into[read..read + len])
                 .map_err(|error| Unreadable::at(&place(), at - base)(error))?;
             read += got;
             at += got as u64;
@@ -100,9 +105,20 @@ impl QueueFiles {
         end: u64,
         block: &mut EntryBlock,
     ) -> io::Result<()> {
+        self.read_block_as(Wait::ForDevice, queue, from, end, block)
+    }
+
+    pub(super) fn read_block_as(
+        &self,
+        wait: Wait,
+        queue: &ConsumeQueue,
+        from: u64,
+        end: u64,
+        block: &mut EntryBlock,
+    ) -> io::Result<()> {
         let wanted = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
         let bytes = &mut block.bytes[..wanted * CQ_UNIT_SIZE];
-        block.len = self.read(queue, from * CQ_UNIT_SIZE as u64, bytes)? / CQ_UNIT_SIZE;
+        block.len = self.read_as(wait, queue, from * CQ_UNIT_SIZE as u64, bytes)? / CQ_UNIT_SIZE;
         Ok(())
     }
 
@@ -165,11 +181,10 @@ impl QueueFiles {
     pub(crate) fn remove(&self, queue: &ConsumeQueue, base: u64) -> io::Result<()> {
         let key = (queue.serial(), base);
         self.open.files.forget(key);
-        let mut unsynced = self.unsynced();
-        unsynced.files.remove(&key);
+        self.unsynced().files.remove(&key);
         let directory = self.directory(queue);
         self.disk.remove_file(&directory.join(paths::file_name(base)))?;
-        unsynced.directories.insert(directory);
+        self.unsynced().directories.insert(directory);
         Ok(())
     }
 
@@ -279,7 +294,7 @@ impl QueueFiles {
         paths::queue_dir(&self.root, queue.topic(), queue.id())
     }
 
-    fn open(&self, queue: &ConsumeQueue, base: u64, create: bool) -> io::Result<Arc<dyn File>> {
+    pub(super) fn open(&self, queue: &ConsumeQueue, base: u64, create: bool) -> io::Result<Arc<dyn File>> {
         let key = (queue.serial(), base);
         if let Some(file) = self.open.files.get(key) {
             return Ok(file);

@@ -29,6 +29,7 @@ use tail::Tail;
 use waiters::Waiters;
 pub use waiters::{Waiter, WaiterId};
 
+use super::cold::Wait;
 use crate::proto::QueueOffset;
 
 /// One queue of a topic. See the module's text for who may do what.
@@ -111,16 +112,7 @@ impl ConsumeQueue {
     /// Parks a reader that has seen everything below `from`: `waiter` is called once, from the log writer, with the
     /// new maximum, as soon as that is above `from`. If it is already, `waiter` comes back and nothing is parked.
     pub fn add_waiter(&self, from: QueueOffset, waiter: Waiter) -> Result<WaiterId, Waiter> {
-        let id = self.waiters.add(from, waiter);
-        // The writer publishes, fences and looks for waiters; here a waiter is added, and then the length is looked at.
-        // One of the two sees the other.
-        std::sync::atomic::fence(Ordering::SeqCst);
-        if self.max() > from || self.is_deleted() {
-            if let Some(waiter) = self.waiters.remove(id) {
-                return Err(waiter);
-            }
-        }
-        Ok(id)
+        self.waiters.park(from, waiter, || self.max() > from || self.is_deleted())
     }
 
     /// Takes a parked reader back, because it has waited long enough; `None` if it has been called.
@@ -167,10 +159,7 @@ impl ConsumeQueue {
     /// Makes everything below `max` visible and wakes who waited for it.
     pub(crate) fn publish(&self, max: u64) {
         self.max.store(max, Ordering::Release);
-        std::sync::atomic::fence(Ordering::SeqCst);
-        if self.waiters.any() {
-            self.waiters.wake(QueueOffset(max));
-        }
+        self.waiters.on_published(QueueOffset(max));
     }
 
     pub(crate) fn mark_deleted(&self) {
@@ -266,6 +255,22 @@ impl ConsumeQueue {
         self.tail().first_file
     }
 
+    /// Removes the first file if it begins at `base`. Retention does that beside the writer, which may have given the path to
+    /// another queue meanwhile.
+    pub(crate) fn remove_first_file(&self, files: &QueueFiles, base: u64) -> io::Result<()> {
+        // Its space is freed when it is closed, which is after the lock.
+        let _open = files.open(self, base, false);
+        let mut tail = self.tail();
+        if self.is_deleted() || tail.first_file != Some(base) {
+            return Ok(());
+        }
+        match files.remove(self, base) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => tail.first_file = Some(base + files.file_size()),
+        }
+        Ok(())
+    }
+
     pub(crate) fn set_first_file(&self, base: Option<u64>) {
         self.tail().first_file = base;
     }
@@ -273,6 +278,17 @@ impl ConsumeQueue {
     /// Copies entries from number `from` on, at most [`EntryBlock::CAPACITY`] and none from `end` on. A short block is
     /// no sign of the end.
     pub(crate) fn entries(&self, files: &QueueFiles, from: u64, end: u64, block: &mut EntryBlock) -> io::Result<()> {
+        self.entries_as(Wait::ForDevice, files, from, end, block)
+    }
+
+    pub(crate) fn entries_as(
+        &self,
+        wait: Wait,
+        files: &QueueFiles,
+        from: u64,
+        end: u64,
+        block: &mut EntryBlock,
+    ) -> io::Result<()> {
         block.len = 0;
         let wanted = end.saturating_sub(from).min(EntryBlock::CAPACITY as u64) as usize;
         if wanted == 0 {
@@ -287,7 +303,7 @@ impl ConsumeQueue {
             }
             in_files
         };
-        files.read_block(self, from, end.min(from + in_files), block)
+        files.read_block_as(wait, self, from, end.min(from + in_files), block)
     }
 
     /// One entry; `None` if there is none at this number.

@@ -1,9 +1,9 @@
 //! Readers that wait for the next message of a queue.
 
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::PoisonError;
 
 use crate::proto::QueueOffset;
+use crate::sync::{fence, AtomicU32, Mutex, MutexGuard, Ordering};
 
 /// Called once with the queue's new maximum. It runs in the log writer, so it only passes word on.
 pub type Waiter = Box<dyn FnOnce(QueueOffset) + Send>;
@@ -26,7 +26,30 @@ struct Parked {
 }
 
 impl Waiters {
-    pub(super) fn add(&self, from: QueueOffset, waiter: Waiter) -> WaiterId {
+    /// Parks `waiter`, or gives it back if what it waits for `has_come` meanwhile.
+    pub(super) fn park(
+        &self,
+        from: QueueOffset,
+        waiter: Waiter,
+        has_come: impl FnOnce() -> bool,
+    ) -> Result<WaiterId, Waiter> {
+        let id = self.add(from, waiter);
+        // The writer publishes, fences and looks for waiters; here a waiter is added, and then the length is looked at.
+        // One of the two sees the other.
+        fence(Ordering::SeqCst);
+        has_come().then(|| self.remove(id)).flatten().map_or(Ok(id), Err)
+    }
+
+    /// The writer has just published `max`.
+    #[inline]
+    pub(super) fn on_published(&self, max: QueueOffset) {
+        fence(Ordering::SeqCst);
+        if self.count.load(Ordering::Relaxed) > 0 {
+            self.wake(max);
+        }
+    }
+
+    fn add(&self, from: QueueOffset, waiter: Waiter) -> WaiterId {
         let mut parked = self.parked();
         let id = WaiterId(parked.next_id);
         parked.next_id += 1;
@@ -50,16 +73,12 @@ impl Waiters {
         taken
     }
 
-    pub(super) fn any(&self) -> bool {
-        self.count.load(Ordering::Relaxed) > 0
-    }
-
     pub(super) fn len(&self) -> usize {
         self.count.load(Ordering::Relaxed) as usize
     }
 
     /// Calls those who wait for an entry below `max`, in the order in which they were parked, without the lock.
-    pub(super) fn wake(&self, max: QueueOffset) {
+    fn wake(&self, max: QueueOffset) {
         let woken: Vec<_> = {
             let mut parked = self.parked();
             let woken = parked.readers.extract_if(.., |(_, from, _)| *from < max).collect();

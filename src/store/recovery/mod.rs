@@ -178,6 +178,8 @@ impl Recovery<'_> {
     /// deletion names. Whatever a newer topic of the same name has in its queues lies behind both, and is read again.
     async fn remove_deleted(&self, mut table: Option<&mut QueueTable>) -> Result<(), OpenError> {
         let queue_dir = paths::consume_queue_dir(&self.options.root);
+        super::trash::empty(&*self.env.disk, &queue_dir)
+            .map_err(OpenError::io("remove deleted queues in", &queue_dir))?;
         let mut removed = false;
         for (topic, deleted_at) in self.deleted.iter() {
             // A newer table was made after it, and tells what files the newer topic has; once the topic's records have

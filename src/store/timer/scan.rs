@@ -3,7 +3,7 @@
 use crate::proto::message::record::RecordError;
 use crate::proto::message::{parse, BodyCrc, Parsed, RecordView};
 use crate::proto::PhysicalOffset;
-use crate::store::{Store, StoreError};
+use crate::store::{Store, StoreError, Wait};
 
 /// Bytes read at once.
 const CHUNK: u64 = 1 << 20;
@@ -37,7 +37,10 @@ impl LogScan {
         let read = |at: u64, len: u64, buffer: &mut Vec<u8>| {
             buffer.clear();
             let len = len.min(end - at) as usize;
-            store.log.read_below(end, &segments, at, len, buffer).map_err(StoreError::io("read the commit log"))
+            store
+                .log
+                .read(Wait::ForDevice, end, &segments, at, len, buffer)
+                .map_err(StoreError::io("read the commit log"))
         };
         read(self.at, 4, &mut self.buffer)?;
         let size = self.buffer.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));

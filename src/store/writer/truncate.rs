@@ -88,9 +88,12 @@ impl LogWriter {
         while let Some(oldest) = self.store.log.segments().first().cloned() {
             // Readers finish in the open file. One that cannot be opened is removed all the same.
             let _ = oldest.pin();
-            disk.remove_file(oldest.path()).map_err(StoreError::io("remove an expired segment"))?;
+            match disk.remove_file(oldest.path()) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => removed.map_err(StoreError::io("remove an expired segment"))?,
+            }
             disk.sync_dir(&directory).await.map_err(StoreError::io("fsync the commit log's directory"))?;
-            self.store.log.change_segments(|segments| drop(segments.pop_first()));
+            self.store.log.change_segments(|segments| segments.remove_oldest(&oldest));
         }
         (self.active, self.pages) = (None, Pages::default());
         self.remove_segment_ahead().await?;

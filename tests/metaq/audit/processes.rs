@@ -19,9 +19,10 @@ use crate::cli::process::run;
 const METAQ: &str = env!("CARGO_BIN_EXE_metaq");
 
 /// Plays a plan that the simulator's tests play as well.
-async fn kept(plan: &str) -> (Plan, Played, TempDir) {
+async fn kept(plan: &str, session_threads: String) -> (Plan, Played, TempDir) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("sim/plans").join(plan);
-    let plan = Plan::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
+    let mut plan = Plan::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
+    plan.settings.insert("sessionThreads".to_owned(), session_threads);
     let folder = TempDir::new().unwrap();
     let played = play(Path::new(METAQ), &plan, folder.path()).await;
     (plan, played, folder)
@@ -58,14 +59,14 @@ fn check(plan: &Plan, played: &Played) {
 
 #[tokio::test]
 async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
-    let (plan, played, folder) = kept("processes-sync.json").await;
+    let (plan, played, folder) = kept("processes-sync.json", crate::session_threads::count()).await;
     check(&plan, &played);
     a_dropped_message_is_found(&folder.path().join("histories"));
 }
 
 #[tokio::test]
-async fn killed_stopped_and_cut_off_async_flush_keeps_its_promises() {
-    let (plan, played, _folder) = kept("processes-async.json").await;
+async fn killed_stopped_and_cut_off_async_flush_on_two_threads_keeps_its_promises() {
+    let (plan, played, _folder) = kept("processes-async.json", "2".to_owned()).await;
     check(&plan, &played);
 }
 

@@ -13,6 +13,10 @@ const LIMIT: Duration = Duration::from_secs(30);
 pub fn metaq(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_metaq"));
     command.args(args).env_remove("NAMESRV_ADDR").env_remove("METAQ_LOG").env("NO_COLOR", "1").stdin(Stdio::null());
+    let serves = matches!(args, ["up" | "broker", ..]) && args.contains(&"--data") && !args.contains(&"-p");
+    if serves && crate::session_threads::count() != "1" {
+        command.args(["--set", &crate::session_threads::setting()]);
+    }
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
     ignoring(&mut command, &[]);

@@ -51,6 +51,7 @@ impl Broker {
             listen_port: 0,
             ..BrokerConfig::default()
         });
+        config.extra.session_threads = crate::session_threads::count();
         assert_eq!(config.apply(&format!("{SETTINGS}{settings}")).unwrap(), []);
         let handle = BrokerHandle::start_with(&env, config, SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
         Broker { env, directory, settings, handle }

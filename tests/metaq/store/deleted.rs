@@ -42,6 +42,20 @@ async fn a_topic_deleted_before_a_kill_stays_deleted() {
     assert_eq!(world.open().await.bodies("T", 0), [b"new"]);
 }
 
+#[tokio::test]
+async fn a_start_finishes_the_removal_of_a_deleted_topic_s_folder() {
+    let world = World::new(FlushMode::Async);
+    let mut running = after_deletion(&world).await;
+    running.maintain(START + 20_000).await;
+    drop(running);
+    let folders = || std::fs::read_dir(world.path("consumequeue")).unwrap().count();
+    assert_eq!(folders(), 1);
+    std::fs::create_dir_all(world.path("consumequeue/.deleted-1/0")).unwrap();
+    std::fs::write(world.path("consumequeue/.deleted-1/0/00000000000000000000"), [1; 40]).unwrap();
+    assert_eq!(world.open().await.store.topics(), ["other".into()]);
+    assert_eq!(folders(), 1);
+}
+
 /// With the files of the old topic as a power cut may bring them back, with and without a table of queue lengths.
 #[tokio::test]
 async fn the_old_topic_s_files_are_not_the_new_one_s() {

@@ -36,7 +36,7 @@ async fn old_records_are_loaded_ahead_of_their_reader_and_still_verified() {
     store.preload_job(&queue, 4..6).expect("a reader goes through the log").await;
     assert_eq!(read(50), Some(vec![50, 51]));
     assert_eq!(read(60), Some(vec![60, 62]), "nobody gets a damaged record");
-    assert_eq!(read(83), None, "it reaches beyond what is loaded");
+    assert_eq!(read(90), None, "it lies beyond what is loaded");
 }
 
 #[tokio::test]

@@ -43,6 +43,8 @@ const EVENTS: &[(&str, Kind, &str)] = &[
     ("disk create", Disk, "create {skip}{paths}"),
     ("disk rename", Disk, "rename {paths}"),
     ("disk remove", Disk, "remove {paths}"),
+    ("disk read", Disk, "read {file} from the device offset={n} bytes={n}"),
+    ("disk blocks", Disk, "connections wait for the device: {paths}"),
     ("disk write", Disk, "write {file} offset={n} bytes={n}"),
     ("disk store", Disk, "write {file} offset={n} bytes={n}"),
     ("disk length", Disk, "set length of {file} bytes={n}"),

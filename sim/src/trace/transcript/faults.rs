@@ -61,6 +61,7 @@ const SENTENCES: &[(&str, &str)] = &[
     ("dir_sync_errors", "{count} fsyncs of directories fail on {machine} within {for_us}"),
     ("slow_disk", "the disk of {machine} is {amount} times slower for {for_us}"),
     ("throttled_disk", "the disk of {machine} pauses after every {amount} bytes, for {for_us}"),
+    ("cold_cache", "{machine} loses its page cache; a read takes {amount} µs, for {for_us}"),
     ("few_files", "{machine} may hold {amount} open files, for {for_us}"),
     ("no_inodes", "{machine} cannot create files for {for_us}"),
     ("disk_full", "the disk of {machine} has {free_kib} KiB free, for {for_us}"),

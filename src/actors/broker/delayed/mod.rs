@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 use super::deliveries::{Deliveries, Outcome};
 use super::flushed_progress::FlushedProgress;
 use crate::actors::address::Address;
+use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
 use crate::broker::admin::facts::DelayProgress;
 use crate::broker::delay::{
@@ -178,7 +179,7 @@ struct Round {
 
 impl Actor for DelayActor {
     type Msg = DelayMessage;
-    type State = State;
+    type State = Offloaded<State>;
     type Arguments = DelayArguments;
 
     async fn pre_start(
@@ -191,7 +192,7 @@ impl Actor for DelayActor {
         myself.cast(DelayMessage::Wake { at: node.now() })?;
         // What was corrected at the start is saved although nothing is delivered.
         myself.cast(DelayMessage::Save)?;
-        Ok(State {
+        let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
             node,
             log,
@@ -203,7 +204,8 @@ impl Actor for DelayActor {
             save_armed: true,
             progress: FlushedProgress::new(),
             stopped: false,
-        })
+        };
+        Ok(Offloaded::new(Arc::clone(&state.node.env.disk), state))
     }
 
     async fn handle(
@@ -212,32 +214,40 @@ impl Actor for DelayActor {
         message: Self::Msg,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        if state.stopped {
-            return Ok(());
-        }
-        match message {
-            DelayMessage::Wake { at } => {
-                state.armed = state.armed.filter(|armed| *armed != at);
-                state.round(&myself).await;
-            }
-            DelayMessage::Arrived { level } => {
-                state.parked.remove(&level);
-                state.round(&myself).await;
-            }
-            DelayMessage::Save => {
-                state.save_armed = false;
-                state.save(&myself).await;
-            }
-            DelayMessage::Stop { done } => {
-                state.stopped = true;
-                let _ = done.send(state.save_last().await);
-            }
-        }
-        Ok(())
+        state.run(|state| Box::pin(state.handle(myself, message))).await
     }
 }
 
 impl State {
+    async fn handle(
+        &mut self,
+        myself: ActorRef<DelayMessage>,
+        message: DelayMessage,
+    ) -> Result<(), ActorProcessingErr> {
+        if self.stopped {
+            return Ok(());
+        }
+        match message {
+            DelayMessage::Wake { at } => {
+                self.armed = self.armed.filter(|armed| *armed != at);
+                self.round(&myself).await;
+            }
+            DelayMessage::Arrived { level } => {
+                self.parked.remove(&level);
+                self.round(&myself).await;
+            }
+            DelayMessage::Save => {
+                self.save_armed = false;
+                self.save(&myself).await;
+            }
+            DelayMessage::Stop { done } => {
+                self.stopped = true;
+                let _ = done.send(self.save_last().await);
+            }
+        }
+        Ok(())
+    }
+
     /// Delivers a batch of what is due, then sleeps until more is: no time at all if there is more behind the batch.
     async fn round(&mut self, myself: &ActorRef<DelayMessage>) {
         // A slave holds its master's messages: only the master delivers them.
@@ -306,14 +316,14 @@ impl State {
 
     /// Reads the next entries of a level; with none there a waiter is parked.
     fn read(&mut self, myself: &ActorRef<DelayMessage>, level: i32, round: &mut Round) -> Result<(), StoreError> {
-        let now = self.now();
-        let Some(from) = self.tables.delays().wants(level, now) else { return Ok(()) };
+        let Some(from) = self.tables.delays().wants(level, self.now()) else { return Ok(()) };
         let queue_id = DelayLevels::queue_id(level) as u32;
         let queue = self.queues.handles(&self.log, system::SCHEDULE_TOPIC, queue_id)?.queue;
-        let range = range(&queue);
+        // The writer goes on meanwhile. An entry that is newer than `now` would look like one from before a clock was set back.
+        let (visible, range, now) = (queue.max(), range(&queue), self.now());
         let from = from.max(range.min).min(range.max);
         let mut entries = Vec::new();
-        self.log.store.entries(&queue, from, BATCH_MAX, &mut entries)?;
+        self.log.store.entries(&queue, from, BATCH_MAX.min(visible.0.saturating_sub(from.0) as usize), &mut entries)?;
         let mut entries: Vec<DelayEntry> = entries
             .iter()
             .map(|(offset, entry)| DelayEntry {
@@ -326,7 +336,7 @@ impl State {
         if self.node.env.canary(Canary::DelayedTooEarly) {
             entries.iter_mut().for_each(|entry| entry.deliver_at = entry.deliver_at.plus(-1_000));
         }
-        if entries.is_empty() && from < queue.max() {
+        if entries.is_empty() && from < visible {
             let what = std::io::Error::other(format!(
                 "the consume queue has no entry at offset {}, although it ends at {}",
                 from.0, range.max.0

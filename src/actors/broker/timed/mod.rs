@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 
 use super::deliveries::Deliveries;
 use crate::actors::address::Address;
+use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, Tables};
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::timer::Timer;
@@ -130,7 +131,7 @@ struct OpenTimer {
 
 impl Actor for TimerActor {
     type Msg = TimerMessage;
-    type State = State;
+    type State = Offloaded<State>;
     type Arguments = TimerArguments;
 
     async fn pre_start(
@@ -141,7 +142,7 @@ impl Actor for TimerActor {
         myself.cast(TimerMessage::Wake { at: node.now() })?;
         let queue = log.store.queue(system::TIMER_TOPIC, TIMER_QUEUE);
         let next = queue.map_or(QueueOffset(0), |queue| queue.max());
-        Ok(State {
+        let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
             recovered: Recovered { end: log.store.confirmed(), next },
             open: None,
@@ -157,7 +158,8 @@ impl Actor for TimerActor {
             log,
             tables,
             status,
-        })
+        };
+        Ok(Offloaded::new(Arc::clone(&state.node.env.disk), state))
     }
 
     async fn handle(
@@ -166,32 +168,40 @@ impl Actor for TimerActor {
         message: Self::Msg,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        if state.stopped {
-            return Ok(());
-        }
-        match message {
-            TimerMessage::Wake { at } => {
-                state.wake_armed = state.wake_armed.filter(|armed| *armed != at);
-                state.round(&myself).await;
-            }
-            TimerMessage::Arrived => {
-                state.parked = false;
-                state.round(&myself).await;
-            }
-            TimerMessage::Settle { at } => {
-                state.settle_armed = state.settle_armed.filter(|armed| *armed != at);
-                state.settle(&myself).await;
-            }
-            TimerMessage::Stop { done } => {
-                state.stopped = true;
-                let _ = done.send(state.settle_last().await);
-            }
-        }
-        Ok(())
+        state.run(|state| Box::pin(state.handle(myself, message))).await
     }
 }
 
 impl State {
+    async fn handle(
+        &mut self,
+        myself: ActorRef<TimerMessage>,
+        message: TimerMessage,
+    ) -> Result<(), ActorProcessingErr> {
+        if self.stopped {
+            return Ok(());
+        }
+        match message {
+            TimerMessage::Wake { at } => {
+                self.wake_armed = self.wake_armed.filter(|armed| *armed != at);
+                self.round(&myself).await;
+            }
+            TimerMessage::Arrived => {
+                self.parked = false;
+                self.round(&myself).await;
+            }
+            TimerMessage::Settle { at } => {
+                self.settle_armed = self.settle_armed.filter(|armed| *armed != at);
+                self.settle(&myself).await;
+            }
+            TimerMessage::Stop { done } => {
+                self.stopped = true;
+                let _ = done.send(self.settle_last().await);
+            }
+        }
+        Ok(())
+    }
+
     /// Arranges the next wake, unless an earlier one is arranged already.
     fn wake_at(&mut self, myself: &ActorRef<TimerMessage>, at: Millis) {
         if self.wake_armed.is_none_or(|armed| at < armed) {

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::broker::timer::record::copied_number;
 use crate::broker::timer::Timer;
@@ -44,10 +43,7 @@ pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> 
     }
     if is_used {
         let mut scan = LogScan::new(store, timer.scan_from());
-        while scan.step(store, &mut |record| copies.extend(copied_number(record))).map_err(io::Error::other)? {
-            // Requests go on meanwhile.
-            store.env.clock.sleep(Duration::ZERO).await;
-        }
+        while scan.step(store, &mut |record| copies.extend(copied_number(record))).map_err(io::Error::other)? {}
     }
     timer.adopt_copies(&copies, store.end())?;
     timer.leave_out(queue.min());

@@ -19,6 +19,7 @@ use super::flushed_progress::FlushedProgress;
 use super::restore::{self, Unmoved};
 use crate::actors::address::{Address, Stopping};
 use crate::actors::log_writer::{Appended, Durability};
+use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{store_failure, Log, Node, Peers, QueueCache, Tables};
 use crate::broker::offsets::Who;
 use crate::broker::transaction::{op_body, Decision, HalfLedger, Place, Progress, OP_PROPERTIES, OP_TAG};
@@ -171,7 +172,7 @@ pub struct State {
 
 impl Actor for TransactionChecker {
     type Msg = TransactionMessage;
-    type State = State;
+    type State = Offloaded<State>;
     type Arguments = TransactionArguments;
 
     async fn pre_start(
@@ -201,7 +202,7 @@ impl Actor for TransactionChecker {
         state.load().await?;
         state.arm_check(&myself);
         state.arm_save(&myself);
-        Ok(state)
+        Ok(Offloaded::new(Arc::clone(&state.node.env.disk), state))
     }
 
     async fn handle(
@@ -210,44 +211,55 @@ impl Actor for TransactionChecker {
         message: Self::Msg,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        if state.stopped {
-            return Ok(());
+        if let TransactionMessage::Request { .. } | TransactionMessage::Save = message {
+            return state.here().handle(myself, message).await;
         }
-        match message {
-            TransactionMessage::Request { request, done } => {
-                state.gathered.push((request, done));
-                // What is in the mailbox already comes before the round and shares it.
-                if state.gathered.len() == 1 {
-                    myself.cast(TransactionMessage::Round)?;
-                }
-            }
-            TransactionMessage::Load { done } => {
-                let _ = done.send(state.read_log());
-            }
-            TransactionMessage::Round => state.round().await,
-            TransactionMessage::Check => {
-                state.begin_pass(&myself).await;
-                state.arm_check(&myself);
-            }
-            TransactionMessage::Ask => state.ask(&myself).await?,
-            TransactionMessage::Save => {
-                state.save_armed = false;
-                state.save();
-            }
-            TransactionMessage::Stop { done } => {
-                state.round().await;
-                state.follow();
-                state.save_last().await;
-                state.stopped = true;
-                let _ = done.send(());
-            }
-        }
-        state.arm_save(&myself);
-        Ok(())
+        state.run(|state| Box::pin(state.handle(myself, message))).await
     }
 }
 
 impl State {
+    async fn handle(
+        &mut self,
+        myself: ActorRef<TransactionMessage>,
+        message: TransactionMessage,
+    ) -> Result<(), ActorProcessingErr> {
+        if self.stopped {
+            return Ok(());
+        }
+        match message {
+            TransactionMessage::Request { request, done } => {
+                self.gathered.push((request, done));
+                // What is in the mailbox already comes before the round and shares it.
+                if self.gathered.len() == 1 {
+                    myself.cast(TransactionMessage::Round)?;
+                }
+            }
+            TransactionMessage::Load { done } => {
+                let _ = done.send(self.read_log());
+            }
+            TransactionMessage::Round => self.round().await,
+            TransactionMessage::Check => {
+                self.begin_pass(&myself).await;
+                self.arm_check(&myself);
+            }
+            TransactionMessage::Ask => self.ask(&myself).await?,
+            TransactionMessage::Save => {
+                self.save_armed = false;
+                self.save();
+            }
+            TransactionMessage::Stop { done } => {
+                self.round().await;
+                self.follow();
+                self.save_last().await;
+                self.stopped = true;
+                let _ = done.send(());
+            }
+        }
+        self.arm_save(&myself);
+        Ok(())
+    }
+
     /// A slave holds its master's messages: only the master decides about them.
     fn is_slave(&self) -> bool {
         self.node.role.is_slave()

@@ -51,10 +51,10 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
 }
 
 /// 33
-pub fn view(call: &Call) -> Result<Response, Refused> {
+pub async fn view(call: &Call) -> Result<Response, Refused> {
     let offset = ViewMessageById::decode(&call.ext()?)?.offset;
-    let mut record = Vec::new();
-    messages::record_at(&call.backend.log, offset, &mut record, BrokerError::NoMessageAtOffset { offset })?;
+    let record =
+        messages::record_at(&call.backend.log, &call.lane, offset, BrokerError::NoMessageAtOffset { offset }).await?;
     Ok(Response::success().with_body(record))
 }
 
@@ -70,7 +70,7 @@ pub async fn send_back(call: &Call) -> Result<Response, Refused> {
         client_version: call.command.version,
     };
     let Backend { node, log, tables, .. } = &*call.backend;
-    ops::send_back::send_back(node, log, tables, &request, header.unit_mode).await?;
+    ops::send_back::send_back(node, log, tables, &call.lane, &request, header.unit_mode).await?;
     Ok(Response::success())
 }
 

@@ -19,7 +19,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::actors::address::Stopping;
-use crate::actors::state::NotApplied;
+use crate::actors::state::{Lane, NotApplied};
 use crate::broker::BrokerError;
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
@@ -33,6 +33,8 @@ pub(crate) struct Call {
     pub backend: Arc<Backend>,
     /// The connection it came over.
     pub connection: ConnectionHandle,
+    /// That connection's way to the device.
+    pub lane: Lane,
     /// The peer's address.
     pub peer: SocketAddr,
     /// The request.
@@ -100,6 +102,12 @@ impl From<String> for Refused {
     }
 }
 
+/// Runs a handler that may wait for the device.
+async fn blocking(call: Call, handler: fn(&Call) -> Result<Response, Refused>) -> Result<Response, Refused> {
+    let lane = call.lane.clone();
+    lane.run_for_response(move || handler(&call), |answer| answer.as_ref().map_or(0, |answer| answer.body.len())).await
+}
+
 /// Answers a request.
 pub(crate) async fn handle(call: Call) -> Response {
     let answer = match call.command.code {
@@ -107,8 +115,8 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::RECALL_MESSAGE => messages::recall(&call).await,
         request::END_TRANSACTION => transactions::end(&call).await,
         request::RESUME_CHECK_HALF_MESSAGE => transactions::resume(&call).await,
-        request::QUERY_MESSAGE => messages::query(&call),
-        request::VIEW_MESSAGE_BY_ID => messages::view(&call),
+        request::QUERY_MESSAGE => blocking(call, messages::query).await,
+        request::VIEW_MESSAGE_BY_ID => messages::view(&call).await,
         request::SEND_REPLY_MESSAGE | request::SEND_REPLY_MESSAGE_V2 => replies::reply(&call).await,
         request::INVOKE_BROKER_TO_RESET_OFFSET => resets::reset(&call).await,
         request::INVOKE_BROKER_TO_GET_CONSUMER_STATUS => resets::consumer_status(&call).await,
@@ -122,7 +130,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         own_request::GET_KEPT_OFFSETS => slaves::kept_offsets(&call),
         own_request::GET_DELETED_TOPICS => slaves::deleted_topics(&call).await,
         own_request::GET_EXPIRED_QUEUES => Ok(slaves::expired_queues(&call)),
-        own_request::GET_RESUMED_TRANSACTIONS => transactions::all_resumed(&call),
+        own_request::GET_RESUMED_TRANSACTIONS => blocking(call, transactions::all_resumed).await,
         own_request::GET_STANDING => Ok(slaves::standing(&call)),
         own_request::SUPERSEDE => slaves::supersede(&call).await,
         own_request::LEAVE_MASTER => slaves::leave_master(&call).await,
@@ -139,12 +147,12 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::LOCK_BATCH_MQ => clients::lock_batch(&call).await,
         request::UNLOCK_BATCH_MQ => clients::unlock_batch(&call),
         request::CHECK_CLIENT_CONFIG => clients::check_config(&call),
-        request::QUERY_CONSUMER_OFFSET => offsets::query(&call),
+        request::QUERY_CONSUMER_OFFSET => offsets::query(&call).await,
         request::UPDATE_CONSUMER_OFFSET => offsets::update(&call),
         request::GET_MAX_OFFSET => offsets::max(&call),
         request::GET_MIN_OFFSET => offsets::min(&call),
-        request::SEARCH_OFFSET_BY_TIMESTAMP => offsets::search(&call),
-        request::GET_EARLIEST_MSG_STORETIME => offsets::earliest_store_time(&call),
+        request::SEARCH_OFFSET_BY_TIMESTAMP => blocking(call, offsets::search).await,
+        request::GET_EARLIEST_MSG_STORETIME => blocking(call, offsets::earliest_store_time).await,
         request::UPDATE_AND_CREATE_TOPIC => admin::update_topic(&call).await,
         request::UPDATE_AND_CREATE_TOPIC_LIST => admin::update_topic_list(&call).await,
         request::DELETE_TOPIC_IN_BROKER => admin::delete_topic(&call).await,
@@ -158,21 +166,21 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::DELETE_EXPIRED_COMMITLOG => admin::clean(&call, true),
         request::UPDATE_BROKER_CONFIG => admin::update_config(&call).await,
         request::GET_BROKER_CONFIG => statistics::config(&call),
-        request::GET_BROKER_RUNTIME_INFO => statistics::runtime(&call),
-        request::GET_TOPIC_STATS_INFO => statistics::topic_stats(&call),
+        request::GET_BROKER_RUNTIME_INFO => blocking(call, statistics::runtime).await,
+        request::GET_TOPIC_STATS_INFO => blocking(call, statistics::topic_stats).await,
         request::GET_CONSUMER_CONNECTION_LIST => statistics::consumer_connections(&call),
         request::GET_PRODUCER_CONNECTION_LIST => statistics::producer_connections(&call),
         request::GET_ALL_PRODUCER_INFO => statistics::all_producers(&call),
-        request::GET_CONSUME_STATS => statistics::consume_stats(&call),
-        request::GET_BROKER_CONSUME_STATS => statistics::broker_consume_stats(&call),
-        request::QUERY_CONSUME_TIME_SPAN => statistics::consume_time_span(&call),
+        request::GET_CONSUME_STATS => blocking(call, statistics::consume_stats).await,
+        request::GET_BROKER_CONSUME_STATS => blocking(call, statistics::broker_consume_stats).await,
+        request::QUERY_CONSUME_TIME_SPAN => blocking(call, statistics::consume_time_span).await,
         request::QUERY_TOPIC_CONSUME_BY_WHO => statistics::groups_of_topic(&call),
         request::QUERY_TOPICS_BY_CONSUMER => statistics::topics_of_group(&call),
         request::QUERY_SUBSCRIPTION_BY_CONSUMER => statistics::subscription(&call),
         request::GET_SYSTEM_TOPIC_LIST_FROM_BROKER => statistics::system_topics(&call),
         request::QUERY_CORRECTION_OFFSET => statistics::correction_offsets(&call),
         request::VIEW_BROKER_STATS_DATA => statistics::stats(&call),
-        request::QUERY_CONSUME_QUEUE => statistics::queue_entries(&call),
+        request::QUERY_CONSUME_QUEUE => blocking(call, statistics::queue_entries).await,
         request::CLONE_GROUP_OFFSET => resets::clone_offsets(&call).await,
         request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
         code => Ok(Response::not_supported(code)),

@@ -14,11 +14,12 @@ use crate::proto::QueueOffset;
 use crate::store::Boundary;
 
 /// 14
-pub fn query(call: &Call) -> Result<Response, Refused> {
+pub async fn query(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = QueryConsumerOffset::decode(&ext)?;
     let of = GroupQueue { group: &header.consumer_group, topic: &header.topic, queue_id: header.queue_id };
-    let offset = offsets::query(&call.backend.log, &call.backend.tables, of, header.set_zero_if_not_found)?;
+    let offset =
+        offsets::query(&call.backend.log, &call.backend.tables, &call.lane, of, header.set_zero_if_not_found).await?;
     Ok(Response::success().with_ext(&OffsetResponse { offset }))
 }
 

@@ -33,7 +33,7 @@ pub async fn consume_directly(call: &Call) -> Result<Response, Refused> {
         let (_, at) = ids::parse_offset_message_id(id)
             .map_err(|error| Refused(Response::error(response::SYSTEM_ERROR, error.to_string())))?;
         let offset = at.0 as i64;
-        record_at(&backend.log, offset, &mut command.body, BrokerError::NoRecord { offset })?;
+        command.body = record_at(&backend.log, &call.lane, offset, BrokerError::NoRecord { offset }).await?;
         command.ext.set("brokerName", &backend.node.settings().config.broker_name);
     }
     if let Some(topic) = header.topic.as_deref().and_then(|topic| backend.tables.topic_directory.get(topic)) {

@@ -37,10 +37,11 @@ pub async fn reset(call: &Call) -> Result<Response, Refused> {
     };
     let Backend { node, log, tables, long_polls, .. } = &*call.backend;
     if node.settings().config.use_server_side_reset_offset {
-        let targets = resets::reset(node, log, tables, long_polls, &request).await?;
+        let targets = resets::reset(node, log, tables, long_polls, &call.lane, &request).await?;
         return Ok(json(&body(node, request.topic, &targets)));
     }
-    let body = body(node, request.topic, &resets::member_targets(node, log, tables, &request, header.is_force)?);
+    let targets = resets::member_targets(node, log, tables, &call.lane, &request, header.is_force).await?;
+    let body = body(node, request.topic, &targets);
     tell_members(&call.backend, &header, &body)?;
     Ok(json(&body))
 }

@@ -33,6 +33,7 @@ impl Server {
             .args(["up", "--nameserver", &nameserver.to_string(), "--broker", &broker.to_string(), "--data"])
             .arg(data);
         shell.args(["--set", &format!("haListenPort={}", broker.port() + 1)]);
+        shell.args(["--set", &crate::session_threads::setting()]);
         let small = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000", "maxHashSlotNum=100"];
         for setting in small.iter().chain(settings) {
             shell.args(["--set", setting]);

@@ -1,0 +1,158 @@
+//! Pages that are not in the page cache, and what it costs to get them.
+//!
+//! Reading one takes the drive's read time, and so does freeing a large file. Inside `Disk::offload` that delays only the
+//! offloaded work. Anywhere else it blocks the thread that serves the machine's connections, which the drive records.
+
+use std::future::{poll_fn, Future};
+use std::ops::Range;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{ready, Poll};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+
+use super::drive::Drive;
+use super::pages::PAGE;
+use super::tree::{lock, FileRef};
+use crate::agenda::Sleep;
+use crate::marks;
+
+/// From this length on, freeing a file takes time.
+pub(super) const LARGE_FILE: u64 = 16 << 10;
+
+/// The device's side of the page cache.
+#[derive(Default)]
+pub(super) struct Cache {
+    read_time: Duration,
+    /// From then on all pages are back.
+    cold_until: Duration,
+    /// What the offloaded work that is running has to wait for.
+    offloaded: Option<Owed>,
+    blocked: Vec<Blocked>,
+    on_blocked: Option<Arc<dyn Fn(Duration) + Send + Sync>>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Owed {
+    reads: u32,
+    /// Prefetches run side by side, and take one read time together.
+    prefetches: bool,
+}
+
+/// The thread that serves connections waited for the device.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Blocked {
+    /// When.
+    pub at: Duration,
+    /// The file or folder.
+    pub path: PathBuf,
+}
+
+impl Drive {
+    /// Drops all clean pages. For `duration`, reading one of them takes `read_time`.
+    pub fn evict(&self, read_time: Duration, duration: Duration) {
+        self.note_fault("cold page cache", read_time.as_micros() as u32);
+        let mut state = self.lock();
+        state.tree.files().for_each(|file| lock(file).evict());
+        state.cache.read_time = read_time;
+        state.cache.cold_until = state.cache.cold_until.max(self.agenda.now() + duration);
+    }
+
+    /// Each time that the thread which serves connections waited for the device.
+    pub fn blocked(&self) -> Vec<Blocked> {
+        self.lock().cache.blocked.clone()
+    }
+
+    /// From now on `stop` hears for how long that thread is blocked.
+    pub fn on_blocked(&self, stop: impl Fn(Duration) + Send + Sync + 'static) {
+        self.lock().cache.on_blocked = Some(Arc::new(stop));
+    }
+
+    fn is_cold(&self) -> bool {
+        self.agenda.now() < self.lock().cache.cold_until
+    }
+
+    /// How many of these bytes are in the page cache, up to the first that is not.
+    pub(super) fn cached_len(&self, file: &FileRef, at: u64, len: usize) -> usize {
+        let first = self.is_cold().then(|| lock(file).cold.range(pages(at, len)).next().copied()).flatten();
+        first.map_or(len, |page| (page * PAGE).saturating_sub(at as usize))
+    }
+
+    /// Brings a range into the page cache; true if the device has to work for that.
+    fn fetch(&self, file: &FileRef, at: u64, len: usize) -> bool {
+        let was_cold = self.cached_len(file, at, len) < len;
+        if was_cold {
+            marks::mattered("cold_cache");
+            crate::sometimes!("a page was read from the device");
+            let mut inode = lock(file);
+            inode.warm(at, len);
+            self.trace.note(self.node, "disk read", &[inode.id, at, len as u64], "");
+        }
+        was_cold
+    }
+
+    /// The calling thread reads a range.
+    pub(super) fn read(&self, file: &FileRef, at: u64, len: usize) {
+        if self.fetch(file, at, len) {
+            self.wait(|| {
+                let is_it = |path: &PathBuf| self.lock().tree.file(path).is_ok_and(|other| Arc::ptr_eq(&other, file));
+                self.paths().into_iter().find(is_it).unwrap_or_default()
+            });
+        }
+    }
+
+    /// The calling thread frees the space of a large file or a folder.
+    pub(super) fn free(&self, path: &std::path::Path) {
+        if self.is_cold() {
+            self.wait(|| path.to_owned());
+        }
+    }
+
+    pub(super) fn prefetch(&self, file: &FileRef, at: u64, len: usize) {
+        if self.lock().cache.offloaded.is_some() && self.fetch(file, at, len) {
+            self.lock().cache.offloaded.iter_mut().for_each(|owed| owed.prefetches = true);
+        }
+    }
+
+    fn wait(&self, path: impl FnOnce() -> PathBuf) {
+        if let Some(owed) = &mut self.lock().cache.offloaded {
+            owed.reads += 1;
+            return;
+        }
+        let blocked = Blocked { at: self.agenda.now(), path: path() };
+        self.trace.note(self.node, "disk blocks", &[], &blocked.path.display().to_string());
+        let cache = &mut self.lock().cache;
+        cache.blocked.push(blocked);
+        cache.on_blocked.iter().for_each(|stop| stop(cache.read_time));
+    }
+
+    /// Each step of `work` takes effect at once, and the next one waits for the device.
+    pub(super) fn offload(self: Arc<Self>, mut work: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
+        let (mut waiting, mut is_done) = (None::<Sleep>, false);
+        poll_fn(move |cx| loop {
+            if let Some(sleep) = &mut waiting {
+                ready!(Pin::new(sleep).poll(cx));
+                waiting = None;
+            }
+            if is_done {
+                return Poll::Ready(());
+            }
+            let outer = self.lock().cache.offloaded.replace(Owed::default());
+            let polled = work.as_mut().poll(cx);
+            let cache = &mut self.lock().cache;
+            let owed = std::mem::replace(&mut cache.offloaded, outer).unwrap_or_default();
+            match owed.reads + u32::from(owed.prefetches) {
+                0 => return polled,
+                reads => (waiting, is_done) = (Some(self.agenda.sleep(cache.read_time * reads)), polled.is_ready()),
+            }
+        })
+    }
+}
+
+/// The pages that hold a range.
+pub(super) fn pages(at: u64, len: usize) -> Range<usize> {
+    let first = at as usize / PAGE;
+    first..if len == 0 { first } else { (at as usize + len).div_ceil(PAGE) }
+}

@@ -1,0 +1,91 @@
+//! Requests that read from the device: how many run at once, and whose turn it is.
+//!
+//! A broker has [`READERS_MAX`] places, given out in the order of asking. A connection asks for at most [`LANE_WIDTH`] of
+//! them at a time, so one with a thousand cold pulls is not ahead of one with a single query.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+
+use futures::future::{select, Either};
+use tokio::sync::{oneshot, OwnedSemaphorePermit, Semaphore};
+
+use crate::env::{offload, Canary, Disk, Env};
+use crate::net::Gauge;
+
+/// Threads that read for clients at one time. Each keeps all records of its pull in the device's queue.
+const READERS_MAX: usize = 16;
+/// Those of one connection, counting results that it has not taken yet.
+const LANE_WIDTH: usize = 4;
+
+/// The places of one broker.
+pub(crate) struct ColdReads {
+    env: Env,
+    readers: Arc<Semaphore>,
+}
+
+/// One connection's way to them.
+#[derive(Clone)]
+pub(crate) struct Lane {
+    disk: Arc<dyn Disk>,
+    readers: Arc<Semaphore>,
+    own: Arc<Semaphore>,
+    /// The broker's memory for unwritten responses.
+    responses: Option<Arc<Gauge>>,
+}
+
+impl ColdReads {
+    pub(super) fn new(env: &Env) -> ColdReads {
+        ColdReads { env: env.clone(), readers: Arc::new(Semaphore::new(READERS_MAX)) }
+    }
+
+    /// For one more connection.
+    pub(crate) fn lane(&self, responses: Option<Arc<Gauge>>) -> Lane {
+        let width = if self.env.canary(Canary::ColdReadsUnfair) { Semaphore::MAX_PERMITS } else { LANE_WIDTH };
+        let (disk, readers) = (Arc::clone(&self.env.disk), Arc::clone(&self.readers));
+        Lane { disk, readers, own: Arc::new(Semaphore::new(width)), responses }
+    }
+}
+
+impl Lane {
+    /// The same lane, for responses that a session does not take while memory is short. They must not keep it short.
+    pub(crate) fn unmetered(&self) -> Lane {
+        Lane { responses: None, ..self.clone() }
+    }
+
+    /// Runs `read`, whose result is small, on a thread that may block.
+    pub(crate) async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> T {
+        self.unmetered().run_for_response(read, |_| 0).await
+    }
+
+    /// The same for a result of so many `bytes`. It starts only while there is memory for responses, and counts against that.
+    pub(crate) async fn run_for_response<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+        bytes: fn(&T) -> usize,
+    ) -> T {
+        let _own = self.own.acquire().await;
+        let (lane, (mut send, result)) = (self.clone(), oneshot::channel());
+        // A task of its own: a session whose peer does not read stops polling, and must not keep a place meanwhile.
+        ractor::concurrency::spawn(async move {
+            let _place = match select(Box::pin(send.closed()), Box::pin(lane.place())).await {
+                Either::Left(_) => return,
+                Either::Right((place, _)) => place,
+            };
+            let read = offload(&*lane.disk, async move { read() }).await;
+            let charge = lane.responses.map(|responses| responses.charge(bytes(&read)));
+            let _ = send.send((read, charge));
+        });
+        result.await.expect("a read ends unless it panics").0
+    }
+
+    async fn place(&self) -> Option<OwnedSemaphorePermit> {
+        loop {
+            let place = Arc::clone(&self.readers).acquire_owned().await.ok();
+            let Some(responses) = self.responses.as_ref().filter(|responses| responses.is_full()) else { return place };
+            drop(place);
+            let mut waiting = responses.charge(0);
+            poll_fn(|cx| if waiting.poll_full(cx) { Poll::Pending } else { Poll::Ready(()) }).await;
+        }
+    }
+}

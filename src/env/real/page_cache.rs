@@ -1,0 +1,111 @@
+//! Asks the kernel what is in the page cache.
+
+use std::fs::File;
+use std::io;
+#[cfg(target_os = "linux")]
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use std::sync::LazyLock;
+
+use memmap2::{MmapOptions, MmapRaw};
+
+/// The page size is two to the power of this.
+// SAFETY: reads a constant of the system.
+static PAGE_BITS: LazyLock<u32> = LazyLock::new(|| unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.trailing_zeros());
+
+/// See [`Mapping::cached_len`](crate::env::Mapping::cached_len). The range is within the mapping.
+pub(super) fn cached_len(raw: &MmapRaw, at: usize, len: usize) -> usize {
+    let (bits, mut pages) = (*PAGE_BITS, [0_u8; 128]);
+    let start = raw.as_ptr() as usize + at;
+    let (mut from, end) = (start >> bits << bits, start + len);
+    while from < end {
+        let bytes = (end - from).min(pages.len() << bits);
+        // SAFETY: the kernel checks the address, and writes one byte for each page of `bytes`, which `pages` has room for.
+        if unsafe { libc::mincore(from as _, bytes, pages.as_mut_ptr().cast()) } != 0 {
+            break;
+        }
+        if let Some(cached) = memchr::memchr(0, &pages[..((bytes - 1) >> bits) + 1]) {
+            from += cached << bits;
+            break;
+        }
+        from += bytes;
+    }
+    from.saturating_sub(start)
+}
+
+/// See [`File::read_cached_at`](crate::env::File::read_cached_at).
+#[cfg(target_os = "linux")]
+pub(super) fn read(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
+    let (fd, len) = (file.as_raw_fd(), into.len());
+    let buffer = libc::iovec { iov_base: into.as_mut_ptr().cast(), iov_len: len };
+    let (low, high) = (at as libc::c_long, (at >> 32) as libc::c_long);
+    // SAFETY: the descriptor is open for the whole call, and the kernel writes at most `len` bytes into `into`. Not every C
+    // library wraps this call.
+    let read = unsafe { libc::syscall(libc::SYS_preadv2, fd, &raw const buffer, 1, low, high, libc::RWF_NOWAIT) };
+    match usize::try_from(read) {
+        // A short read stops at the file's end or at the first page that is missing.
+        Ok(read) if read == len || at + read as u64 >= file.metadata()?.len() => Ok(read),
+        Ok(_) => Err(io::ErrorKind::WouldBlock.into()),
+        Err(_) => match io::Error::last_os_error() {
+            error if error.kind() == io::ErrorKind::WouldBlock => Err(error),
+            // Most likely the file system or the kernel does not know the flag. Any other error comes again.
+            _ => read_after_asking(file, at, into),
+        },
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) use read_after_asking as read;
+
+/// Maps the range only to ask for its pages.
+pub(super) fn read_after_asking(file: &File, at: u64, into: &mut [u8]) -> io::Result<usize> {
+    let len = file.metadata()?.len().saturating_sub(at).min(into.len() as u64) as usize;
+    let is_cached = |raw: MmapRaw| cached_len(&raw, 0, len) == len;
+    if len > 0 && !MmapOptions::new().offset(at).len(len).map_raw_read_only(file).is_ok_and(is_cached) {
+        return Err(io::ErrorKind::WouldBlock.into());
+    }
+    file.read_exact_at(&mut into[..len], at).map(|()| len)
+}
+
+/// See [`File::prefetch`](crate::env::File::prefetch).
+#[cfg(target_os = "linux")]
+pub(super) fn prefetch(file: &File, at: u64, len: u64) {
+    /// The kernel cuts a request to the device's read-ahead, which is this by default.
+    const PIECE: u64 = 128 << 10;
+    for from in (at..at + len).step_by(PIECE as usize) {
+        let piece = PIECE.min(at + len - from);
+        // SAFETY: the descriptor is open for the whole call; no memory is passed. A failure only makes the reads slower.
+        let _ = unsafe { libc::posix_fadvise(file.as_raw_fd(), from as _, piece as _, libc::POSIX_FADV_WILLNEED) };
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn prefetch(_: &File, _: u64, _: u64) {}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    /// A hole that was never read is in no page cache, whatever the file system.
+    #[test]
+    fn mm_8_only_what_is_in_the_page_cache_is_read() {
+        const MIB: usize = 1 << 20;
+        let file = tempfile::tempfile().unwrap();
+        file.set_len(64 * MIB as u64).unwrap();
+        file.write_all_at(&vec![7; 2 * MIB], 0).unwrap();
+        let raw = MmapOptions::new().map_raw(&file).unwrap();
+        assert_eq!(cached_len(&raw, 100, MIB), MIB);
+        assert_eq!(cached_len(&raw, 100, 8 * MIB), 2 * MIB - 100);
+        assert_eq!(cached_len(&raw, 32 * MIB + 100, 10), 0);
+
+        let mut bytes = [0; 100];
+        let missing = read_after_asking(&file, 32 * MIB as u64, &mut bytes).unwrap_err();
+        assert_eq!(missing.kind(), io::ErrorKind::WouldBlock);
+        file.write_all_at(&[7; 10], 64 * MIB as u64 - 10).unwrap();
+        for read in [read, read_after_asking] {
+            assert_eq!((read(&file, 5_000, &mut bytes).unwrap(), bytes), (100, [7; 100]));
+            assert_eq!(read(&file, 64 * MIB as u64 - 10, &mut bytes).unwrap(), 10, "the file ends");
+        }
+    }
+}

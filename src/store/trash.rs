@@ -1,0 +1,44 @@
+//! Folders of deleted queues. Freeing their files takes long and a new topic may need the name at once, so they are renamed
+//! first. A start removes those that a crash left.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use futures::future::{ready, FutureExt};
+
+use super::consume_queue::ConsumeQueue;
+use crate::env::{offload, BoxFuture, Disk};
+
+/// How their names in the `consumequeue` folder begin. No topic's name has a dot.
+const PREFIX: &str = ".deleted-";
+
+/// Whether an entry of the `consumequeue` folder is one.
+pub(super) fn is_trash(name: &str) -> bool {
+    name.starts_with(PREFIX)
+}
+
+/// Frees the path `folder` at once, and returns the removal of what it held. `queue` is one of its deleted queues, if it has any.
+pub(super) fn discard(
+    disk: &Arc<dyn Disk>,
+    queues_folder: &Path,
+    folder: &Path,
+    queue: Option<&Arc<ConsumeQueue>>,
+) -> BoxFuture<'static, io::Result<()>> {
+    if !disk.exists(folder) {
+        return ready(Ok(())).boxed();
+    }
+    let renamed = queue.map(|queue| queues_folder.join(format!("{PREFIX}{}", queue.serial())));
+    // A full disk may have no room for a name.
+    let Some(renamed) = renamed.filter(|renamed| disk.rename(folder, renamed).is_ok()) else {
+        return ready(disk.remove_dir_all(folder)).boxed();
+    };
+    let (disk, removing) = (Arc::clone(disk), Arc::clone(disk));
+    async move { offload(&*disk, async move { removing.remove_dir_all(&renamed) }).await }.boxed()
+}
+
+/// Removes all that are left.
+pub(super) fn empty(disk: &dyn Disk, queues_folder: &Path) -> io::Result<()> {
+    let left = disk.read_dir(queues_folder)?.into_iter().filter(|entry| entry.is_dir && is_trash(&entry.name));
+    left.into_iter().try_for_each(|entry| disk.remove_dir_all(&queues_folder.join(entry.name)))
+}
