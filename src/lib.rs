@@ -29,6 +29,8 @@ pub mod env;
 pub mod proto;
 #[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "some private items serve only the command line"))]
 pub mod config;
+#[cfg_attr(not(feature = "tokio"), allow(dead_code, unused_imports, reason = "some items serve only the command line"))]
+mod access;
 #[doc(hidden)]
 pub mod store;
 #[doc(hidden)]

@@ -6,8 +6,21 @@ use std::path::{Path, PathBuf};
 /// Modules of `src/` and the modules each may name, besides itself.
 fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
     // Each may use those before it.
-    let server =
-        ["env", "proto", "config", "store", "nameserver", "broker", "ha", "net", "actors", "ops", "frontend", "server"];
+    let server = [
+        "env",
+        "proto",
+        "config",
+        "access",
+        "store",
+        "nameserver",
+        "broker",
+        "ha",
+        "net",
+        "actors",
+        "ops",
+        "frontend",
+        "server",
+    ];
     let mut allowed: BTreeMap<_, _> = (0..).zip(server).map(|(at, module)| (module, server[..at].to_vec())).collect();
     allowed.extend([
         ("net", vec!["env", "proto"]),
@@ -20,7 +33,7 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
 }
 
 /// Modules that hold the rules of the servers.
-const RULES: [&str; 3] = ["nameserver", "broker", "ha"];
+const RULES: [&str; 4] = ["access", "nameserver", "broker", "ha"];
 /// All that rules may name of the store: plain values, and traits that the caller implements.
 const STORE_VALUES: [&str; 13] = [
     "EntryForFilter",
@@ -42,7 +55,7 @@ const ENV_TRAITS: [&str; 6] = ["Env", "Disk", "File", "Net", "Clock", "real"];
 /// Calls that change a broker's role.
 const CHANGES_ROLE: [&str; 3] = [".fence()", ".set_master_registered(", "Promotion::begin("];
 /// Modules whose code decides and therefore names no runtime.
-const DECIDE: [&str; 7] = ["proto", "store", "nameserver", "broker", "ha", "config", "audit"];
+const DECIDE: [&str; 8] = ["proto", "access", "store", "nameserver", "broker", "ha", "config", "audit"];
 /// They panic when nobody reads any more.
 const LOUD: [&str; 4] = [" println!(", " eprintln!(", " print!(", " eprint!("];
 /// The world, which only `env/real` touches.

@@ -11,28 +11,18 @@ use futures::future::LocalBoxFuture;
 
 use super::console::{start_logging, tell, words};
 use super::fail::Failure;
+use super::login::LoginArgs;
 use super::show::{Screen, When};
-use crate::client::{Admin, Client, Error, Scope};
+use crate::client::{Admin, Client, ClientOptions, Error, Scope};
 use crate::config::keys::nearest;
 use crate::env::{real, Env, Millis};
 use crate::proto::body::TopicRouteData;
 
-/// Where it is if nothing says otherwise.
-const DEFAULT_NAMESERVER: &str = "127.0.0.1:9876";
-
 /// Which cluster.
 #[derive(Clone, Debug, Args)]
 pub struct ClusterArgs {
-    /// NameServer addresses, separated by `;`
-    #[arg(
-        short = 'n',
-        long = "namesrv",
-        value_name = "HOST:PORT",
-        env = "NAMESRV_ADDR",
-        default_value = DEFAULT_NAMESERVER,
-        hide_env_values = true
-    )]
-    nameservers: String,
+    #[command(flatten)]
+    login: LoginArgs,
     /// Use only the brokers of this cluster (default: all clusters on the NameServers)
     #[arg(long = "cluster", value_name = "NAME")]
     only_cluster: Option<String>,
@@ -56,7 +46,9 @@ pub struct Cluster {
     pub screen: Screen,
     /// The brokers that were chosen.
     scope: Scope,
-    /// ` -n …` for the commands that hints show, if it is needed.
+    /// Its NameServers, and how to connect.
+    connection: (String, ClientOptions),
+    /// ` -n …` and the like for the commands that hints show.
     named: String,
 }
 
@@ -77,14 +69,15 @@ type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<ExitCode>> 
 /// One runtime for all commands: a copy for each makes the binary a tenth larger.
 fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
     start_logging("error");
+    let login = args.login.resolve()?;
+    let connection = (login.nameservers().to_owned(), login.client_options()?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {
         let env = real::env();
-        let client = args.client(&env)?;
-        let assumed = assumed_nameservers();
-        let named = if assumed == args.nameservers { String::new() } else { format!(" -n '{}'", args.nameservers) };
+        let client = Client::within(&env, &connection.0, args.scope(), connection.1.clone())?;
+        let named = args.login.flags();
         let (admin, screen, scope) = (client.admin(), Screen::new(), args.scope());
-        let cluster = Cluster { client: client.clone(), admin: admin.clone(), env, screen, scope, named };
+        let cluster = Cluster { client: client.clone(), admin: admin.clone(), env, screen, scope, connection, named };
         if !args.awaited {
             cluster.check_scope().await?;
         }
@@ -95,10 +88,6 @@ fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
     // A thread that waits for a line of standard input may not keep the process alive.
     runtime.shutdown_timeout(Duration::ZERO);
     outcome
-}
-
-fn assumed_nameservers() -> String {
-    std::env::var("NAMESRV_ADDR").unwrap_or_else(|_| DEFAULT_NAMESERVER.to_owned())
 }
 
 fn tell_missed_masters(admin: &Admin) {
@@ -113,19 +102,18 @@ fn tell_missed_masters(admin: &Admin) {
 
 impl ClusterArgs {
     /// All brokers of these NameServers, or of the assumed ones.
-    pub fn all_at(nameservers: Option<String>) -> ClusterArgs {
-        let nameservers = nameservers.unwrap_or_else(assumed_nameservers);
-        ClusterArgs { nameservers, only_cluster: None, only_broker: None, awaited: false }
+    pub fn all_at(nameservers: Option<String>) -> Result<ClusterArgs> {
+        Ok(ClusterArgs {
+            login: LoginArgs::of_environment(nameservers)?,
+            only_cluster: None,
+            only_broker: None,
+            awaited: false,
+        })
     }
 
     /// For a command that may wait for the chosen brokers to register.
     pub fn awaited(&self, awaited: bool) -> ClusterArgs {
         ClusterArgs { awaited, ..self.clone() }
-    }
-
-    /// A new client of the chosen brokers.
-    pub fn client(&self, env: &Env) -> Result<Client, Error> {
-        Client::within(env, &self.nameservers, self.scope())
     }
 
     fn scope(&self) -> Scope {
@@ -134,6 +122,11 @@ impl ClusterArgs {
 }
 
 impl Cluster {
+    /// A further client of the chosen brokers, with an id of its own.
+    pub fn new_client(&self) -> Result<Client, Error> {
+        Client::within(&self.env, &self.connection.0, self.scope.clone(), self.connection.1.clone())
+    }
+
     /// Now.
     pub fn now(&self) -> Millis {
         self.env.clock.now()

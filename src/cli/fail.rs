@@ -116,6 +116,15 @@ const NO_NAMESERVER: &str = "is a NameServer running there? `metaq up` starts on
 
 fn client_hint(error: &Error) -> Option<&'static str> {
     match error {
+        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("certificate") => {
+            Some("`--tls-ca FILE` names the CA or the server's certificate; `--tls-cert FILE` presents your own")
+        }
+        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("TLS") => {
+            Some("does the server have TLS? Its log says why it closed the connection")
+        }
+        Error::NoNameServer { reason } if reason.contains("closed") => {
+            Some("if the server requires TLS, add `--tls-ca FILE`; its log says why it closed the connection")
+        }
         Error::NoNameServer { .. } => Some(NO_NAMESERVER),
         Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` creates one"),
         Error::NoBroker { .. } => {
@@ -126,6 +135,13 @@ fn client_hint(error: &Error) -> Option<&'static str> {
         }
         Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
         Error::Refused { code, remark, .. } => match *code {
+            response::NO_PERMISSION if remark.starts_with("authentication") => {
+                Some("give credentials with `--user NAME --secret-file FILE`, or save them with `metaq context create`")
+            }
+            response::NO_PERMISSION if remark.contains("lacks the right") => {
+                Some("an administrator sees why with `metaq acl check`, and grants it with `metaq acl grant`")
+            }
+            response::NO_PERMISSION if remark.contains("super user") || remark.starts_with("access denied") => None,
             response::NO_PERMISSION => {
                 Some("`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it")
             }

@@ -1,19 +1,23 @@
 //! The commands of the one binary.
 
+mod acl;
 mod arguments;
 mod audit;
 mod bench;
 mod cluster;
 mod connect;
 mod console;
+mod context;
 mod dlq;
 mod fail;
 mod generate;
 mod group;
+mod login;
 mod message;
 mod mqadmin;
 mod offset;
 mod promote;
+mod secure;
 mod send;
 mod serve;
 mod settings;
@@ -26,6 +30,7 @@ mod tail;
 mod topic;
 mod trace;
 mod txn;
+mod user;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -60,9 +65,10 @@ const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("META
 ///   metaq bench produce                         measure throughput
 ///   metaq audit run --topic T --history DIR     check that no message is lost
 ///
-/// Commands find the NameServers through -n HOST:PORT, then NAMESRV_ADDR, then
-/// 127.0.0.1:9876. --cluster NAME selects one of several clusters. Commands that
-/// print data take --json. Destructive commands ask first, unless given --yes.
+/// Commands find the NameServers through -n HOST:PORT, then NAMESRV_ADDR, then the
+/// current context, then 127.0.0.1:9876. --cluster NAME selects one of several
+/// clusters. Commands that print data take --json. Destructive commands ask first,
+/// unless given --yes.
 ///
 /// Exit codes: 0 success, 1 refused or not found, 2 usage error, 3 unreachable or
 /// timed out, 70 internal error.
@@ -80,7 +86,14 @@ struct Cli {
 enum Command {
     /// Start a NameServer and a broker in one process, for development and tests
     #[command(verbatim_doc_comment)]
-    Up(Given<UpArgs>),
+    Up {
+        #[command(flatten)]
+        args: Given<UpArgs>,
+        /// Require TLS and credentials. Creates a certificate and the super user `admin`, and prints how to connect. The data
+        /// directory stays secure from then on
+        #[arg(long)]
+        secure: bool,
+    },
     /// Start a NameServer
     #[command(alias = "namesrv")]
     Nameserver(Given<NameserverArgs>),
@@ -102,6 +115,9 @@ enum Command {
     Offset(offset::OffsetArgs),
     /// Brokers and NameServers: list, health, config, stats, forget
     Cluster(cluster::ClusterCommands),
+    User(user::UserArgs),
+    Acl(acl::AclArgs),
+    Context(context::ContextArgs),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
     /// Inspect a store's files: check, parked
@@ -201,7 +217,7 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up(args) => serve::up(args),
+        Command::Up { args, secure } => serve::up(args, secure),
         Command::Nameserver(args) => serve::nameserver(args),
         Command::Broker(BrokerArgs { command: Some(command), .. }) => promote::run(command),
         Command::Broker(args) => serve::broker(args),
@@ -214,6 +230,9 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Txn(args) => txn::run(args),
         Command::Offset(args) => offset::run(args),
         Command::Cluster(args) => cluster::run(args),
+        Command::User(args) => user::run(args),
+        Command::Acl(args) => acl::run(args),
+        Command::Context(args) => context::run(args),
         Command::Audit(args) => audit::run(args),
         Command::Bench(args) => bench::run(args),
         Command::Store(args) => store_check::run(args),

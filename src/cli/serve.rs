@@ -11,13 +11,14 @@ use anyhow::{Context, Result};
 use futures::future::LocalBoxFuture;
 
 use super::console::{say, start_logging, tell};
+use super::secure::{self, Administrator};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::state::KnownGroup;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::env::{real, Env};
-use crate::server::{BrokerHandle, OwnHosts};
+use crate::server::{share_with_nameserver, BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -26,7 +27,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
+pub fn up(args: Given<UpArgs>, secure: bool) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
@@ -39,13 +40,23 @@ pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
         let broker_address = resolve(&args.broker)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
-        let mut configs = vec![member_config(&args, broker_address, master, true)?];
+        let administrator = Administrator::of(&env, &args.data, secure);
+        let defaults = administrator.iter().flat_map(|_| secure::SETTINGS).map(str::to_owned);
+        let sets: Vec<String> = defaults.chain(args.set.iter().cloned()).collect();
+        let mut configs = vec![member_config(&args, &sets, broker_address, master, true)?];
         for member in (0..=args.slaves).filter(|member| *member != master) {
-            configs.push(member_config(&args, broker_address, member, false)?);
+            configs.push(member_config(&args, &sets, broker_address, member, false)?);
         }
         let (root, is_new) = store_of(&configs[0].config);
+        let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
+        for settings in &mut configs {
+            settings.security = security.clone();
+            if let Some(administrator) = &administrator {
+                administrator.add_to(&env, settings).await?;
+            }
+        }
         let settings = settings::nameserver_in(&args.data)?;
-        let nameserver = NameServerHandle::start(&env, settings, nameserver_address, &args.data)
+        let nameserver = NameServerHandle::start_with(&env, settings, &security, nameserver_address, &args.data)
             .await
             .context("the NameServer did not start")?;
         let mut members = Vec::new();
@@ -66,7 +77,13 @@ pub fn up(args: Given<UpArgs>) -> Result<ExitCode> {
         for slave in slaves {
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
-        say!("ready       try: metaq send Orders 'a book'{}", named(reachable(nameserver.address())));
+        let flags = match administrator {
+            Some(administrator) => {
+                administrator.announce(&broker.node().stored_settings(), reachable(nameserver.address()))
+            }
+            None => named(reachable(nameserver.address())),
+        };
+        say!("ready       try: metaq send Orders 'a book'{flags}");
         let code = serve_until_stopped(&members, stop).await?;
         stop_members(members).await?;
         nameserver.stop().await;
@@ -122,13 +139,19 @@ fn master_member(env: &Env, args: &UpArgs) -> Result<u16> {
 }
 
 /// The settings of a member. A slave stays one whatever `--set brokerRole` asks of its master.
-fn member_config(args: &UpArgs, address: SocketAddr, id: u16, is_master: bool) -> Result<BrokerSettings> {
+fn member_config(
+    args: &UpArgs,
+    sets: &[String],
+    address: SocketAddr,
+    id: u16,
+    is_master: bool,
+) -> Result<BrokerSettings> {
     let data = member_data(args, id);
     let mut config = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
     if !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    let mut settings = settings::member(config, &data, &args.set)?;
+    let mut settings = settings::member(config, &data, sets)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
     config.listen_port = member_port(address, id)?;
@@ -194,14 +217,14 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 
 /// `metaq nameserver`
 pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
-    let (mut settings, data) = settings::nameserver(&args)?;
+    let (mut settings, security, data) = settings::nameserver(&args)?;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.bind_address, "--listen", address);
         settings.listen_port = address.port();
     }
     if args.print {
-        settings.to_properties().lines().for_each(|line| say!("{line}"));
+        (settings.to_properties() + &security.to_properties()).lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
@@ -210,7 +233,7 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
         let stop = signals::stop_requested();
         let env = real::env();
         let kv_config = settings.kv_config_path.clone();
-        let nameserver = NameServerHandle::start(&env, settings, address, &data).await?;
+        let nameserver = NameServerHandle::start_with(&env, settings, &security, address, &data).await?;
         say!("nameserver  {}", nameserver.address());
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
         say!("ready       try: metaq broker -n {}", reachable(nameserver.address()));
@@ -354,7 +377,9 @@ mod tests {
             (&["--broker", "0.0.0.0:10911"], "0.0.0.0:9876"),
             (&["--nameserver", "0.0.0.0:9876"], "0.0.0.0:9876"),
         ] {
-            let Command::Up(args) = Cli::parse_from([&["metaq", "up"], flags].concat()).command else { unreachable!() };
+            let Command::Up { args, .. } = Cli::parse_from([&["metaq", "up"], flags].concat()).command else {
+                unreachable!()
+            };
             assert_eq!(up_nameserver_address(&args, resolve(&args.broker).unwrap()).unwrap().to_string(), expected);
         }
     }

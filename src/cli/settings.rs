@@ -16,6 +16,7 @@ use super::{BrokerArgs, NameserverArgs, UsageError};
 use crate::actors::overrides::Overrides;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::nameserver::NameServerSettings;
+use crate::config::security::SecurityConfig;
 use crate::env::real;
 
 pub(super) use self::given::Given;
@@ -63,6 +64,8 @@ pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
     if let ("", Ok(nameservers)) = (layers.last("namesrvAddr").unwrap_or_default(), std::env::var("NAMESRV_ADDR")) {
         layers.flag("NAMESRV_ADDR", "namesrvAddr", &nameservers);
     }
+    default_tls_file(&mut layers);
+    default_acl_file(&mut layers, args.config.as_deref());
     layers.apply(|key, value| settings.set(key, value))?;
     settings.config.check_role().map_err(UsageError)?;
     Ok(settings)
@@ -77,8 +80,38 @@ pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Re
     layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;
     layers.remove(STORE);
     layers.extend(sets);
+    default_acl_file(&mut layers, None);
     layers.apply(|key, value| settings.set(key, value))?;
     Ok(settings)
+}
+
+/// Apache's servers read this file without being told to.
+fn default_tls_file(layers: &mut Layers) {
+    const FILE: &str = "/etc/rocketmq/tls.properties";
+    if layers.last("tls.config.file").is_none() && real::env().disk.exists(Path::new(FILE)) {
+        layers.flag("the default", "tls.config.file", FILE);
+    }
+}
+
+/// Where Apache looks for `plain_acl.yml`; without an installation of Apache's, beside the settings file.
+fn default_acl_file(layers: &mut Layers, settings_file: Option<&Path>) {
+    let is_on = |key| layers.last(key).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+    if !layers.last("aclFile").unwrap_or_default().is_empty()
+        || !is_on("aclEnable") && !is_on("migrateAuthFromV1Enabled")
+    {
+        return;
+    }
+    let home = layers
+        .last("rocketmqHome")
+        .map(str::to_owned)
+        .filter(|home| !home.is_empty())
+        .or(std::env::var("ROCKETMQ_HOME").ok());
+    let file = home
+        .map(|home| Path::new(&home).join("conf/plain_acl.yml"))
+        .or(settings_file.map(|file| file.with_file_name("plain_acl.yml")));
+    if let Some(file) = file {
+        layers.flag("the default", "aclFile", &file.display().to_string());
+    }
 }
 
 fn in_store(config: BrokerConfig, root: &Path) -> BrokerSettings {
@@ -94,7 +127,7 @@ fn saved_path(settings: &BrokerSettings, sets: &Layers) -> PathBuf {
 }
 
 /// The settings of `metaq nameserver`, with absolute paths, and its data folder.
-pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSettings, PathBuf)> {
+pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSettings, SecurityConfig, PathBuf)> {
     let sets = Layers::sets(&args.set)?;
     let mut settings = NameServerSettings::default();
     let mut layers = Layers::default();
@@ -115,10 +148,14 @@ pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSett
     }
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, &data))?;
     layers.extend(sets);
-    layers.apply(|key, value| settings.set(key, value))?;
+    default_tls_file(&mut layers);
+    let mut security = SecurityConfig::default();
+    layers.apply(
+        |key, value| if SecurityConfig::has(key) { security.set(key, value) } else { settings.set(key, value) },
+    )?;
     settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));
     settings.config_store_path = absolute(&data.join(&settings.config_store_path));
-    Ok((settings, data))
+    Ok((settings, security, data))
 }
 
 /// The settings of the NameServer of `metaq up`: what requests saved in its data folder.

@@ -12,12 +12,16 @@ use super::error::Error;
 use super::keys::MessageKeys;
 use super::members::Members;
 use super::nameservers::NameServers;
+use super::options::ClientOptions;
 use super::recorder::Recorder;
 use super::requests::Requests;
 use super::rules::route::{Route, RouteTable};
 use super::scope::Scope;
 use super::trace::Tracer;
-use crate::env::Env;
+use crate::env::{Credentials, Env};
+use crate::net::tls::Connector;
+use crate::net::watched::Watched;
+use crate::net::Dialer;
 use crate::proto::remoting::{response, Command};
 
 /// Routes are fetched anew this often, and brokers told of the client's groups.
@@ -74,6 +78,8 @@ pub(super) struct Shared {
     pub tracer: OnceLock<Tracer>,
     /// Told of what producers and consumers do and see, if somebody wants to know.
     pub recorder: OnceLock<Recorder>,
+    /// Those that sign its requests: one, or none.
+    credentials: Arc<Watched<Vec<Arc<Credentials>>>>,
     closed: AtomicBool,
 }
 
@@ -83,18 +89,29 @@ impl Client {
     /// # Errors
     /// [`Error::Invalid`] if `nameservers` holds no address.
     pub fn new(env: &Env, nameservers: &str) -> Result<Client, Error> {
-        Client::within(env, nameservers, Scope::default())
+        Client::with_options(env, nameservers, ClientOptions::default())
+    }
+
+    /// [`Client::new`] with credentials and TLS.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] also if a certificate or key cannot be used.
+    pub fn with_options(env: &Env, nameservers: &str, options: ClientOptions) -> Result<Client, Error> {
+        Client::within(env, nameservers, Scope::default(), options)
     }
 
     /// A client that sees only the brokers of `scope`.
-    pub(crate) fn within(env: &Env, nameservers: &str, scope: Scope) -> Result<Client, Error> {
+    pub(crate) fn within(env: &Env, nameservers: &str, scope: Scope, options: ClientOptions) -> Result<Client, Error> {
         let nameservers = NameServers::parse(nameservers)?;
+        let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(Error::Invalid)?;
+        let credentials = Watched::new(options.credentials.map(Arc::new).into_iter().collect(), Arc::default());
+        let dialing = Dialer { tls, credentials: Arc::clone(&credentials) }.attach(env);
         let (address, instance) = (env.net.own_address(), env.rng.next_u64());
         // Two clients with one id would each be given the same queues: ids are random, so they cannot be configured
         // into a clash (REB-1).
         let id = format!("{address}@{instance:016x}");
         let shared = Arc::new_cyclic(|weak| Shared {
-            connections: Connections::new(env, Weak::clone(weak)),
+            connections: Connections::new(&dialing, Weak::clone(weak)),
             nameservers,
             scope,
             routes: Mutex::default(),
@@ -105,6 +122,7 @@ impl Client {
             requests: Requests::default(),
             tracer: OnceLock::new(),
             recorder: OnceLock::new(),
+            credentials,
             closed: AtomicBool::new(false),
             env: env.clone(),
             id,
@@ -116,6 +134,11 @@ impl Client {
     /// The id by which brokers and tools know this client.
     pub fn id(&self) -> &str {
         &self.shared.id
+    }
+
+    /// Signs requests with other credentials from now on, also on open connections: for rotating a secret.
+    pub fn set_credentials(&self, credentials: Credentials) {
+        self.shared.credentials.set(vec![Arc::new(credentials)]);
     }
 
     /// The [`Env`] that this client uses for time, network and disk.

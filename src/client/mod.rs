@@ -36,6 +36,7 @@
 //! | consume with a listener, retries and a dead-letter queue | [`Client::push_consumer`], [`PushConsumer`] |
 //! | poll, with or without a consumer group | [`Client::pull_consumer`], [`Client::reader`], [`PullConsumer`] |
 //! | pull each queue on your own schedule | [`PullConsumerBuilder::scheduled`], [`ScheduledConsumer`] |
+//! | connect with TLS and credentials | [`Client::with_options`], [`ClientOptions`] |
 //! | manage topics, groups and offsets | [`Client::admin`], [`Admin`] |
 //! | record a history for `metaq audit` | [`Client::record`], [`Recorder`] |
 //!
@@ -54,6 +55,7 @@ mod keys;
 mod members;
 mod message;
 mod nameservers;
+mod options;
 mod producer;
 mod recorder;
 mod remote;
@@ -65,6 +67,7 @@ mod timing;
 mod trace;
 mod unpacking;
 
+pub use crate::env::Credentials;
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub(crate) use admin::Expired;
@@ -77,6 +80,7 @@ pub use consumer::{
 pub use error::Error;
 pub use instance::Client;
 pub use message::{Message, Received};
+pub use options::{ClientOptions, TlsOptions};
 pub use producer::{
     Attempt, AutoBatch, Durability, LocalTransaction, Producer, ProducerBuilder, RequestError, SendError, Sent,
     Transacted, TransactionProducer,

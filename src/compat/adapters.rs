@@ -218,7 +218,16 @@ impl Call {
 /// Serves a request other than a send or a pull.
 pub async fn handle(Call { shared, connection, peer, command }: Call) -> Response {
     let lane = shared.backend.log.cold_reads.lane(None);
-    handlers::handle(handlers::Call { backend: Arc::clone(&shared.backend), connection, lane, peer, command }).await
+    // The program that calls this is trusted.
+    handlers::handle(handlers::Call {
+        backend: Arc::clone(&shared.backend),
+        connection,
+        lane,
+        peer,
+        command,
+        ticket: None,
+    })
+    .await
 }
 
 /// Refuses a change at a slave.

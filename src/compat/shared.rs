@@ -20,7 +20,8 @@ use crate::actors::log_maintenance::MaintenanceMessage;
 use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::retention_policy;
 use crate::actors::state::{
-    FlusherMessage, KnownGroup, LoadedTables, Log, Node, NodeArguments, Replication, Settings, SettingsError, Tables,
+    FlusherMessage, KnownGroup, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings,
+    SettingsError, Tables,
 };
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::clients::Clients;
@@ -144,8 +145,8 @@ impl Shared {
     pub fn new(parts: Parts) -> Self {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
-        let extra = ExtraConfig::default();
-        let node = Node::new(NodeArguments { env, advertised, ha_address, role, settings, extra, modules });
+        let (extra, protection) = (ExtraConfig::default(), Protection::none(&env));
+        let node = Node::new(NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection });
         let tables = Tables::new(&node, LoadedTables { topics, groups, locks, offsets, delays });
         let log = Log::new(&node, store, writer);
         let replication = Replication::new(&node, ha, replica, replica_group);

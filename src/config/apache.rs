@@ -36,16 +36,9 @@ const fn unless(key: &'static str, accepted: &'static [&'static str], feature: &
 const OFF: &[&str] = &["false", ""];
 const ON: &[&str] = &["true"];
 const EMPTY: &[&str] = &[""];
+const PLUGINS: &str = "plugins for access control";
 
 const BOTH: &[Refused] = &[
-    // In permissive mode Apache serves plain connections too, so that mode protects nothing.
-    unless("tls.server.mode", &["permissive", "disabled"], "TLS"),
-    unless("tlsMode", &["permissive", "disabled"], "TLS"),
-    unless("tls.enable", OFF, "TLS"),
-    unless("useTLS", OFF, "TLS"),
-    unless("tls.server.need.client.auth", &["none", ""], "TLS"),
-    unless("tls.server.authClient", OFF, "TLS"),
-    unless("tls.client.authServer", OFF, "TLS"),
     unless("socksProxyConfig", &["{}", ""], "SOCKS client"),
     unless("metricsExporterType", &["DISABLE", ""], "metrics exporter"),
 ];
@@ -57,9 +50,44 @@ const NAME_SERVER: &[Refused] = &[
 
 const BROKER: &[Refused] = &[
     // Access.
-    unless("aclEnable", OFF, "access control"),
-    unless("authenticationEnabled", OFF, "access control"),
-    unless("authorizationEnabled", OFF, "access control"),
+    unless(
+        "authenticationProvider",
+        &["", "org.apache.rocketmq.auth.authentication.provider.DefaultAuthenticationProvider"],
+        PLUGINS,
+    ),
+    unless(
+        "authenticationMetadataProvider",
+        &["", "org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider"],
+        PLUGINS,
+    ),
+    unless(
+        "authenticationStrategy",
+        &[
+            "",
+            "org.apache.rocketmq.auth.authentication.strategy.StatelessAuthenticationStrategy",
+            "org.apache.rocketmq.auth.authentication.strategy.StatefulAuthenticationStrategy",
+        ],
+        PLUGINS,
+    ),
+    unless(
+        "authorizationProvider",
+        &["", "org.apache.rocketmq.auth.authorization.provider.DefaultAuthorizationProvider"],
+        PLUGINS,
+    ),
+    unless(
+        "authorizationMetadataProvider",
+        &["", "org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider"],
+        PLUGINS,
+    ),
+    unless(
+        "authorizationStrategy",
+        &[
+            "",
+            "org.apache.rocketmq.auth.authorization.strategy.StatelessAuthorizationStrategy",
+            "org.apache.rocketmq.auth.authorization.strategy.StatefulAuthorizationStrategy",
+        ],
+        PLUGINS,
+    ),
     unless("enableRegisterProducer", ON, "switch to reject new producers"),
     unless("enableCreateSysGroup", ON, "switch to reject new system groups"),
     unless("allowRecallWhenBrokerNotWriteable", ON, "switch to reject recalls on a read-only broker"),
@@ -123,12 +151,16 @@ mod tests {
     use crate::config::broker::BrokerSettings;
     use crate::config::keys;
     use crate::config::nameserver::NameServerSettings;
+    use crate::config::security::SecurityConfig;
 
     #[test]
     fn op_1_no_key_is_in_two_lists() {
         for (server, served) in [
             (Server::Broker, keys::list(&BrokerSettings::default())),
-            (Server::NameServer, keys::list(&NameServerSettings::default())),
+            (
+                Server::NameServer,
+                [keys::list(&NameServerSettings::default()), keys::list(&SecurityConfig::default())].concat(),
+            ),
         ] {
             let mut seen: BTreeSet<&str> = served.iter().map(|(key, _)| key.as_str()).collect();
             for key in server.refused().map(|refused| refused.key) {

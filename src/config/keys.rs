@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::apache::Server;
-use super::{properties, values};
+use super::{properties, security, values};
 
 /// Why a setting was not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -48,7 +48,16 @@ pub enum SetError {
 
 impl SetError {
     pub(crate) fn bad_value(key: &str, value: &str, reason: String) -> SetError {
-        SetError::BadValue { key: shown(key), value: shown(value), reason }
+        SetError::BadValue { key: shown(key), value: shown(hidden(key, value)), reason }
+    }
+}
+
+/// The value, unless it is a secret.
+pub(crate) fn hidden<'a>(key: &str, value: &'a str) -> &'a str {
+    if security::is_secret(key) && !value.is_empty() {
+        security::HIDDEN
+    } else {
+        value
     }
 }
 
@@ -104,7 +113,20 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
     key: &str,
     value: &str,
 ) -> Result<Option<S>, SetError> {
+    let (key, value) = security::canonical(key, value);
     offered(server, key, value)?;
+    if let Some(default) = security::default_of(key).filter(|_| !fields(settings).contains_key(key)) {
+        // Apache's defaults of the last two differ from ours. They concern only servers that use TLS.
+        let is_idle = default.eq_ignore_ascii_case(value.trim())
+            || ["tls.client.authServer", "tls.test.mode.enable"].contains(&key);
+        let reason = match server {
+            Server::Broker => "BrokerConfig does not have this key; use BrokerSettings",
+            Server::NameServer => {
+                "these settings do not have this key; a NameServer takes only those of SecurityConfig"
+            }
+        };
+        return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
+    }
     let refusable = || server.refused().map(|refused| refused.key);
     if refusable().chain(server.harmless()).any(|listed| listed == key) {
         return Ok(None);
@@ -176,11 +198,11 @@ pub fn list<S: Serialize>(settings: &S) -> Vec<(String, String)> {
     fields(settings).into_iter().map(|(key, value)| (key, text(value))).collect()
 }
 
-/// All keys with their values, `key=value` a line.
+/// All keys with their values, `key=value` a line. Secrets are hidden.
 pub(super) fn to_properties<S: Serialize>(settings: &S) -> String {
     let mut text = String::new();
     for (key, value) in list(settings) {
-        properties::write(&mut text, &key, &value);
+        properties::write(&mut text, &key, hidden(&key, &value));
     }
     text
 }

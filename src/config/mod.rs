@@ -33,6 +33,7 @@ pub(crate) mod encoding;
 pub mod keys;
 pub mod nameserver;
 pub mod properties;
+pub mod security;
 pub(crate) mod values;
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::apache::Server;
 use super::keys::{self, SetError};
-use super::values;
+use super::{security, values};
 
 settings! {
     /// Settings of a NameServer, with RocketMQ's keys where it has them.
@@ -91,7 +91,11 @@ impl NameServerSettings {
     /// True if no request may change `key`.
     pub fn protects(&self, key: &str) -> bool {
         let listed = || self.config_black_list.split(';').any(|listed| listed.trim() == key);
-        key == "rocketmqHome" || key == "configBlackList" || values::is_path(key) || listed()
+        key == "rocketmqHome"
+            || key == "configBlackList"
+            || values::is_path(key)
+            || listed()
+            || security::default_of(key).is_some()
     }
 
     /// These settings changed by the body of UPDATE_NAMESRV_CONFIG, a properties text. Unknown keys are ignored, as in

@@ -58,6 +58,7 @@ pub(super) fn is_path(key: &str) -> bool {
 
 /// Checks the value of a served key. The error is the reason.
 pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
+    let (key, value) = super::security::canonical(key, value);
     let bytes_max = match key {
         "regionId" | "msgTraceTopicName" => NAME_BYTES_MAX,
         _ if is_path(key) => PATH_BYTES_MAX,
@@ -87,7 +88,7 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
         _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",
         _ if SIZES.contains(&key) && number > Some(i32::MAX as u64) => "it has to be below 2 GiB",
-        _ => return Ok(()),
+        _ => return super::security::check_value(key, value),
     };
     Err(reason.to_owned())
 }

@@ -70,6 +70,11 @@ pub trait Disk: Send + Sync + 'static {
     /// Opens or makes a file.
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>>;
 
+    /// [`OpenMode::CreateNew`] for a file that only its owner may read. The default is for a disk with one user.
+    fn create_private(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        self.open(path, OpenMode::CreateNew)
+    }
+
     /// Makes a directory and all missing ones above it.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
 

@@ -253,6 +253,20 @@ pub enum Canary {
     ColdReadsUnfair,
     /// A pull waits for each of its records in turn.
     ColdReadsInTurn,
+    /// A change of users is put in force and acknowledged, but not saved.
+    UsersNotSaved,
+    /// A slave copies new users, but no other change.
+    SlaveKeepsOldUsers,
+    /// A master acknowledges a change of users without waiting for its slaves.
+    RevocationNotAwaited,
+    /// A connection keeps the rules of the time when it was opened.
+    ConnectionKeepsOldRights,
+    /// A long poll is not checked again when the rules change.
+    WaitingPullKeepsRight,
+    /// A request for a stored message is not checked against that message's topic.
+    MessageOfAnyTopic,
+    /// The replication port accepts any proof of the inner secret.
+    ReplicationForAll,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

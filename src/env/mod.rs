@@ -10,6 +10,7 @@ mod disk;
 mod failures;
 mod faults;
 mod file_cache;
+mod identity;
 mod log_limit;
 mod marks;
 mod net;
@@ -27,6 +28,8 @@ pub(crate) use failures::Failures;
 pub use faults::{BuggifySite, Canaries, Canary, Faults};
 pub(crate) use file_cache::{FileCache, FileKey};
 pub use futures::future::BoxFuture;
+pub use identity::Credentials;
+pub(crate) use identity::{Identity, Secret};
 pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};
@@ -47,6 +50,8 @@ pub struct Env {
     /// What fails at present. Each broker has a list of its own.
     pub(crate) failures: Failures,
     descriptors: Arc<Descriptors>,
+    /// Without one, connections are plain and requests unsigned.
+    pub(crate) identity: Option<Arc<dyn Identity>>,
 }
 
 impl Env {
@@ -60,6 +65,7 @@ impl Env {
             faults: None,
             failures: Failures::default(),
             descriptors: Descriptors::new(|| usize::MAX),
+            identity: None,
         }
     }
 
@@ -83,6 +89,15 @@ impl Env {
     /// The same environment with an empty list of failures, for one of several brokers in a process.
     pub(crate) fn with_own_failures(&self) -> Self {
         Env { failures: Failures::default(), ..self.clone() }
+    }
+
+    /// Connects to `host:port`, with TLS if this process is configured for it. Bound it by a timeout.
+    pub(crate) async fn connect(&self, address: &str) -> std::io::Result<Box<dyn Stream>> {
+        let stream = self.net.connect(address).await?;
+        match &self.identity {
+            Some(identity) => identity.secure(stream, address).await,
+            None => Ok(stream),
+        }
     }
 
     /// True in a simulation, where one thread runs everything. Constant `false` in the shipped build.

@@ -78,7 +78,8 @@ pub trait Stream: Send + Unpin + 'static {
     /// Reads at least one byte unless the stream has ended.
     fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>>;
 
-    /// Writes at least one byte; it waits while the peer does not read.
+    /// Writes at least one byte; it waits while the peer does not read. After `Pending`, the next call must begin with the same
+    /// bytes: TLS may have encrypted them already.
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>>;
 
     /// Ends this side's stream; the peer may still send.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::proto::body::{from_slice, to_vec_pretty, JsonError};
 
 /// The namespace of ordered topics: topic → `broker-a:8;broker-b:8`, the fixed list of its write queues.
-pub const ORDER_TOPIC_CONFIG: &str = "ORDER_TOPIC_CONFIG";
+pub const ORDER_TOPIC_CONFIG: &str = crate::proto::message::system::ORDER_TOPIC_CONFIG;
 
 /// Longest namespace, key or value in bytes.
 pub const KV_TEXT_BYTES_MAX: usize = 64 * 1024;

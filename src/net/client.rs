@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::AtomicU64;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +42,7 @@ pub async fn connect<S: Service>(
     service: Arc<S>,
     limit: Duration,
 ) -> io::Result<ConnectionHandle> {
-    let stream = match select(env.net.connect(address), env.clock.sleep(limit)).await {
+    let stream = match select(pin!(env.connect(address)), env.clock.sleep(limit)).await {
         Either::Left((stream, _)) => stream?,
         Either::Right(_) => return Err(io::ErrorKind::TimedOut.into()),
     };
@@ -54,6 +55,7 @@ pub async fn connect<S: Service>(
         clock: Arc::clone(&env.clock),
         last_active: Arc::new(AtomicU64::new(0)),
         budget: Budget::new(&env.clock, BudgetOptions::NONE).for_session(),
+        identity: env.identity.clone(),
     };
     let address = address.to_owned();
     ractor::concurrency::spawn(async move {

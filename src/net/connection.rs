@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::calls::Call;
-use crate::env::{Clock, ConnectionId};
+use crate::env::{Clock, ConnectionId, Credentials};
 use crate::proto::remoting::Command;
 
 /// Requests to the peer that wait to be written; above this they are refused.
@@ -32,12 +32,27 @@ pub struct Request {
     pub(super) command: Command,
     /// What stands in the body's place.
     shared: Option<Arc<Vec<u8>>>,
+    /// It is somebody else's.
+    is_forwarded: bool,
 }
 
 impl Request {
     /// A request whose body the caller keeps, as it may send it again.
     pub fn with_shared_body(command: Command, body: Arc<Vec<u8>>) -> Request {
-        Request { command, shared: Some(body) }
+        Request { command, shared: Some(body), is_forwarded: false }
+    }
+
+    /// A client's request that a server passes on. It keeps its own signature, or none, and never gets the server's rights.
+    pub(crate) fn forwarded(command: Command) -> Request {
+        Request { command, shared: None, is_forwarded: true }
+    }
+
+    pub(super) fn sign(&mut self, credentials: &Credentials) {
+        if !self.is_forwarded {
+            let own = std::mem::take(&mut self.command.body);
+            self.command.sign(credentials, self.shared.as_deref().unwrap_or(&own));
+            self.command.body = own;
+        }
     }
 
     pub(super) fn body(&self) -> &[u8] {
@@ -47,7 +62,7 @@ impl Request {
 
 impl From<Command> for Request {
     fn from(command: Command) -> Request {
-        Request { command, shared: None }
+        Request { command, shared: None, is_forwarded: false }
     }
 }
 

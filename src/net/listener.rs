@@ -256,6 +256,7 @@ impl<S: Service> State<S> {
             clock: Arc::clone(&self.env.clock),
             last_active: Arc::clone(&last_active),
             budget: self.budget.for_session(),
+            identity: None,
         };
         self.sessions.insert(id, Watched { handle, last_active });
         let (myself, budget) = (myself.clone(), Arc::clone(&self.budget));
@@ -265,7 +266,7 @@ impl<S: Service> State<S> {
             if let Some(Err(error)) = moves.then(|| session.stream.adopt()) {
                 tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
             }
-            let end = session.run().await;
+            let end = enter(session).await;
             tracing::debug!(%peer, %end, "connection ended");
             let malformed = match end {
                 End::Malformed(malformed) => Some(malformed),
@@ -313,6 +314,17 @@ impl<S: Service> State<S> {
             }
         }
     }
+}
+
+/// Runs a session behind its service's entrance.
+async fn enter<S: Service>(mut session: Session<S>) -> End {
+    if let Some(entrance) = session.service.entrance() {
+        session.stream = match entrance.admit(session.stream).await {
+            Ok(stream) => stream,
+            Err(error) => return End::Broken(std::io::Error::other(error)),
+        };
+    }
+    session.run().await
 }
 
 /// Accepts until the actor is gone.

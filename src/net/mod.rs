@@ -5,20 +5,28 @@ mod budget;
 mod calls;
 mod client;
 mod connection;
+mod dialer;
+mod entrance;
 mod gauge;
 mod listener;
 mod output;
+mod prefixed;
 mod room;
 mod session;
 mod threads;
+pub(crate) mod tls;
+pub(crate) mod watched;
 
 pub(crate) use admission::within_open_files;
 pub(crate) use budget::{Budget, BudgetOptions};
 pub use client::{connect, NoRequests};
 pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
+pub(crate) use dialer::Dialer;
+pub(crate) use entrance::{Entrance, EntranceError, TlsMode};
 pub(crate) use gauge::{Charge, Gauge};
 pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
 pub use output::{Answer, Output};
+pub(crate) use prefixed::Prefixed;
 pub use session::Malformed;
 pub(crate) use threads::SessionThreads;
 
@@ -51,6 +59,12 @@ pub trait Service: Send + Sync + 'static {
     /// The threads that run its sessions. Without any, the listener's does.
     #[doc(hidden)]
     fn threads(&self) -> Option<&SessionThreads> {
+        None
+    }
+
+    /// What takes PROXY headers and TLS off its connections. Without one, they are plain.
+    #[doc(hidden)]
+    fn entrance(&self) -> Option<&Arc<Entrance>> {
         None
     }
 

@@ -17,7 +17,7 @@ use super::budget::{SessionBudget, Stalled, UNWRITTEN_BYTES_MAX};
 use super::calls::Calls;
 use super::connection::Outbound;
 use super::{CallError, ConnectionHandle, Output, Request, Service};
-use crate::env::{BoxFuture, Clock, Stream};
+use crate::env::{BoxFuture, Clock, Identity, Stream};
 use crate::proto::foreign;
 use crate::proto::remoting::frame::{self, FrameError};
 use crate::proto::remoting::{Command, Head, RawFrame, Serialization};
@@ -88,6 +88,8 @@ pub(super) struct Session<S: Service> {
     pub last_active: Arc<AtomicU64>,
     /// Its part of the server's memory for incomplete frames and unwritten responses.
     pub budget: SessionBudget,
+    /// Signs the requests on a connection that this process has opened.
+    pub identity: Option<Arc<dyn Identity>>,
 }
 
 impl<S: Service> Session<S> {
@@ -260,6 +262,9 @@ impl<S: Service> Running<S> {
                     let _ = call.reply.send(Err(CallError::Busy));
                 }
                 continue;
+            }
+            if let Some(credentials) = self.session.identity.as_ref().and_then(|identity| identity.credentials()) {
+                request.sign(&credentials);
             }
             let number = self.next_opaque;
             request.command.opaque = number;

@@ -3,6 +3,7 @@
 //! An operation takes the parts of the broker's state that it needs and typed values. It returns a typed result or a
 //! [`BrokerError`]. It names no frame, header or response, and it holds no lock while it waits.
 
+pub(crate) mod access;
 pub(crate) mod admin;
 pub(crate) mod groups;
 pub(crate) mod messages;

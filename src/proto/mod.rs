@@ -1,11 +1,13 @@
 //! RocketMQ's wire and record formats: bytes in, values out. Nothing here waits, and nothing here knows who calls it.
 
+pub(crate) mod addresses;
 pub mod body;
 pub mod filter;
 pub(crate) mod foreign;
 pub mod ha;
 pub mod message;
 pub mod pages;
+pub(crate) mod proxy;
 pub mod remoting;
 mod units;
 mod words;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::children::{Children, TableFiles};
 use super::identity::{role_of, OwnHosts};
 use super::replication::{OpenedReplication, RunningReplication};
-use super::{modules, opening};
+use super::{modules, opening, security};
 use crate::actors::broker::delayed;
 use crate::actors::broker::handle::RoleMessage;
 use crate::actors::broker::promotion_record::{resume_role, PromotionRecord};
@@ -64,7 +64,8 @@ impl BrokerHandle {
     pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
         let env = &env.with_own_failures();
         settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
-        let BrokerSettings { mut config, mut extra } = settings;
+        let (env, protection, membership) = security::open(env, &settings).await?;
+        let (env, BrokerSettings { mut config, mut extra, access, .. }) = (&env, settings);
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         config.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, &config).await?;
@@ -84,6 +85,7 @@ impl BrokerHandle {
         resume_role(env, &mut config, &own).await;
         let role = role_of(&mut config);
         let (files, Opened { store, mut writer, dispatcher, .. }) = opening::open(env, &config, advertised).await?;
+        protection.access.add_configured_users(&access).await?;
         if role.is_slave() {
             PromotionRecord::of(env, &config).remove().await?;
         }
@@ -92,6 +94,7 @@ impl BrokerHandle {
         let failure = supervision.failure.subscribe();
         let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
         let replication = OpenedReplication::open(env, &config, &store, &mut writer)?;
+        replication.ha.set_membership(membership);
         let arguments = MaintenanceArguments {
             env: env.clone(),
             store: Arc::clone(&store),
@@ -118,8 +121,16 @@ impl BrokerHandle {
         };
         let ha_address = hosts.ha_address(&config, advertised, replication.port());
         let settings = Settings::new(config, advertised, &role);
-        let node =
-            Node::new(NodeArguments { env: env.clone(), advertised, ha_address, role, settings, extra, modules });
+        let node = Node::new(NodeArguments {
+            env: env.clone(),
+            advertised,
+            ha_address,
+            role,
+            settings,
+            extra,
+            modules,
+            protection,
+        });
         let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
         let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
         let backend = Backend::new(node, log, tables, known);
@@ -208,6 +219,7 @@ impl BrokerHandle {
         if let Some(old_clients) = &self.old_clients {
             old_clients.drain(DRAIN_LIMIT).await;
         }
+        self.backend.node.access.stop_copying().await;
         let saved = self.children.stop().await;
         self.replication.stop().await;
         let closed = self.backend.log.writer.close(limit).await;

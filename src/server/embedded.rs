@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{anyhow, Result};
 
 use super::broker::BrokerHandle;
+use super::security::share_with_nameserver;
 use crate::actors::nameserver::NameServerHandle;
 use crate::config::broker::BrokerSettings;
 use crate::config::nameserver::NameServerSettings;
@@ -55,7 +56,9 @@ impl Embedded {
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }
-        let nameserver = NameServerHandle::start(env, NameServerSettings::default(), any_port, data).await?;
+        let security = share_with_nameserver(env, &mut all, data).await?;
+        let nameserver =
+            NameServerHandle::start_with(env, NameServerSettings::default(), &security, any_port, data).await?;
         let address = nameserver.address().to_string();
         all.config.namesrv_addr = address.clone();
         let broker = match BrokerHandle::start_with(env, all, any_port).await {

@@ -7,11 +7,14 @@ mod identity;
 mod modules;
 mod opening;
 pub(crate) mod replication;
+mod security;
 
 pub use broker::BrokerHandle;
 pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;
+#[cfg(feature = "tokio")]
+pub(crate) use security::{new_secret, share_with_nameserver};
 
 #[cfg(all(test, feature = "tokio"))]
 mod tests;

@@ -39,6 +39,7 @@ mod preload;
 mod query;
 mod queue_table;
 mod queues;
+pub(crate) mod private_file;
 mod read;
 mod records;
 pub mod recovery;

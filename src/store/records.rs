@@ -2,12 +2,12 @@
 
 use super::cold::Wait;
 use super::commit_log::Segments;
-use super::consume_queue::QueueEntry;
+use super::consume_queue::{EntryBlock, QueueEntry};
 use super::error::StoreError;
 use super::handle::Store;
 use crate::env::Millis;
-use crate::proto::message::parse;
 use crate::proto::message::record::{self, BodyCrc, MAGIC_V1, MAGIC_V2};
+use crate::proto::message::{parse, Parsed};
 use crate::proto::PhysicalOffset;
 
 impl Store {
@@ -31,6 +31,25 @@ impl Store {
     /// [`StoreError::NoRecord`] if no record begins there.
     pub fn stored_record_at(&self, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
         self.record_below(Wait::ForDevice, self.log.end(), at, out)
+    }
+
+    /// As [`Store::stored_record_at`], if the record's consume queue confirms its position. A producer can write what looks
+    /// like a record of any topic into a message's body.
+    pub(crate) fn listed_record_at(&self, wait: Wait, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {
+        self.record_below(wait, self.log.end(), at, out)?;
+        let missing = || StoreError::NoRecord { at };
+        let Ok(Parsed::Record(record)) = parse(out, BodyCrc::Trust) else { return Err(missing()) };
+        let queue = self.queue(&record.topic(), record.queue_id() as u32).ok_or_else(missing)?;
+        let number = record.queue_offset().0;
+        if !(queue.min().0..queue.next()).contains(&number) {
+            return Err(missing());
+        }
+        let mut block = EntryBlock::default();
+        queue
+            .entries_as(wait, &self.files, number, number + 1, &mut block)
+            .map_err(StoreError::io("read a consume queue"))?;
+        let is_listed = block.iter().any(|entry| entry.physical == at);
+        is_listed.then_some(()).ok_or_else(missing)
     }
 
     fn record_below(&self, wait: Wait, limit: u64, at: PhysicalOffset, out: &mut Vec<u8>) -> Result<(), StoreError> {

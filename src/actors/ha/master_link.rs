@@ -2,6 +2,7 @@
 
 use std::future::poll_fn;
 use std::io;
+use std::pin::pin;
 use std::task::{Context, Poll};
 
 use futures::future::{select, Either};
@@ -50,7 +51,8 @@ impl<'a> MasterLink<'a> {
     /// Connects to a master that is addressed in this protocol. What a `learner` reports counts for no send.
     pub(super) async fn open(task: &'a Following, protocol: Protocol, learner: bool) -> Result<MasterLink<'a>, End> {
         let env = task.ha.env();
-        let stream = match select(env.net.connect(&task.master.ha_address), env.clock.sleep(CONNECT_LIMIT)).await {
+        let stream = match select(pin!(task.ha.connect(&task.master.ha_address)), env.clock.sleep(CONNECT_LIMIT)).await
+        {
             Either::Left((stream, _)) => stream?,
             Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         };

@@ -12,11 +12,13 @@ mod damage;
 mod master;
 mod master_link;
 mod meeting;
+mod membership;
 mod replica;
 mod session;
 mod state;
 
 pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
+pub(crate) use membership::Membership;
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
 pub use state::{FollowState, HaState, HaStatus};

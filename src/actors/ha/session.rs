@@ -12,6 +12,7 @@ use super::HaState;
 use crate::env::{offload, Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
+use crate::net::EntranceError;
 use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
 
@@ -29,6 +30,8 @@ pub(super) enum End {
     Link(#[from] LinkError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    Entrance(#[from] EntranceError),
     #[error("{0}")]
     Foreign(&'static str),
     #[error("position {at} is not in the log any more")]
@@ -65,6 +68,12 @@ pub(super) struct Session {
 impl Session {
     /// Serves the slave until something ends it.
     pub(super) async fn run(mut self) -> End {
+        self.stream = match self.ha.admit(self.stream).await {
+            Ok(stream) => stream,
+            Err(error) => return error.into(),
+        };
+        // Behind a load balancer it differs from the socket's.
+        self.peer = self.stream.peer_addr().unwrap_or(self.peer);
         let end = match self.serve().await {
             Ok(()) => End::Stopped,
             Err(end) => foreign::refusal(&self.beginning).map_or(end, End::Foreign),

@@ -2,11 +2,12 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use super::{HaOptions, LogSignal, Quorum};
+use super::{HaOptions, LogSignal, Membership, Quorum};
 use crate::broker::role::Role;
-use crate::env::{Canary, Env};
+use crate::env::{Canary, Env, Stream};
 use crate::ha::replicas::SlaveView;
 use crate::ha::LogView;
+use crate::net::EntranceError;
 use crate::proto::ha::switch::Epoch;
 use crate::proto::PhysicalOffset;
 use crate::store::config_file::ConfigSaveError;
@@ -65,6 +66,8 @@ struct Inner {
     following: Mutex<(Option<String>, FollowState, u64)>,
     /// What requests have made of the options that the port for slaves was opened with.
     transfer: OnceLock<Mutex<HaOptions>>,
+    /// Without one, everybody may replicate, in plain text.
+    membership: OnceLock<Membership>,
 }
 
 impl HaState {
@@ -87,7 +90,29 @@ impl HaState {
             file: futures::lock::Mutex::new(file),
             following: Mutex::default(),
             transfer: OnceLock::new(),
+            membership: OnceLock::new(),
         }))
+    }
+
+    /// Before replication starts.
+    pub(crate) fn set_membership(&self, membership: Membership) {
+        self.0.membership.get_or_init(|| membership);
+    }
+
+    /// Lets a connection in at the replication port.
+    pub(super) async fn admit(&self, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
+        match self.0.membership.get() {
+            Some(membership) => membership.admit(stream).await,
+            None => Ok(stream),
+        }
+    }
+
+    /// Connects to a master's replication port.
+    pub(super) async fn connect(&self, address: &str) -> std::io::Result<Box<dyn Stream>> {
+        match self.0.membership.get() {
+            Some(membership) => membership.connect(address).await,
+            None => self.0.env.connect(address).await,
+        }
     }
 
     /// The world.

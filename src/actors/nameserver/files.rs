@@ -50,6 +50,11 @@ impl Files {
         Ok((Files { disk, kv_directory, kv, settings, overrides }, loaded.unwrap_or_default(), lock))
     }
 
+    /// The folder of the kv config.
+    pub(super) fn folder(&self) -> &Path {
+        &self.kv_directory
+    }
+
     /// Carries out an effect, if it is one on a file.
     ///
     /// # Errors

@@ -2,6 +2,8 @@
 //! before the answer goes out. Only requests that change a file wait for the disk, and for each other.
 
 mod files;
+mod guard;
+mod service;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -14,24 +16,17 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use self::files::{Files, Lock};
-use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
+use self::service::NameServerService;
+use super::security::{Security, Site};
+use crate::broker::flow::Permit;
 use crate::config::nameserver::NameServerSettings;
+use crate::config::security::SecurityConfig;
 use crate::env::{Canary, ConnectionId, Env, Millis};
 use crate::nameserver::{Effect, KvConfig, MinBrokerChange, NameServer};
-use crate::net::{
-    Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions, Output, Service,
-};
+use crate::net::{Charge, ConnectionHandle, Gauge, ListenerHandle, ListenerOptions};
 use crate::proto::remoting::requests::NotifyMinBrokerIdChange;
-use crate::proto::remoting::{encode_response, request, response, Command, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{request, response, Command, Head, Response, Serialization};
 
-/// The most bytes of requests under way, and of one connection's: brokers register with all their topics at once.
-const REQUEST_BYTES_MAX: usize = 256 << 20;
-/// See [`REQUEST_BYTES_MAX`].
-const REQUEST_BYTES_PER_CONNECTION_MAX: usize = 64 << 20;
-/// What a request under way costs besides its frame, about.
-const REQUEST_BYTES: usize = 256;
-/// The most bytes of responses that peers have not read.
-const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 /// The longest response that is kept while they are used up.
 const SHORT_RESPONSE_BYTES: usize = 1024;
 /// How long connections get to take their last answers.
@@ -50,7 +45,23 @@ impl NameServerHandle {
     /// # Errors
     /// If the address is taken, or the kv config cannot be read or is in use by another NameServer.
     pub async fn start(env: &Env, settings: NameServerSettings, address: SocketAddr, data: &Path) -> Result<Self> {
+        NameServerHandle::start_with(env, settings, &SecurityConfig::default(), address, data).await
+    }
+
+    /// [`NameServerHandle::start`] with settings for TLS and inner credentials.
+    ///
+    /// # Errors
+    /// Also if a file that they name cannot be used.
+    pub async fn start_with(
+        env: &Env,
+        settings: NameServerSettings,
+        security: &SecurityConfig,
+        address: SocketAddr,
+        data: &Path,
+    ) -> Result<Self> {
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
+        let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
+        let security = Security::open(env, security, site).await?;
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         // GET_NAMESRV_CONFIG reports the address in use.
         let bound = listener.local_addr()?;
@@ -60,9 +71,7 @@ impl NameServerHandle {
         let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
-        let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
-        let (flow, budget) = (ByteBudget::new(REQUEST_BYTES_MAX), Budget::new(&env.clock, bounds));
-        let service = Arc::new(NameServerService { actor: actor.clone(), flow, budget });
+        let service = Arc::new(NameServerService::new(actor.clone(), &security));
         let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
             Ok(listener) => listener,
             Err(error) => {
@@ -167,7 +176,7 @@ struct State {
     rules: NameServer,
     /// `None` while a save has them.
     files: Option<Files>,
-    /// Requests that need the files meanwhile; [`REQUEST_BYTES_MAX`] bounds them.
+    /// Requests that need the files meanwhile; the bytes of requests under way bound them.
     waiting: VecDeque<Request>,
     connections: BTreeMap<ConnectionId, ConnectionHandle>,
 }
@@ -280,68 +289,4 @@ fn min_broker_changed(change: &MinBrokerChange) -> Command {
         offline_broker_addr: change.offline_address.as_deref().map(Into::into),
         ha_broker_addr: change.ha_address.as_deref().map(Into::into),
     })
-}
-
-/// Hands requests of connections to the actor.
-struct NameServerService {
-    actor: ActorRef<NameServerMessage>,
-    flow: ByteBudget,
-    budget: Arc<Budget>,
-}
-
-/// One connection, and the bytes of its requests under way.
-struct NameServerConnection {
-    id: ConnectionId,
-    flow: SessionFlow,
-}
-
-impl Service for NameServerService {
-    type Connection = NameServerConnection;
-
-    fn budget(&self) -> Option<Arc<Budget>> {
-        Some(Arc::clone(&self.budget))
-    }
-
-    fn connected(&self, handle: ConnectionHandle, _: SocketAddr) -> NameServerConnection {
-        let id = handle.id();
-        let _ = self.actor.cast(NameServerMessage::Connected { handle });
-        NameServerConnection { id, flow: SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone()) }
-    }
-
-    fn request(
-        &self,
-        connection: &mut NameServerConnection,
-        head: &Head<'_>,
-        frame: &RawFrame<'_>,
-        output: &mut Output,
-    ) -> Result<(), String> {
-        let (serialization, opaque, oneway) = (frame.serialization, head.opaque, head.is_oneway());
-        let permit = match connection.flow.acquire(frame.len + REQUEST_BYTES) {
-            Ok(permit) => permit,
-            Err(error) => {
-                if !oneway {
-                    let busy = Response::error(error.code(), error.to_string());
-                    encode_response(&mut output.bytes, serialization, opaque, &busy);
-                }
-                return Ok(());
-            }
-        };
-        let (session, answered) = oneshot::channel();
-        let reply = Reply { session, unwritten: Arc::clone(self.budget.unwritten()) };
-        let (header, body) = (frame.header.to_vec(), frame.body.to_vec());
-        let request =
-            Request { connection: connection.id, code: head.code, serialization, header, body, reply, _permit: permit };
-        let _ = self.actor.cast(NameServerMessage::Request(request));
-        output.later(Box::pin(async move {
-            let (response, _charge) = answered.await.ok().filter(|_| !oneway)?;
-            Some(Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer)
-        }));
-        Ok(())
-    }
-
-    fn submit(&self, _: &mut NameServerConnection, _: &mut Output) {}
-
-    fn disconnected(&self, connection: NameServerConnection) {
-        let _ = self.actor.cast(NameServerMessage::Closed { connection: connection.id });
-    }
 }

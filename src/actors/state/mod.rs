@@ -2,7 +2,7 @@
 //!
 //! | part | holds |
 //! | --- | --- |
-//! | [`Node`] | `Env`, addresses, settings, the role (read only), statistics, byte budgets |
+//! | [`Node`] | `Env`, addresses, settings, the role (read only), users, statistics, byte budgets |
 //! | [`Log`] | the store, its writer, and the threads for reads from the device |
 //! | [`Tables`] | topics, groups, clients, locks, offsets and delay progress, and the actor that applies their effects |
 //! | [`Peers`] | the connected clients, for requests that the broker sends to them |
@@ -32,7 +32,7 @@ pub use flusher::{FlusherMessage, SettingsError};
 pub use log::store_failure;
 pub(crate) use log::{sent_lately, Log};
 pub(crate) use long_polls::LongPolls;
-pub(crate) use node::{as_written, Node, NodeArguments};
+pub(crate) use node::{as_written, Node, NodeArguments, Protection};
 pub(crate) use peers::{BackCheck, FrontEnd, Peers};
 pub use queue_cache::{QueueCache, QueueHandles};
 pub use replica_group::KnownGroup;

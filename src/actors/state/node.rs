@@ -4,12 +4,15 @@ use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use super::Settings;
+use crate::actors::security::AccessControl;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
 use crate::broker::role::Role;
 use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::config::security::{AccessConfig, SecurityConfig};
 use crate::env::{Env, Millis};
+use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
 
 /// One run of one broker.
@@ -34,7 +37,13 @@ pub(crate) struct Node {
     pub statistics: Arc<Statistics>,
     /// Filters in WebAssembly.
     pub modules: Arc<Modules>,
+    /// Users and their rights.
+    pub access: Arc<AccessControl>,
+    /// Takes PROXY headers and TLS off accepted connections.
+    pub entrance: Option<Arc<Entrance>>,
     settings: RwLock<Arc<Settings>>,
+    /// These cannot change at run time.
+    security: (SecurityConfig, AccessConfig),
     /// The keys that [`Settings`] has no field for: those in effect, and those for the next start.
     extra: RwLock<(Arc<ExtraConfig>, ExtraConfig)>,
 }
@@ -48,11 +57,26 @@ pub(crate) struct NodeArguments {
     pub settings: Settings,
     pub extra: ExtraConfig,
     pub modules: Modules,
+    pub protection: Protection,
+}
+
+/// TLS and access control of a [`Node`], and the settings that they were opened with.
+pub(crate) struct Protection {
+    pub access: Arc<AccessControl>,
+    pub entrance: Option<Arc<Entrance>>,
+    pub settings: (SecurityConfig, AccessConfig),
+}
+
+impl Protection {
+    /// Plain text and no access control.
+    pub(crate) fn none(env: &Env) -> Protection {
+        Protection { access: Arc::new(AccessControl::off(env)), entrance: None, settings: Default::default() }
+    }
 }
 
 impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
-        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules } = arguments;
+        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection } = arguments;
         let (config, incarnation) = (&settings.config, env.rng.next_u64());
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
@@ -64,6 +88,9 @@ impl Node {
             modules: Arc::new(modules),
             settings: RwLock::new(Arc::new(settings)),
             extra: RwLock::new((Arc::new(extra.clone()), extra)),
+            access: protection.access,
+            entrance: protection.entrance,
+            security: protection.settings,
             env,
             advertised,
             ha_address,
@@ -114,13 +141,15 @@ impl Node {
     /// All settings, with the values that requests have saved for the next start.
     pub(crate) fn stored_settings(&self) -> BrokerSettings {
         let extra = self.extra.read().unwrap_or_else(PoisonError::into_inner).1.clone();
-        BrokerSettings { config: self.settings().stored.clone(), extra }
+        let (security, access) = self.security.clone();
+        BrokerSettings { config: self.settings().stored.clone(), extra, security, access }
     }
 
     /// Takes settings that were saved. The keys that can change at run time take effect.
     pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
-        let running = BrokerSettings { config: self.settings().config.clone(), extra: (*self.extra()).clone() };
-        let BrokerSettings { config, extra } = running.with_runtime_keys_of(&stored);
+        let running =
+            BrokerSettings { config: self.settings().config.clone(), extra: (*self.extra()).clone(), ..stored.clone() };
+        let BrokerSettings { config, extra, .. } = running.with_runtime_keys_of(&stored);
         self.set_settings(Settings { stored: stored.config, ..Settings::new(config, self.advertised, &self.role) });
         *self.extra.write().unwrap_or_else(PoisonError::into_inner) = (Arc::new(extra), stored.extra);
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::access::Caller;
 use crate::env::ConnectionId;
 use crate::net::CallError;
 use crate::proto::message::RecordView;
@@ -26,6 +27,9 @@ pub(crate) trait FrontEnd: Send + Sync {
     fn is_open(&self, connection: ConnectionId) -> bool;
 
     fn close(&self, connection: ConnectionId);
+
+    /// Who sent the connection's last heartbeat, if access control is on.
+    fn caller(&self, connection: ConnectionId) -> Option<Caller>;
 
     /// Notifies a consumer that its group has changed, so that it rebalances.
     fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError>;
@@ -52,6 +56,11 @@ impl Peers {
         if let Ok(front_end) = self.serving(connection) {
             front_end.close(connection);
         }
+    }
+
+    /// See [`FrontEnd::caller`].
+    pub(crate) fn caller(&self, connection: ConnectionId) -> Option<Caller> {
+        self.0.iter().find_map(|front_end| front_end.caller(connection))
     }
 
     /// See [`FrontEnd::group_changed`].

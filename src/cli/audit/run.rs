@@ -106,7 +106,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         waiting: Default::default(),
     });
     let client = || -> Result<Client> {
-        let client = args.cluster.client(env)?;
+        let client = cluster.new_client()?;
         client.record(&recorder)?;
         Ok(client)
     };

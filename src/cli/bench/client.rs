@@ -1,21 +1,20 @@
 //! The bench's client: one thread, any number of connections, as little work per message as possible.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, Context, Result};
 
 use super::frames::Answer;
-use crate::env::real::poll::{Poller, Socket};
+use super::target::Target;
+use super::wire::{Channel, Wire};
+use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
 use crate::proto::remoting::{frame, Serialization};
 
 /// Bytes asked for in one read.
 const READ_BYTES: usize = 256 * 1024;
-/// How long a connection may take.
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// How long answers may take once nothing more is asked for.
 pub const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 /// Waits are not longer, so that an interrupt is noticed.
@@ -25,7 +24,10 @@ const SPIN: Duration = Duration::from_micros(30);
 
 /// A connection and the requests on it that wait for answers.
 pub struct Link {
-    socket: Socket,
+    socket: Channel,
+    wire: Wire,
+    /// Requests that are not signed yet.
+    unsigned: Vec<u8>,
     out: Vec<u8>,
     written: usize,
     partial: Vec<u8>,
@@ -49,11 +51,19 @@ impl Link {
 
     /// Where requests are written to.
     pub fn out(&mut self) -> &mut Vec<u8> {
-        &mut self.out
+        if self.wire.signs() {
+            &mut self.unsigned
+        } else {
+            &mut self.out
+        }
     }
 
     /// Sends what has been written, as far as there is room.
     fn flush(&mut self) -> Result<()> {
+        if !self.unsigned.is_empty() {
+            self.wire.sign(&self.unsigned, &mut self.out)?;
+            self.unsigned.clear();
+        }
         while self.written < self.out.len() {
             match self.socket.write(&self.out[self.written..]).context("the server closed a connection")? {
                 Some(bytes) => self.written += bytes,
@@ -98,15 +108,14 @@ pub struct Client {
 
 impl Client {
     /// Opens `connections`, each with room for `in_flight` requests.
-    pub fn connect(clock: &Arc<dyn Clock>, address: SocketAddr, connections: usize, in_flight: usize) -> Result<Self> {
+    pub fn connect(clock: &Arc<dyn Clock>, target: &Target, connections: usize, in_flight: usize) -> Result<Self> {
         let poller = Poller::new()?;
         let mut links = Vec::with_capacity(connections);
         for number in 0..connections {
-            let socket =
-                Socket::connect(address, CONNECT_LIMIT).with_context(|| format!("cannot connect to {address}"))?;
-            poller.watch(&socket, number as u64)?;
             links.push(Link {
-                socket,
+                socket: target.wire.connect(&**clock, target.address, &poller, number as u64)?,
+                wire: target.wire.clone(),
+                unsigned: Vec::new(),
                 out: Vec::new(),
                 written: 0,
                 partial: Vec::new(),
@@ -154,7 +163,7 @@ impl Client {
     }
 
     fn flush(&mut self) -> Result<()> {
-        self.links.iter_mut().filter(|link| !link.out.is_empty()).try_for_each(Link::flush)
+        self.links.iter_mut().filter(|link| !link.out.is_empty() || !link.unsigned.is_empty()).try_for_each(Link::flush)
     }
 
     /// Waits at most `limit` for answers and takes them.

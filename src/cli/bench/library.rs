@@ -14,6 +14,7 @@ use super::measured::{grouped, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::console::{say, tell};
+use crate::client::ClientOptions;
 use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction};
 use crate::env::real::{self, process};
 use crate::env::Clock;
@@ -62,7 +63,8 @@ impl Row {
 /// If either cannot do its work.
 pub fn measure(bench: &Bench, target: &Target, nameservers: &str, size: usize, extent: Extent) -> Result<Vec<Row>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let work = Work { clock: &bench.clock, nameservers, topic: &target.topic, size, extent };
+    let work =
+        Work { clock: &bench.clock, nameservers, options: &target.wire.options, topic: &target.topic, size, extent };
     let sends = |in_flight, batch| Sends { connections: 1, in_flight, size, batch, rate: None };
     let pulls = Pulls { connections: 1, in_flight: 4, groups: 1, records: RECORDS, at_end: AtEnd::Again };
     let mut rows = Vec::new();
@@ -91,6 +93,7 @@ pub fn print(rows: &[Row]) {
 struct Work<'a> {
     clock: &'a Arc<dyn Clock>,
     nameservers: &'a str,
+    options: &'a ClientOptions,
     topic: &'a str,
     size: usize,
     extent: Extent,
@@ -98,7 +101,7 @@ struct Work<'a> {
 
 impl Work<'_> {
     fn client(&self) -> Result<Client> {
-        Ok(Client::new(&real::env(), self.nameservers)?)
+        Ok(Client::with_options(&real::env(), self.nameservers, self.options.clone())?)
     }
 
     async fn send(&self, gathers: Option<AutoBatch>) -> Result<Measured> {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{bail, Context, Result};
 
 use super::target::{resolve, Target};
+use super::wire::Wire;
 use crate::env::real::poll::Acceptor;
 use crate::env::real::process;
 use crate::env::{Clock, Disk, Env};
@@ -200,7 +201,12 @@ impl PrivateBroker {
 
     /// It and a topic, which is made.
     pub fn target(&self, clock: &Arc<dyn Clock>, topic: &str) -> Result<Target> {
-        let target = Target::find(clock, &self.nameserver(), topic, true)?;
+        self.target_over(clock, &Wire::default(), topic)
+    }
+
+    /// The same for a broker that needs TLS or credentials.
+    pub fn target_over(&self, clock: &Arc<dyn Clock>, wire: &Wire, topic: &str) -> Result<Target> {
+        let target = Target::find(clock, wire, &self.nameserver(), topic, true)?;
         Ok(Target { process: Some(self.process()), ..target })
     }
 }
@@ -284,6 +290,7 @@ impl Probe {
     /// The probe, for requests like a broker's.
     pub fn target(&self, topic: &str) -> Target {
         Target {
+            wire: Wire::default(),
             address: self.serve,
             broker: "probe".to_owned(),
             topic: topic.to_owned(),

@@ -24,9 +24,11 @@ mod queues;
 mod replication;
 mod restart;
 mod roundtrip;
+mod security;
 mod table;
 mod target;
 mod transactions;
+mod wire;
 mod work;
 
 use std::path::PathBuf;
@@ -45,8 +47,10 @@ use self::local::{Ground, PrivateBroker};
 use self::measured::Measured;
 use self::table::{Format, Table};
 use self::target::Target;
+use self::wire::Wire;
 use self::work::{Bench, Extent, Pulls, Sends};
 use crate::cli::console::{say, tell};
+use crate::cli::login::LoginArgs;
 use crate::cli::show::seconds_f64;
 use crate::env::real::{self, process};
 
@@ -142,6 +146,11 @@ enum BenchCommand {
     Neighbour(neighbour::NeighbourArgs),
     /// Measure replication on temporary brokers, compared with a plain TCP copy and the loopback round trip
     Replication(replication::ReplicationArgs),
+    /// Measure what TLS and access control cost: temporary brokers with each, compared with a plain one
+    Security {
+        #[command(flatten)]
+        common: Common,
+    },
     #[command(hide = true)]
     ProbeServer(probe::ProbeArgs),
     #[command(hide = true)]
@@ -150,15 +159,8 @@ enum BenchCommand {
 
 #[derive(Debug, Args)]
 struct Common {
-    /// NameServer addresses, separated by `;`
-    #[arg(
-        short = 'n',
-        long = "namesrv",
-        value_name = "HOST:PORT",
-        env = "NAMESRV_ADDR",
-        default_value = "127.0.0.1:9876"
-    )]
-    nameservers: String,
+    #[command(flatten)]
+    login: LoginArgs,
     /// Topic; created by the first message if missing
     #[arg(long, default_value = "metaq_bench")]
     topic: String,
@@ -263,7 +265,9 @@ impl Common {
     /// The broker to measure, and, if it was started for that, what ends it when dropped.
     fn target(&self, bench: &Bench, ground: &Ground, make: bool) -> Result<(Target, Option<PrivateBroker>)> {
         if !self.start {
-            return Ok((Target::find(&bench.clock, &self.nameservers, &self.topic, make)?, None));
+            let login = self.login.resolve()?;
+            let wire = Wire::new(login.client_options()?)?;
+            return Ok((Target::find(&bench.clock, &wire, login.nameservers(), &self.topic, make)?, None));
         }
         let broker = PrivateBroker::start(ground, &[])?;
         Ok((broker.target(&bench.clock, &self.topic)?, Some(broker)))
@@ -348,7 +352,8 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
         BenchCommand::Client { common } => {
             let ground = common.ground()?;
             let (target, broker) = common.target(&bench, &ground, true)?;
-            let nameservers = broker.as_ref().map_or(common.nameservers.clone(), PrivateBroker::nameserver);
+            let nameservers =
+                broker.as_ref().map_or(common.login.resolve()?.nameservers().to_owned(), PrivateBroker::nameserver);
             let rows = library::measure(&bench, &target, &nameservers, common.size, common.extent(3.0))?;
             if common.json {
                 say!("{}", rows.iter().map(library::Row::to_json).collect::<Value>());
@@ -376,6 +381,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
             let for_people = if markdown { Format::Markdown } else { Format::Text };
             table.run(if common.json { Format::Json } else { for_people })?;
         }
+        BenchCommand::Security { common } => security::run(&bench, &common)?,
         BenchCommand::Neighbour(args) => neighbour::run(&bench, args)?,
         BenchCommand::Replication(args) => replication::run(&bench, &args)?,
         BenchCommand::ProbeServer(_) | BenchCommand::CopySink(_) => {}

@@ -15,6 +15,7 @@ use super::copy::Source;
 use super::local::{Ground, PrivateBroker, PrivateSlave, Sink};
 use super::measured::{median, span};
 use super::target::{call, Target};
+use super::wire::Wire;
 use super::work::{Bench, Extent, Sends};
 use crate::cli::console::{say, tell};
 use crate::env::real::poll::Poller;
@@ -166,7 +167,8 @@ impl Run<'_> {
 
     /// A number of what a broker tells of itself.
     fn number(&self, address: SocketAddr, key: &str) -> Result<u64> {
-        let answer = call(&self.bench.clock, address, &Command::request(request::GET_BROKER_RUNTIME_INFO))?;
+        let answer =
+            call(&self.bench.clock, &Wire::default(), address, &Command::request(request::GET_BROKER_RUNTIME_INFO))?;
         let table = from_slice::<KvTable>(&answer.body)?.table;
         let number = table.get(key).with_context(|| format!("the broker does not report its {key}"))?;
         Ok(number.parse()?)

@@ -7,7 +7,8 @@ use std::time::Duration;
 use anyhow::{bail, Context, Result};
 
 use super::frames::{Numbers, Template};
-use crate::env::real::poll::{Poller, Socket};
+use super::wire::Wire;
+use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
 use crate::proto::body::{self, TopicRouteData};
@@ -32,6 +33,8 @@ pub struct Target {
     pub queues: u32,
     /// The server's process, if it runs on this machine and is ours to see.
     pub process: Option<u32>,
+    /// How to talk to it.
+    pub wire: Wire,
 }
 
 impl Target {
@@ -40,13 +43,13 @@ impl Target {
     ///
     /// # Errors
     /// If no NameServer answers, or none knows a broker.
-    pub fn find(clock: &Arc<dyn Clock>, nameservers: &str, topic: &str, make: bool) -> Result<Target> {
-        let route = match route(clock, nameservers, topic)? {
+    pub fn find(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str, make: bool) -> Result<Target> {
+        let route = match route(clock, wire, nameservers, topic)? {
             Some(route) => route,
             None if make => {
-                let default = route_of_default(clock, nameservers)?;
-                make_topic(clock, &default, topic)?;
-                route(clock, nameservers, topic)?.unwrap_or(default)
+                let default = route_of_default(clock, wire, nameservers)?;
+                make_topic(clock, wire, &default, topic)?;
+                route(clock, wire, nameservers, topic)?.unwrap_or(default)
             }
             None => bail!("topic `{topic}` not found; `metaq bench produce` creates it and sends to it"),
         };
@@ -60,6 +63,7 @@ impl Target {
             topic: topic.to_owned(),
             queues: queues.map_or(4, |queues| queues.write_queue_nums.clamp(1, 4) as u32),
             process: address.ip().is_loopback().then(|| process::listening_on(address.port())).flatten(),
+            wire: wire.clone(),
         })
     }
 
@@ -68,7 +72,9 @@ impl Target {
         (0..self.queues as i32)
             .map(|queue| {
                 let ask = GetMaxOffset { topic: self.topic.as_str().into(), queue_id: queue, committed: true };
-                let answer = call(clock, self.address, &Command::request(request::GET_MAX_OFFSET).with_ext(&ask))?;
+                let answer =
+                    call(clock, &self.wire, self.address, &Command::request(request::GET_MAX_OFFSET).with_ext(&ask))?;
+                anyhow::ensure!(answer.code == response::SUCCESS, "{}", answer.remark.unwrap_or_default());
                 let ext = answer.ext_fields()?;
                 Ok(OffsetResponse::decode(&ext)?.offset.max(0) as u64)
             })
@@ -76,18 +82,18 @@ impl Target {
     }
 }
 
-fn route_of_default(clock: &Arc<dyn Clock>, nameservers: &str) -> Result<TopicRouteData> {
-    route(clock, nameservers, DEFAULT_TOPIC)?
+fn route_of_default(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str) -> Result<TopicRouteData> {
+    route(clock, wire, nameservers, DEFAULT_TOPIC)?
         .with_context(|| format!("no broker with autoCreateTopicEnable is registered at {nameservers}"))
 }
 
 /// The route of a topic; `None` if there is none.
-fn route(clock: &Arc<dyn Clock>, nameservers: &str, topic: &str) -> Result<Option<TopicRouteData>> {
+fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) -> Result<Option<TopicRouteData>> {
     let ask = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: None };
     let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask);
     let mut failure = None;
     for nameserver in nameservers.split(';').filter(|address| !address.is_empty()) {
-        let answer = resolve(nameserver).and_then(|address| call(clock, address, &command));
+        let answer = resolve(nameserver).and_then(|address| call(clock, wire, address, &command));
         match answer {
             Ok(answer) if answer.code == response::SUCCESS => {
                 return body::from_slice(&answer.body).map(Some).context("the route cannot be read");
@@ -103,12 +109,12 @@ fn route(clock: &Arc<dyn Clock>, nameservers: &str, topic: &str) -> Result<Optio
 }
 
 /// Sends a first message: the broker makes the topic.
-fn make_topic(clock: &Arc<dyn Clock>, route: &TopicRouteData, topic: &str) -> Result<()> {
+fn make_topic(clock: &Arc<dyn Clock>, wire: &Wire, route: &TopicRouteData, topic: &str) -> Result<()> {
     let data = route.broker_datas.first().context("the route names no broker")?;
     let address = resolve(data.broker_addrs.get(&0).context("the broker has no master")?)?;
     let mut frame = Vec::new();
     Template::send(topic, &data.broker_name, 16, 1).write(&mut frame, Numbers::default());
-    let answer = exchange(clock, address, &frame)?;
+    let answer = exchange(clock, wire, address, &frame)?;
     if answer.code != response::SUCCESS {
         bail!("cannot create topic `{topic}`: code {}, {}", answer.code, answer.remark.unwrap_or_default());
     }
@@ -122,17 +128,18 @@ pub fn resolve(address: &str) -> Result<SocketAddr> {
 }
 
 /// Asks one question over a connection of its own.
-pub(super) fn call(clock: &Arc<dyn Clock>, address: SocketAddr, command: &Command) -> Result<Command> {
+pub(super) fn call(clock: &Arc<dyn Clock>, wire: &Wire, address: SocketAddr, command: &Command) -> Result<Command> {
     let mut request = Vec::new();
     command.encode(Serialization::Json, &mut request)?;
-    exchange(clock, address, &request)
+    exchange(clock, wire, address, &request)
 }
 
-fn exchange(clock: &Arc<dyn Clock>, address: SocketAddr, request: &[u8]) -> Result<Command> {
+fn exchange(clock: &Arc<dyn Clock>, wire: &Wire, address: SocketAddr, unsigned: &[u8]) -> Result<Command> {
+    let mut request = Vec::new();
+    wire.sign(unsigned, &mut request)?;
     let end = clock.monotonic() + LIMIT;
     let mut poller = Poller::new()?;
-    let mut socket = Socket::connect(address, LIMIT).with_context(|| format!("cannot connect to {address}"))?;
-    poller.watch(&socket, 0)?;
+    let mut socket = wire.connect(&**clock, address, &poller, 0)?;
     let (mut written, mut answer, mut tokens) = (0, Vec::new(), Vec::new());
     let mut buffer = [0; 16 * 1024];
     loop {

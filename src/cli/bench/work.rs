@@ -88,7 +88,7 @@ pub struct Bench {
 impl Bench {
     /// Measures sends.
     pub fn produce(&self, target: &Target, sends: Sends, extent: Extent) -> Result<Measured> {
-        let mut client = Client::connect(&self.clock, target.address, sends.connections, in_flight(sends))?;
+        let mut client = Client::connect(&self.clock, target, sends.connections, in_flight(sends))?;
         let mut load = producer(target, sends, extent.messages);
         let (elapsed, server_cpu, client_cpu) = self.measure(&mut client, &mut load, target, extent)?;
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
@@ -96,7 +96,7 @@ impl Bench {
 
     /// Measures pulls.
     pub fn consume(&self, target: &Target, pulls: Pulls, extent: Extent) -> Result<Measured> {
-        let mut client = Client::connect(&self.clock, target.address, pulls.connections, pulls.in_flight)?;
+        let mut client = Client::connect(&self.clock, target, pulls.connections, pulls.in_flight)?;
         let mut load = consumer(target, pulls, vec![0; target.queues as usize], extent.messages);
         let (elapsed, server_cpu, client_cpu) = self.measure(&mut client, &mut load, target, extent)?;
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
@@ -104,7 +104,7 @@ impl Bench {
 
     /// Measures sends to many topics in turn; `target` tells the server and the queues of each.
     pub fn produce_to(&self, target: &Target, topics: &[String], sends: Sends, extent: Extent) -> Result<Measured> {
-        let mut client = Client::connect(&self.clock, target.address, sends.connections, in_flight(sends))?;
+        let mut client = Client::connect(&self.clock, target, sends.connections, in_flight(sends))?;
         let template = |topic: &String| Template::send(topic, &target.broker, sends.size, sends.batch);
         let templates = topics.iter().map(template).collect();
         let mut load = Produce::new(templates, target.queues, sends.rate, extent.messages);
@@ -114,7 +114,7 @@ impl Bench {
 
     /// Measures pulls that begin at given places, one for each queue, and begin there again at the end.
     pub fn consume_from(&self, target: &Target, starts: Vec<u64>, extent: Extent) -> Result<Measured> {
-        let mut client = Client::connect(&self.clock, target.address, 1, starts.len())?;
+        let mut client = Client::connect(&self.clock, target, 1, starts.len())?;
         let template = Template::pull(&target.topic, &target.broker, GROUP, 32, false);
         let mut load = Consume::new(vec![template], starts, AtEnd::Again, extent.messages);
         let (elapsed, server_cpu, client_cpu) = self.measure(&mut client, &mut load, target, extent)?;
@@ -123,7 +123,7 @@ impl Bench {
 
     /// Runs any load to its end or for `span`.
     pub fn run(&self, target: &Target, in_flight: usize, load: &mut dyn Load, span: Duration) -> Result<Duration> {
-        let mut client = Client::connect(&self.clock, target.address, 1, in_flight)?;
+        let mut client = Client::connect(&self.clock, target, 1, in_flight)?;
         let start = client.now();
         client.run(load, span)?;
         let elapsed = Duration::from_nanos(client.now() - start);
@@ -135,7 +135,7 @@ impl Bench {
     pub fn mixed(&self, target: &Target, sends: Sends, pulls: Pulls, extent: Extent) -> Result<(Measured, Measured)> {
         let in_flight = in_flight(sends).max(pulls.in_flight);
         let connections = sends.connections + pulls.connections;
-        let mut client = Client::connect(&self.clock, target.address, connections, in_flight)?;
+        let mut client = Client::connect(&self.clock, target, connections, in_flight)?;
         let ends = target.ends(&self.clock)?;
         let (mut produce, mut consume) =
             (producer(target, sends, extent.messages), consumer(target, pulls, ends, None));
@@ -150,7 +150,7 @@ impl Bench {
         if size < size_of::<u64>() {
             bail!("`bench roundtrip` needs a body of at least {} bytes", size_of::<u64>());
         }
-        let mut client = Client::connect(&self.clock, target.address, 2, 4)?;
+        let mut client = Client::connect(&self.clock, target, 2, 4)?;
         let send = Template::send(&target.topic, &target.broker, size, 1);
         let pull = Template::pull(&target.topic, &target.broker, GROUP, 32, true);
         let mut load = Roundtrip::new(send, pull, rate, extent.messages);

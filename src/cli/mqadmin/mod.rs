@@ -163,7 +163,7 @@ impl Mqadmin {
 }
 
 fn refuse_several_clusters(nameservers: Option<String>) -> Result<ExitCode> {
-    run_on(&ClusterArgs::all_at(nameservers), |cluster| async move {
+    run_on(&ClusterArgs::all_at(nameservers)?, |cluster| async move {
         let names: Vec<_> = cluster.admin.clusters().await?.cluster_addr_table.into_keys().collect();
         if names.len() > 1 {
             let failure = Failure::usage(format!("the NameServers know several clusters: {}", names.join(", ")));

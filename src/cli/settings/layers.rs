@@ -130,7 +130,7 @@ impl Layers {
                     if let Some(doubt) =
                         values::doubt(&entry.key, &entry.value).filter(|_| !keys::is_harmless(&entry.key))
                     {
-                        let (key, value) = (&entry.key, keys::shown(&entry.value));
+                        let (key, value) = (&entry.key, keys::shown(keys::hidden(&entry.key, &entry.value)));
                         tell!("warning: {}", entry.located(&format!("`{key}` is `{value}`: {doubt}")));
                     }
                 }

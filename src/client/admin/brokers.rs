@@ -108,7 +108,7 @@ impl Admin {
         }
     }
 
-    fn master(&self, broker: &BrokerData) -> Result<String, Error> {
+    pub(super) fn master(&self, broker: &BrokerData) -> Result<String, Error> {
         let name = &broker.broker_name;
         if let Some(slave) = self.client.scope.named_slave(broker) {
             return Err(Error::Invalid(format!("{slave} is a slave of `{name}`; only its master accepts changes")));

@@ -11,6 +11,7 @@ mod order;
 mod statistics;
 mod topics;
 mod transactions;
+mod users;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

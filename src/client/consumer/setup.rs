@@ -25,7 +25,7 @@ use crate::proto::message::names::{retry_topic, validate_group, validate_topic, 
 use crate::proto::remoting::{request, Command};
 
 /// The group in whose name those read who are in none.
-const NO_GROUP: &str = "TOOLS_CONSUMER";
+const NO_GROUP: &str = crate::proto::message::system::TOOLS_GROUP;
 
 /// What the builders of both consumers collect.
 pub(super) struct Setup {

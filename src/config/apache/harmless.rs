@@ -12,10 +12,8 @@ pub(super) const BOTH: &[&str] = &[
      serverPooledByteBufAllocatorEnable serverSelectorThreads serverSocketBacklog serverSocketRcvBufSize
      serverSocketSndBufSize serverWorkerThreads shutdownWaitTimeSeconds useEpollNativeSelector
      writeBufferHighWaterMark writeBufferLowWaterMark",
-    // Options of TLS.
-    "tls.ciphers tls.client.certPath tls.client.keyPassword tls.client.keyPath tls.client.trustCertPath
-     tls.config.file tls.protocols tls.server.certPath tls.server.keyPassword tls.server.keyPath
-     tls.server.trustCertPath tls.test.mode.enable",
+    // Encrypted keys are refused, and client certificates are always verified.
+    "tls.client.keyPassword tls.server.authClient tls.server.keyPassword",
 ];
 
 pub(super) const NAME_SERVER: &[&str] = &[
@@ -33,13 +31,10 @@ pub(super) const NAME_SERVER: &[&str] = &[
 ];
 
 pub(super) const BROKER: &[&str] = &[
-    // Options of access control.
-    "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath authenticationMetadataProvider
-     authenticationProvider authenticationStrategy authenticationWhitelist authorizationMetadataProvider
-     authorizationProvider authorizationStrategy authorizationWhitelist clusterName configName initAuthenticationUser
-     innerClientAuthenticationCredentials migrateAuthFromV1Enabled statefulAuthenticationCacheExpiredSecond
-     statefulAuthenticationCacheMaxNum statefulAuthorizationCacheExpiredSecond statefulAuthorizationCacheMaxNum
-     userCacheExpiredSecond userCacheMaxNum userCacheRefreshSecond",
+    // Caches and the database of access control.
+    "aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond authConfigPath clusterName configName
+     statefulAuthenticationCacheExpiredSecond statefulAuthenticationCacheMaxNum statefulAuthorizationCacheExpiredSecond
+     statefulAuthorizationCacheMaxNum userCacheExpiredSecond userCacheMaxNum userCacheRefreshSecond",
     // Options of controller mode, DLedger, acting masters and broker containers.
     "asyncLearner brokerContainer brokerElectionPriority brokerHeartbeatInterval brokerNotActiveTimeoutMillis
      checkSyncStateSetPeriod controllerAddr controllerHeartBeatTimeoutMills dLegerGroup dLegerPeers dLegerSelfId

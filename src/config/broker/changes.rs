@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::apache::Server;
-use crate::config::{keys, values};
+use crate::config::{keys, security, values};
 
 /// Keys that take effect at once when a request changes them; the others do at the next start.
 pub(crate) const RUNTIME_KEYS: &[&str] = &[
@@ -182,6 +182,7 @@ impl BrokerConfig {
         listed
             || key == "rocketmqHome"
             || key == "configBlackList"
+            || security::default_of(key).is_some()
             || (values::is_path(key) && !STORE_KEYS.contains(&key))
     }
 }

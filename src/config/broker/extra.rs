@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use super::BrokerConfig;
+use crate::config::security::{AccessConfig, SecurityConfig};
 use crate::config::{keys, values};
 
 settings! {
@@ -70,11 +71,17 @@ pub struct BrokerSettings {
     /// The other keys.
     #[serde(flatten)]
     pub extra: ExtraConfig,
+    /// TLS, load balancers and inner credentials.
+    #[serde(flatten)]
+    pub security: SecurityConfig,
+    /// Users and rights.
+    #[serde(flatten)]
+    pub access: AccessConfig,
 }
 
 impl From<BrokerConfig> for BrokerSettings {
     fn from(config: BrokerConfig) -> BrokerSettings {
-        BrokerSettings { config, extra: ExtraConfig::default() }
+        BrokerSettings { config, ..BrokerSettings::default() }
     }
 }
 
@@ -88,8 +95,9 @@ impl BrokerSettings {
         self.extra.check()
     }
 
-    /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line.
+    /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line. Secrets are hidden.
     pub fn to_properties(&self) -> String {
-        self.config.to_properties() + &keys::to_properties(&self.extra)
+        let (extra, access) = (keys::to_properties(&self.extra), keys::to_properties(&self.access));
+        [self.config.to_properties(), extra, self.security.to_properties(), access].concat()
     }
 }

@@ -8,7 +8,7 @@ use std::io;
 #[cfg(target_os = "linux")]
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{chown, FileExt, MetadataExt};
+use std::os::unix::fs::{chown, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::UNIX_EPOCH;
@@ -36,6 +36,11 @@ impl Disk for FileDisk {
             OpenMode::Truncate => options.write(true).create(true).truncate(true),
         };
         Ok(Arc::new(OpenFile { file: Arc::new(options.open(path)?), copy_on_write: OnceLock::new() }))
+    }
+
+    fn create_private(&self, path: &Path) -> io::Result<Arc<dyn File>> {
+        let file = OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(path)?;
+        Ok(Arc::new(OpenFile { file: Arc::new(file), copy_on_write: OnceLock::new() }))
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {

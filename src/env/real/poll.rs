@@ -6,10 +6,13 @@
 mod poller;
 
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 pub use poller::Poller;
+
+use crate::env::Stream;
 
 /// A connection that never waits.
 pub struct Socket(TcpStream);
@@ -34,6 +37,29 @@ impl Socket {
     /// Writes what there is room for; `None` if there is none.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<Option<usize>> {
         unless_waiting(self.0.write(bytes))
+    }
+}
+
+/// It wakes no task: `Pending` means to wait at a [`Poller`].
+impl Stream for Socket {
+    fn peer_addr(&self) -> io::Result<SocketAddr> {
+        self.0.peer_addr()
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.0.local_addr()
+    }
+
+    fn poll_read(&mut self, _: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
+        self.read(into).transpose().map_or(Poll::Pending, Poll::Ready)
+    }
+
+    fn poll_write(&mut self, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.write(bytes).transpose().map_or(Poll::Pending, Poll::Ready)
+    }
+
+    fn poll_shutdown(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(self.0.shutdown(Shutdown::Write))
     }
 }
 

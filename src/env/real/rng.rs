@@ -2,12 +2,12 @@
 
 use std::sync::Mutex;
 
-use rand::rngs::SmallRng;
+use rand::rngs::{SmallRng, StdRng};
 use rand::{RngCore, SeedableRng};
 
 use crate::env::Rng;
 
-/// Not for secrets: queue choice, message ids, jitter.
+/// The fast generator is for queue choice, message ids and jitter. Each secret gets a new seed from the system.
 pub(super) struct SystemRng(Mutex<SmallRng>);
 
 impl Default for SystemRng {
@@ -19,5 +19,9 @@ impl Default for SystemRng {
 impl Rng for SystemRng {
     fn next_u64(&self) -> u64 {
         self.0.lock().expect("no code panics while it holds this lock").next_u64()
+    }
+
+    fn fill_secret(&self, bytes: &mut [u8]) {
+        StdRng::from_os_rng().fill_bytes(bytes);
     }
 }

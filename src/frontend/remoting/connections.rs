@@ -3,20 +3,39 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
+use crate::access::Caller;
 use crate::actors::state::{lock, BackCheck, FrontEnd};
 use crate::env::ConnectionId;
 use crate::net::{CallError, ConnectionHandle};
+use crate::ops::access::Ticket;
 use crate::proto::message::{ids, system};
 use crate::proto::remoting::requests::{CheckTransactionState, NotifyConsumerIdsChanged};
 use crate::proto::remoting::{request, Command};
 
-/// Its lock is taken after those of the tables.
+/// Its locks are taken after those of the tables, and never together.
 #[derive(Default)]
-pub(crate) struct Connections(Mutex<BTreeMap<ConnectionId, ConnectionHandle>>);
+pub(crate) struct Connections {
+    open: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,
+    /// With access control on: what each connection's last heartbeat was let in with.
+    heartbeats: Mutex<BTreeMap<ConnectionId, Ticket>>,
+}
 
 impl Connections {
     pub(crate) fn all(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ConnectionHandle>> {
-        lock(&self.0)
+        lock(&self.open)
+    }
+
+    pub(super) fn remove(&self, connection: ConnectionId) {
+        self.all().remove(&connection);
+        lock(&self.heartbeats).remove(&connection);
+    }
+
+    pub(super) fn note_heartbeat(&self, connection: ConnectionId, ticket: Ticket) {
+        lock(&self.heartbeats).insert(connection, ticket);
+    }
+
+    pub(super) fn heartbeat_of(&self, connection: ConnectionId) -> Option<Ticket> {
+        lock(&self.heartbeats).get(&connection).cloned()
     }
 
     fn push(&self, connection: ConnectionId, command: Command) -> Result<(), CallError> {
@@ -37,6 +56,10 @@ impl FrontEnd for Connections {
         if let Some(handle) = self.all().get(&connection) {
             handle.close();
         }
+    }
+
+    fn caller(&self, connection: ConnectionId) -> Option<Caller> {
+        lock(&self.heartbeats).get(&connection).map(|ticket| ticket.caller.clone())
     }
 
     fn group_changed(&self, connection: ConnectionId, group: &str) -> Result<(), CallError> {

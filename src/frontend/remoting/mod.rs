@@ -1,6 +1,7 @@
 //! RocketMQ's remoting protocol.
 
 mod connections;
+mod gate;
 pub(crate) mod handlers;
 mod pull;
 pub(crate) mod responses;

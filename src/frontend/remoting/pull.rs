@@ -1,17 +1,22 @@
 //! Decodes pulls and encodes their responses. Records go from the store straight into the connection's buffer.
 
 use std::cell::RefCell;
+use std::pin::pin;
 use std::sync::Arc;
 
+use futures::future::{select, Either};
 use futures::FutureExt;
 
+use super::gate::{refuse, Admitted};
 use super::responses::{refusal, ReplyTo};
 use super::service::{BrokerConnection, REQUEST_BYTES};
 use crate::actors::state::Lane;
 use crate::broker::pull::{self, PullRequest, ReadStatus};
 use crate::broker::BrokerError;
+use crate::env::Canary;
 use crate::frontend::Backend;
 use crate::net::{Answer, Output};
+use crate::ops::access::Ticket;
 use crate::ops::pull::{Attempt, Lookups, Pull, Pulled, Wanted};
 use crate::proto::remoting::requests::PullHeader;
 use crate::proto::remoting::{request, response, ExtSink, Head, Response, ResponseFrame};
@@ -27,6 +32,7 @@ pub(super) fn take(
     connection: &mut BrokerConnection,
     head: &Head<'_>,
     reply: ReplyTo,
+    admitted: Option<Admitted<'_>>,
     output: &mut Output,
 ) {
     let header = match PullHeader::decode(&head.ext) {
@@ -54,13 +60,21 @@ pub(super) fn take(
     };
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
     match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {
-        Ok(pull) => serve(backend, connection, pull, reply, output),
+        Ok(pull) => serve(backend, connection, pull, reply, admitted, output),
         Err(error) => reply.write(&mut output.bytes, &pull_refusal(&error)),
     }
 }
 
 /// The first attempt, in the session's own turn.
-fn serve(backend: &Arc<Backend>, connection: &BrokerConnection, mut pull: Pull, reply: ReplyTo, output: &mut Output) {
+fn serve(
+    backend: &Arc<Backend>,
+    connection: &BrokerConnection,
+    mut pull: Pull,
+    reply: ReplyTo,
+    admitted: Option<Admitted<'_>>,
+    output: &mut Output,
+) {
+    let ticket = || admitted.map(|admitted| Box::new(admitted.ticket()));
     let out = &mut output.bytes;
     let start = out.len();
     // The header comes first but tells what was found. One is written that is nearly always as long as the right
@@ -83,13 +97,21 @@ fn serve(backend: &Arc<Backend>, connection: &BrokerConnection, mut pull: Pull, 
         }),
         Ok(Attempt::Wait) => {
             out.truncate(start);
-            output.hold(Box::pin(finish(Arc::clone(backend), connection.lane.unmetered(), pull, Attempt::Wait, reply)));
+            output.hold(Box::pin(finish(
+                Arc::clone(backend),
+                connection.lane.unmetered(),
+                pull,
+                Attempt::Wait,
+                reply,
+                ticket(),
+            )));
         }
         Ok(Attempt::Cold) => {
             out.truncate(start);
             match connection.other_flow.acquire(REQUEST_BYTES) {
                 Ok(permit) => {
-                    let finished = finish(Arc::clone(backend), connection.lane.clone(), pull, Attempt::Cold, reply);
+                    let finished =
+                        finish(Arc::clone(backend), connection.lane.clone(), pull, Attempt::Cold, reply, ticket());
                     output.later(Box::pin(finished.inspect(|_| drop(permit))));
                 }
                 Err(error) => reply.write(out, &refusal(&error)),
@@ -102,9 +124,36 @@ fn serve(backend: &Arc<Backend>, connection: &BrokerConnection, mut pull: Pull, 
     }
 }
 
-async fn finish(backend: Arc<Backend>, lane: Lane, pull: Pull, attempt: Attempt, reply: ReplyTo) -> Option<Answer> {
-    let mut records = Vec::new();
-    match pull.finish(attempt, backend.reader(), &lane, &mut records).await {
+async fn finish(
+    backend: Arc<Backend>,
+    lane: Lane,
+    pull: Pull,
+    attempt: Attempt,
+    reply: ReplyTo,
+    ticket: Option<Box<Ticket>>,
+) -> Option<Answer> {
+    let (access, mut records) = (&backend.node.access, Vec::new());
+    let pulled = {
+        let finished = pin!(pull.finish(attempt, backend.reader(), &lane, &mut records));
+        match ticket.filter(|_| !backend.node.env.canary(Canary::WaitingPullKeepsRight)) {
+            None => finished.await,
+            Some(mut ticket) => {
+                let ended = match select(Box::pin(ticket.revoked(access)), finished).await {
+                    Either::Left((denied, _)) => Err(denied),
+                    Either::Right((pulled, _)) => Ok(pulled),
+                };
+                // Another thread may have changed the rules while the records were read.
+                match ended.and_then(|pulled| ticket.renew(access).map(|()| pulled)) {
+                    Ok(pulled) => pulled,
+                    Err(denied) => {
+                        crate::sometimes!("a waiting pull lost its right");
+                        return reply.answer(refuse(access, &ticket, &denied));
+                    }
+                }
+            }
+        }
+    };
+    match pulled {
         Ok(_) if reply.oneway => None,
         Ok(pulled) => Some(Box::new(move |out: &mut Vec<u8>| {
             let frame = begin(out, reply, &pulled);

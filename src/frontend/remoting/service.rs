@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
+use super::gate::{Admitted, Gate};
 use super::responses::{refusal, ReplyTo};
 use super::{handlers, pull, send};
 use crate::actors::state::{Lane, QueueCache};
@@ -14,7 +15,7 @@ use crate::broker::groups::GroupView;
 use crate::broker::pull::Expressions;
 use crate::broker::topics::TopicView;
 use crate::frontend::Backend;
-use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Gauge, Output, Service, SessionThreads};
+use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::Sends;
@@ -55,6 +56,8 @@ pub struct BrokerConnection {
     charge: Option<Charge>,
     /// Its way to the device.
     pub(super) lane: Lane,
+    /// `None` if access control is off.
+    gate: Option<Box<Gate>>,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -98,6 +101,51 @@ impl BrokerService {
     pub(crate) fn on_threads(self, threads: SessionThreads) -> Self {
         BrokerService { threads, ..self }
     }
+
+    /// Serves a request that has passed the gate, if there is one.
+    #[inline(always)]
+    fn serve(
+        &self,
+        connection: &mut BrokerConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        admitted: Option<Admitted<'_>>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        let reply = ReplyTo::new(head, frame);
+        match head.code {
+            request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
+                send::take(&self.backend, connection, head, frame, reply, output);
+            }
+            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
+                pull::take(&self.backend, connection, head, reply, admitted, output);
+            }
+            _ => {
+                let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
+                    Ok(permit) => permit,
+                    Err(error) => {
+                        reply.write(&mut output.bytes, &refusal(&error));
+                        return Ok(());
+                    }
+                };
+                let Ok(command) = Command::decode(frame) else { return Err("header cannot be read".to_owned()) };
+                let call = handlers::Call {
+                    backend: Arc::clone(&self.backend),
+                    connection: connection.handle.clone(),
+                    lane: connection.lane.clone(),
+                    peer: connection.peer,
+                    command,
+                    ticket: admitted.map(Admitted::ticket),
+                };
+                output.later(Box::pin(async move {
+                    let response = handlers::handle(call).await;
+                    drop(permit);
+                    reply.answer(response)
+                }));
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Service for BrokerService {
@@ -132,6 +180,10 @@ impl Service for BrokerService {
         Some(&self.threads)
     }
 
+    fn entrance(&self) -> Option<&Arc<Entrance>> {
+        self.backend.node.entrance.as_ref()
+    }
+
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection {
         self.backend.connections().insert(handle.id(), handle.clone());
         let per_session = self.backend.node.settings().config.in_flight_bytes_per_session;
@@ -148,6 +200,7 @@ impl Service for BrokerService {
             sends: Sends::default(),
             charge: None,
             lane: self.backend.log.cold_reads.lane(Some(Arc::clone(self.budget.unwritten()))),
+            gate: Gate::new(&self.backend.node.access),
         }
     }
 
@@ -158,38 +211,19 @@ impl Service for BrokerService {
         frame: &RawFrame<'_>,
         output: &mut Output,
     ) -> Result<(), String> {
-        let reply = ReplyTo::new(head, frame);
-        match head.code {
-            request::SEND_MESSAGE | request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => {
-                send::take(&self.backend, connection, head, frame, reply, output);
+        let Some(mut gate) = connection.gate.take() else { return self.serve(connection, head, frame, None, output) };
+        let served = match gate.admit(&self.backend, connection.peer, head, frame.body) {
+            Ok(admitted) => self.serve(connection, head, frame, Some(admitted), output),
+            Err(refusal) => {
+                ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
+                Ok(())
             }
-            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
-                pull::take(&self.backend, connection, head, reply, output);
-            }
-            _ => {
-                let permit = match connection.other_flow.acquire(frame.len + REQUEST_BYTES) {
-                    Ok(permit) => permit,
-                    Err(error) => {
-                        reply.write(&mut output.bytes, &refusal(&error));
-                        return Ok(());
-                    }
-                };
-                let Ok(command) = Command::decode(frame) else { return Err("header cannot be read".to_owned()) };
-                let call = handlers::Call {
-                    backend: Arc::clone(&self.backend),
-                    connection: connection.handle.clone(),
-                    lane: connection.lane.clone(),
-                    peer: connection.peer,
-                    command,
-                };
-                output.later(Box::pin(async move {
-                    let response = handlers::handle(call).await;
-                    drop(permit);
-                    reply.answer(response)
-                }));
-            }
+        };
+        if head.code == request::HEART_BEAT {
+            gate.watch_heartbeats(&self.backend, &connection.handle, output);
         }
-        Ok(())
+        connection.gate = Some(gate);
+        served
     }
 
     fn submit(&self, connection: &mut Self::Connection, output: &mut Output) {
@@ -203,7 +237,7 @@ impl Service for BrokerService {
 
     fn disconnected(&self, connection: Self::Connection) {
         let id = connection.handle.id();
-        self.backend.connections().remove(&id);
+        self.backend.remoting.remove(id);
         ops::groups::disconnected(&self.backend.node, &self.backend.tables, id);
     }
 }

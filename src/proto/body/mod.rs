@@ -3,6 +3,7 @@
 //! The structs name their members in alphabetical order, because that is the order Java writes and `json` keeps the
 //! order of the declaration. Every member may be missing; its default is the one Java's bean has.
 
+pub(crate) mod access;
 pub mod client;
 pub mod config_files;
 pub mod connection;

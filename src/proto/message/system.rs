@@ -35,6 +35,10 @@ pub const SYSTEM_TOPIC_PREFIX: &str = "rmq_sys_";
 pub const SYSTEM_GROUP_PREFIX: &str = "CID_RMQ_SYS_";
 /// The group that reads half and op messages.
 pub const TRANS_CONSUMER_GROUP: &str = "CID_RMQ_SYS_TRANS";
+/// The namespace of a NameServer's KV config whose keys are ordered topics.
+pub(crate) const ORDER_TOPIC_CONFIG: &str = "ORDER_TOPIC_CONFIG";
+/// The group under which tools read without joining one.
+pub(crate) const TOOLS_GROUP: &str = "TOOLS_CONSUMER";
 
 const SYSTEM_TOPICS: [&str; 10] = [
     AUTO_CREATE_TOPIC,
@@ -94,6 +98,12 @@ pub fn is_forbidden_to_send(topic: &str) -> bool {
         OFFSET_MOVED_EVENT,
     ];
     forbidden.contains(&topic)
+}
+
+/// Topics in which the broker keeps messages of other topics, or records about them.
+pub(crate) fn is_internal_topic(topic: &str) -> bool {
+    let internal = [SCHEDULE_TOPIC, TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC, TRANS_CHECK_MAX_TIME_TOPIC];
+    internal.contains(&topic) || topic.starts_with(SYSTEM_TOPIC_PREFIX)
 }
 
 /// Groups that are usable without being created.

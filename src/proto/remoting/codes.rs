@@ -222,6 +222,12 @@ pub mod own_request {
         GET_UNROUTED_BROKERS = 70010;
         /// Fenced master to NameServer, instead of a registration: it still runs.
         REPORT_FENCED = 70011;
+        /// Tool to broker: give a user a second secret, or drop the older one.
+        ROTATE_SECRET = 70012;
+        /// Slave to master: responds with users and policies once they differ from the slave's.
+        WAIT_ACCESS_CHANGE = 70013;
+        /// NameServer to broker: whether the user who signed the request in the body has the right to it.
+        CHECK_ACCESS = 70014;
     }
 }
 

@@ -15,6 +15,7 @@ mod head;
 mod json;
 mod language;
 pub mod requests;
+pub(crate) mod signature;
 mod text;
 pub mod version;
 mod writer;

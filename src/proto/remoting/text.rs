@@ -71,6 +71,13 @@ impl<'a> Text<'a> {
         buffer
     }
 
+    /// `false` only if the text lacks this word of ASCII letters. It allocates nothing.
+    pub(crate) fn may_contain(self, word: &str) -> bool {
+        // Clients escape only control characters, but a `\u` escape can spell any letter.
+        let spells_letter = |(at, _): (usize, &str)| !self.raw[at..].starts_with("\\u000");
+        self.raw.contains(word) || self.escapes > 0 && self.raw.match_indices('\\').any(spells_letter)
+    }
+
     /// Whether there is nothing in it.
     pub const fn is_empty(self) -> bool {
         self.raw.is_empty()

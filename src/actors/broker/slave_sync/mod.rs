@@ -5,6 +5,7 @@
 //! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
 
 mod copy;
+mod users;
 
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -163,6 +164,7 @@ impl Actor for MetadataSync {
                 }
                 (state.master, state.connection, state.seen) = (None, None, None);
                 state.keep_timed().await;
+                state.arguments.node.access.stop_copying().await;
                 let _ = done.send(());
             }
         }
@@ -176,6 +178,7 @@ impl State {
             return;
         }
         tracing::info!(master = address, "copying topics, groups and offsets from the master");
+        users::copy_from(&self.arguments.node, address.clone());
         if self.master.replace(address).is_some() {
             self.master_is_away();
         }

@@ -3,6 +3,7 @@
 use ractor::{ActorRef, MessagingErr};
 
 use super::{Outcomes, State, TransactionMessage};
+use crate::access::{Actions, Need};
 use crate::actors::broker::restore::{self, Unmoved};
 use crate::actors::state::BackCheck;
 use crate::broker::delay::real_destination;
@@ -13,6 +14,7 @@ use crate::broker::{Effect, Report};
 use crate::env::{Canary, ConnectionId};
 use crate::proto::message::encode::patch_offsets;
 use crate::proto::message::{encode_record, hash, parse, properties, system, BodyCrc, NewRecord, Parsed, RecordView};
+use crate::proto::remoting::request;
 use crate::proto::QueueOffset;
 use crate::store::AppendBatch;
 
@@ -138,7 +140,7 @@ impl State {
             let item = self.push_given_up(due.half, &record, batch)?;
             return Ok(Some(Step { due, id, item, asked: Vec::new() }));
         }
-        let asked = self.producers(&id.group);
+        let asked = self.producers(&id);
         let counts = self.counts_as_check(&asked);
         crate::sometimes!(!asked.is_empty(), "a producer is asked about a transaction");
         if asked.is_empty() {
@@ -224,11 +226,22 @@ impl State {
         !producers.is_empty()
     }
 
-    /// The open connections of a producer group.
-    fn producers(&self, group: &str) -> Vec<ConnectionId> {
+    /// The open connections of a transaction's producer group. Any user can join one, and a back-check holds the message.
+    fn producers(&self, id: &TransactionId) -> Vec<ConnectionId> {
         let clients = self.tables.clients();
-        let members = clients.producers.members(group).map(|member| member.connection.id);
-        members.filter(|connection| self.peers.is_open(*connection)).collect()
+        let members = clients.producers.members(&id.group).map(|member| member.connection.id);
+        members
+            .filter(|connection| self.peers.is_open(*connection) && self.may_publish(*connection, &id.topic))
+            .collect()
+    }
+
+    fn may_publish(&self, connection: ConnectionId, topic: &str) -> bool {
+        if !self.node.access.is_on() {
+            return true;
+        }
+        let (rules, need) = (self.node.access.snapshot().rules, Need::topic(topic, Actions::PUB));
+        let caller = self.peers.caller(connection).and_then(|caller| rules.renew(&caller).ok());
+        caller.is_some_and(|caller| rules.permit(&caller, request::END_TRANSACTION, &need).is_ok())
     }
 
     /// Sends a back-check to any one of the producers, or to the next if that one takes no more requests (TXN-6).

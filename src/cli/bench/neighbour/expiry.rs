@@ -8,6 +8,7 @@ use anyhow::{ensure, Context, Result};
 use super::{Done, Scene, Turn};
 use crate::cli::bench::local::PrivateBroker;
 use crate::cli::bench::target::call;
+use crate::cli::bench::wire::Wire;
 use crate::cli::bench::work::{wait, Extent, Sends};
 use crate::env::real::process::files;
 use crate::proto::remoting::{request, response, Command};
@@ -52,7 +53,12 @@ impl FullSegment {
         scene.beside(&producer, || {
             files::backdate(&self.path, AGE).context("the segment was deleted too early; is the disk nearly full?")?;
             let (start, before) = (clock.monotonic(), reads()?);
-            let answer = call(clock, self.broker.address(), &Command::request(request::DELETE_EXPIRED_COMMITLOG))?;
+            let answer = call(
+                clock,
+                &Wire::default(),
+                self.broker.address(),
+                &Command::request(request::DELETE_EXPIRED_COMMITLOG),
+            )?;
             ensure!(answer.code == response::SUCCESS, "the deletion was refused with code {}", answer.code);
             while disk.exists(&self.path) || files::holds_deleted(self.broker.process(), &self.path)? {
                 let is_early = clock.monotonic() - start < LIMIT;

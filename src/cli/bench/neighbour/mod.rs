@@ -167,7 +167,7 @@ impl Scene<'_> {
 
     /// Measures the producer for exactly as long as `neighbour` works, which has a thread of its own.
     fn beside(&self, target: &Target, neighbour: impl FnOnce() -> Result<Done> + Send) -> Result<Turn> {
-        let mut client = Client::connect(&self.bench.clock, target.address, 1, in_flight(self.sends()))?;
+        let mut client = Client::connect(&self.bench.clock, target, 1, in_flight(self.sends()))?;
         let mut load = producer(target, self.sends(), None);
         let neighbour = std::thread::scope(|scope| {
             let neighbour = scope.spawn(neighbour);

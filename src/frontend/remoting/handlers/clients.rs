@@ -1,8 +1,10 @@
 //! Heartbeats, group members and queue locks.
 
 use super::{json, Call, Refused};
+use crate::access::Denied;
 use crate::broker::clients::Connection;
 use crate::broker::QueueKey;
+use crate::frontend::remoting::gate::refuse;
 use crate::frontend::Backend;
 use crate::ops::groups::{self, Locks};
 use crate::proto::body::small::GetConsumerListByGroupResponseBody;
@@ -21,7 +23,15 @@ pub async fn heartbeat(call: &Call) -> Result<Response, Refused> {
         language: call.command.language,
         version: call.command.version,
     };
-    let Backend { node, tables, peers, .. } = &*call.backend;
+    let Backend { node, tables, peers, remoting, .. } = &*call.backend;
+    if let Some(ticket) = &call.ticket {
+        // Replies go to the connection that has a client id.
+        let holder = tables.clients().producers.connection_of(&data.client_id).filter(|other| *other != connection.id);
+        if holder.and_then(|other| peers.caller(other)).is_some_and(|other| other.name() != ticket.caller.name()) {
+            return Err(Refused(refuse(&node.access, ticket, &Denied::ClientId(data.client_id))));
+        }
+        remoting.note_heartbeat(connection.id, ticket.clone());
+    }
     let Some(reply) = groups::heartbeat(node, tables, peers, connection, &data).await? else {
         return Ok(Response::success());
     };

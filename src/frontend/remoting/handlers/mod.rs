@@ -14,16 +14,20 @@ mod slaves;
 pub(crate) mod statistics;
 mod timers;
 mod transactions;
+mod users;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::access::requests::changes_users;
 use crate::actors::address::Stopping;
 use crate::actors::state::{Lane, NotApplied};
 use crate::broker::BrokerError;
+use crate::frontend::remoting::gate::refuse;
 use crate::frontend::remoting::responses::refusal;
 use crate::frontend::Backend;
 use crate::net::ConnectionHandle;
+use crate::ops::access::{Invalid, Ticket};
 use crate::proto::body::to_vec;
 use crate::proto::remoting::{own_request, request, response, Command, ExtFields, FieldError, HeadError, Response};
 
@@ -39,6 +43,8 @@ pub(crate) struct Call {
     pub peer: SocketAddr,
     /// The request.
     pub command: Command,
+    /// What the request was let in with; `None` if access control is off.
+    pub ticket: Option<Ticket>,
 }
 
 impl Call {
@@ -110,6 +116,13 @@ async fn blocking(call: Call, handler: fn(&Call) -> Result<Response, Refused>) -
 
 /// Answers a request.
 pub(crate) async fn handle(call: Call) -> Response {
+    if let Some(ticket) = &call.ticket {
+        match ticket.check_messages(&call.backend.node, &call.backend.log, &call.lane).await {
+            Ok(()) => {}
+            Err(Invalid::Denied(denied)) => return refuse(&call.backend.node.access, ticket, &denied),
+            Err(Invalid::Message(error)) => return refusal(&error),
+        }
+    }
     let answer = match call.command.code {
         request::CONSUMER_SEND_MSG_BACK => messages::send_back(&call).await,
         request::RECALL_MESSAGE => messages::recall(&call).await,
@@ -183,6 +196,13 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::QUERY_CONSUME_QUEUE => blocking(call, statistics::queue_entries).await,
         request::CLONE_GROUP_OFFSET => resets::clone_offsets(&call).await,
         request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
+        request::AUTH_GET_USER => users::user(&call),
+        request::AUTH_LIST_USER => users::list_users(&call),
+        request::AUTH_GET_ACL => users::acl(&call),
+        request::AUTH_LIST_ACL => users::list_acls(&call),
+        own_request::WAIT_ACCESS_CHANGE => users::wait_change(&call).await,
+        own_request::CHECK_ACCESS => users::check_access(&call),
+        code if changes_users(code) => Box::pin(users::change(&call)).await,
         code => Ok(Response::not_supported(code)),
     };
     answer.unwrap_or_else(|refused| refused.0)

@@ -5,6 +5,7 @@
 //! error becomes the answer. An optional text that is empty counts as absent, because a binary header cannot tell them
 //! apart and C++ clients do not try to.
 
+mod access;
 mod administration;
 mod clients;
 mod common;
@@ -18,6 +19,7 @@ mod sending;
 mod slaves;
 mod statistics;
 
+pub(crate) use access::*;
 pub use administration::*;
 pub use clients::*;
 pub use common::*;

@@ -1,0 +1,22 @@
+//! Access control as rules without I/O: who a caller is, what a request needs, and what a user may do.
+//!
+//! A front end calls [`Rules::authenticate`] for each request, and [`Rules::permit`] for each [`Need`] of it.
+
+mod plain;
+mod policy;
+pub(crate) mod requests;
+mod rights;
+mod rules;
+pub(crate) mod sealed;
+mod users;
+
+pub(crate) use plain::PlainAcl;
+pub(crate) use policy::{Entry, Policy, PolicyType, Resource};
+pub(crate) use rights::{Actions, Kind, Need, Right};
+pub(crate) use rules::{Caller, Denied, Mode, Rules};
+pub(crate) use users::{subject_user, ChangeError, Table, User, TABLE_BYTES_MAX};
+
+/// The beginning of a name that a peer chose, for an error or the log.
+pub(crate) fn shown(name: &str) -> String {
+    name.chars().take(300).flat_map(char::escape_debug).collect()
+}

@@ -1,0 +1,206 @@
+//! RocketMQ 4's `plain_acl.yml` (ACL 1.0), mapped onto users and policies.
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+
+use super::{shown, Actions, Entry, Kind, Policy, PolicyType, Resource, Table, User};
+use crate::proto::addresses::Addresses;
+use crate::proto::message::system;
+
+/// The content of all files.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PlainAcl {
+    pub accounts: Arc<Table>,
+    /// Clients at these addresses may do everything, unsigned.
+    pub trusted: Addresses,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+struct File {
+    global_white_remote_addresses: Option<Vec<Option<String>>>,
+    accounts: Option<Vec<Account>>,
+    /// Apache writes it when `mqadmin` changes the file.
+    #[serde(rename = "dataVersion")]
+    _data_version: serde::de::IgnoredAny,
+}
+
+/// A misspelt key must not drop a restriction, so unknown ones are errors.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+struct Account {
+    access_key: String,
+    secret_key: Option<String>,
+    white_remote_address: Option<String>,
+    admin: Option<String>,
+    default_topic_perm: Option<String>,
+    default_group_perm: Option<String>,
+    topic_perms: Option<Vec<String>>,
+    group_perms: Option<Vec<String>>,
+}
+
+impl PlainAcl {
+    /// Adds a file. Of two accounts with one name the first counts. The error is the reason, and holds no secret.
+    pub(crate) fn add(&mut self, yaml: &[u8]) -> Result<(), String> {
+        // The parser's own message quotes what it found.
+        let malformed = |error: serde_norway::Error| match error.location() {
+            Some(at) => {
+                format!("line {}, column {}: not YAML, or not a key or value of plain_acl.yml", at.line(), at.column())
+            }
+            None => "it is not one YAML document in UTF-8".to_owned(),
+        };
+        let file = serde_norway::from_slice::<Option<File>>(yaml).map_err(malformed)?.unwrap_or_default();
+        let trusted = file.global_white_remote_addresses.into_iter().flatten().flatten();
+        self.trusted = Addresses::of(&self.trusted.texts().into_iter().chain(trusted).collect::<Vec<_>>())?;
+        for (number, account) in (1..).zip(file.accounts.unwrap_or_default()) {
+            let located = |reason: String| format!("account {number}: {reason}");
+            let user = account.user().map_err(located)?;
+            if !self.accounts.users.contains_key(&user.name) {
+                Arc::make_mut(&mut self.accounts).put(user, true).map_err(|error| located(error.to_string()))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Account {
+    fn user(&self) -> Result<User, String> {
+        let is_super = match self.admin.as_deref().unwrap_or("false").to_ascii_lowercase().as_str() {
+            "true" | "yes" | "on" => true,
+            "false" | "no" | "off" => false,
+            _ => return Err("admin is neither true nor false".to_owned()),
+        };
+        let mut user = User::new(&self.access_key, self.secret_key.as_deref())?;
+        user.unsigned_from = self.white_remote_address.as_deref().unwrap_or_default().parse()?;
+        user.is_super = is_super;
+        if !is_super {
+            user.policy = Policy::of(self.entries()?)?;
+        }
+        Ok(user)
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, String> {
+        let mut entries = Vec::new();
+        let mut add = |policy, resource, actions, allows| {
+            if actions != Actions::NONE {
+                entries.push(Entry { policy, resource, actions, from: Addresses::default(), allows });
+            }
+        };
+        // Every account of RocketMQ 4 may look at the cluster and send traces.
+        add(PolicyType::Default, Resource::Prefix(Kind::Cluster, String::new()), Actions::GET | Actions::LIST, true);
+        add(PolicyType::Default, Resource::Exact(Kind::Topic, system::TRACE_TOPIC.to_owned()), Actions::PUB, true);
+        for (kind, default, listed) in [
+            (Kind::Topic, &self.default_topic_perm, &self.topic_perms),
+            (Kind::Group, &self.default_group_perm, &self.group_perms),
+        ] {
+            let default = permission(default.as_deref().unwrap_or_default())?;
+            add(PolicyType::Default, Resource::Prefix(kind, String::new()), default | Actions::LIST, true);
+            for line in listed.iter().flatten() {
+                let (name, text) =
+                    line.split_once('=').ok_or_else(|| format!("`{}` is not NAME=PERMISSION", shown(line)))?;
+                // A `*` is no wildcard there, and no name has one.
+                if name.contains('*') {
+                    continue;
+                }
+                let (resource, allowed) = (format!("{kind:?}:{}", name.trim()).parse::<Resource>()?, permission(text)?);
+                add(PolicyType::Custom, resource.clone(), allowed, true);
+                add(PolicyType::Custom, resource, default.without(allowed), false);
+            }
+        }
+        Ok(entries)
+    }
+}
+
+/// `Get` lets a user query messages, so it comes with `SUB` alone.
+fn permission(text: &str) -> Result<Actions, String> {
+    match text.replace(' ', "").as_str() {
+        "" | "DENY" => Ok(Actions::NONE),
+        "PUB" => Ok(Actions::PUB),
+        "SUB" => Ok(Actions::SUB | Actions::GET),
+        "PUB|SUB" | "SUB|PUB" => Ok(Actions::PUB | Actions::SUB | Actions::GET),
+        other => Err(format!("`{}` is not DENY, PUB, SUB or PUB|SUB", shown(other))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::super::Right;
+    use super::*;
+
+    const FILE: &str = "\
+# The shop's accounts
+globalWhiteRemoteAddresses:
+  - 10.1.0.*
+accounts:
+  - accessKey: shop
+    secretKey: 0987654321
+    whiteRemoteAddress:
+    admin: false
+    defaultTopicPerm: SUB
+    defaultGroupPerm: DENY
+    topicPerms: [Orders=PUB, Salaries=DENY, 'Both=PUB|SUB']
+    groupPerms:
+      - billing=SUB
+  - accessKey: operator
+    secretKey: 0987654321
+    whiteRemoteAddress: 10.2.0.{1,2}
+    admin: true
+dataVersion:
+  - counter: 3
+    timestamp: 1700000000000
+";
+
+    fn parsed(yaml: &str) -> Result<PlainAcl, String> {
+        let mut acl = PlainAcl::default();
+        acl.add(yaml.as_bytes()).map(|()| acl)
+    }
+
+    #[test]
+    fn a_listed_name_overrides_the_default() {
+        let acl = parsed(FILE).unwrap();
+        let (shop, operator) = (&acl.accounts.users["shop"], &acl.accounts.users["operator"]);
+        assert_eq!(shop.secret.reveal(), "0987654321", "a secret of digits is a text");
+        assert!(operator.is_super && !shop.is_super && acl.trusted.contains([10, 1, 0, 9].into()));
+        let allows = |kind, name: &str, actions| {
+            shop.policy
+                .decide(&Right { kind, name: Some(name.into()), actions }, None)
+                .is_some_and(|entry| entry.allows)
+        };
+        for (kind, name, expected) in [
+            (Kind::Topic, "Orders", [true, false]),
+            (Kind::Topic, "Salaries", [false, false]),
+            (Kind::Topic, "Both", [true, true]),
+            (Kind::Topic, "Other", [false, true]),
+            (Kind::Topic, system::TRACE_TOPIC, [true, true]),
+            (Kind::Group, "billing", [false, true]),
+            (Kind::Group, "other", [false, false]),
+        ] {
+            let read = Actions::SUB | Actions::GET;
+            assert_eq!([allows(kind, name, Actions::PUB), allows(kind, name, read)], expected, "{name}");
+            assert!(!allows(kind, name, Actions::CREATE | Actions::UPDATE | Actions::DELETE), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_mistake_is_an_error_and_an_empty_file_has_no_accounts() {
+        for (right, wrong) in
+            [("topicPerms", "topicPerm"), ("=DENY", "=NONE"), ("=DENY", ""), ("10.1.0.*", "host"), ("true", "1")]
+        {
+            assert!(parsed(&FILE.replace(right, wrong)).is_err(), "{wrong}");
+        }
+        assert!(parsed("# nothing\n").unwrap().accounts.users.is_empty());
+        let windows = format!("\u{feff}{}", FILE.replace('\n', "\r\n"));
+        assert_eq!(parsed(&windows).unwrap().accounts, parsed(FILE).unwrap().accounts);
+    }
+
+    proptest! {
+        #[test]
+        fn no_error_about_a_damaged_file_shows_a_secret(at in 0..FILE.len(), len in 0..4usize, text in r"[ -~\n]{0,2}") {
+            let damaged = [&FILE[..at], &text, &FILE[FILE.len().min(at + len)..]].concat();
+            prop_assert!(!parsed(&damaged).err().unwrap_or_default().contains("7654"));
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! A user's policy, and which of its entries decides.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::str::FromStr;
+
+use super::{shown, Actions, Kind, Right};
+use crate::proto::addresses::Addresses;
+use crate::proto::body::access::{EntryInfo, PolicyInfo};
+use crate::proto::message::names;
+
+/// Entries of one user, at most.
+const ENTRIES_MAX: usize = 4096;
+
+/// Entries of the default policy count only where no custom entry matches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PolicyType {
+    Default,
+    Custom,
+}
+
+impl PolicyType {
+    pub(crate) fn parse(text: Option<&str>) -> Result<PolicyType, String> {
+        match text.unwrap_or_default().to_ascii_lowercase().as_str() {
+            "" | "custom" => Ok(PolicyType::Custom),
+            "default" => Ok(PolicyType::Default),
+            other => Err(format!("`{}` is not a policy type; the types are Custom and Default", shown(other))),
+        }
+    }
+}
+
+/// `*`, `Topic:*`, `Topic:prefix*` or `Topic:name`. Exact names sort last.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Resource {
+    All,
+    Prefix(Kind, String),
+    Exact(Kind, String),
+}
+
+impl Resource {
+    /// The right to `actions` on it; `None` for a pattern other than all of one kind.
+    pub(crate) fn right(&self, actions: Actions) -> Option<Right<'_>> {
+        match self {
+            Resource::Exact(kind, name) => Some(Right { kind: *kind, name: Some(name.into()), actions }),
+            Resource::Prefix(kind, prefix) if prefix.is_empty() => Some(Right { kind: *kind, name: None, actions }),
+            _ => None,
+        }
+    }
+
+    /// Higher is more specific.
+    fn specificity(&self) -> usize {
+        match self {
+            Resource::All => 0,
+            Resource::Prefix(_, prefix) => 1 + prefix.len(),
+            Resource::Exact(..) => usize::MAX,
+        }
+    }
+}
+
+impl FromStr for Resource {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Resource, String> {
+        let wrong = |why: &str| Err(format!("`{}` is not a resource: {why}", shown(text)));
+        let (kind, name) = text.trim().split_once(':').unwrap_or((text.trim(), ""));
+        let kind = match kind.to_ascii_lowercase().as_str() {
+            "*" if name.is_empty() => return Ok(Resource::All),
+            "cluster" => Kind::Cluster,
+            "topic" => Kind::Topic,
+            "group" => Kind::Group,
+            "namespace" => {
+                return wrong("a namespace is a prefix of names, so use Topic:NAMESPACE%* and Group:NAMESPACE%*")
+            }
+            _ => return wrong("use Topic:NAME, Group:NAME, Cluster:NAME or `*`; a name may end in `*`"),
+        };
+        let stem = name.strip_suffix('*').unwrap_or(name);
+        if name.is_empty() || stem.len() > names::GROUP_MAX {
+            return wrong("a name has 1 to 255 bytes");
+        }
+        if stem.contains(|c: char| c == '*' || c.is_control() || c.is_whitespace()) {
+            return wrong("a name has no white space, and a `*` only at its end");
+        }
+        Ok(if stem == name { Resource::Exact(kind, stem.to_owned()) } else { Resource::Prefix(kind, stem.to_owned()) })
+    }
+}
+
+impl fmt::Display for Resource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Resource::All => f.write_str("*"),
+            Resource::Prefix(kind, prefix) => write!(f, "{kind:?}:{prefix}*"),
+            Resource::Exact(kind, name) => write!(f, "{kind:?}:{name}"),
+        }
+    }
+}
+
+/// Allows or denies actions on resources.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Entry {
+    pub policy: PolicyType,
+    pub resource: Resource,
+    pub actions: Actions,
+    /// The client addresses that it applies to; all if empty.
+    pub from: Addresses,
+    pub allows: bool,
+}
+
+impl Entry {
+    pub(crate) fn parse(policy: PolicyType, info: &EntryInfo) -> Result<Entry, String> {
+        let allows = match info.decision.to_ascii_lowercase().as_str() {
+            "allow" => true,
+            "deny" => false,
+            other => return Err(format!("`{}` is not a decision; the decisions are Allow and Deny", shown(other))),
+        };
+        let from = Addresses::of(info.source_ips.as_deref().unwrap_or_default())?;
+        Ok(Entry { policy, resource: info.resource.parse()?, actions: Actions::parse(&info.actions)?, from, allows })
+    }
+
+    /// All entries of a request.
+    pub(crate) fn parse_all(policies: &[PolicyInfo]) -> Result<Vec<Entry>, String> {
+        let mut entries = Vec::new();
+        for policy in policies {
+            let policy_type = PolicyType::parse(policy.policy_type.as_deref())?;
+            for info in &policy.entries {
+                entries.push(Entry::parse(policy_type, info)?);
+            }
+        }
+        Ok(entries)
+    }
+
+    pub(crate) fn info(&self) -> EntryInfo {
+        EntryInfo {
+            actions: self.actions.names(),
+            decision: if self.allows { "Allow" } else { "Deny" }.to_owned(),
+            resource: self.resource.to_string(),
+            source_ips: Some(self.from.texts()).filter(|texts| !texts.is_empty()),
+        }
+    }
+
+    fn rank(&self) -> (PolicyType, usize) {
+        (self.policy, self.resource.specificity())
+    }
+}
+
+/// As in `Allow Pub,Sub on Topic:Orders from 10.0.0.0/8`.
+impl fmt::Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let EntryInfo { actions, decision, resource, source_ips } = self.info();
+        write!(f, "{decision} {} on {resource}", actions.join(","))?;
+        source_ips.map_or(Ok(()), |from| write!(f, " from {}", from.join(",")))
+    }
+}
+
+/// All entries of one user, sorted by resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Policy {
+    entries: Vec<Entry>,
+}
+
+impl Policy {
+    pub(crate) fn of(entries: Vec<Entry>) -> Result<Policy, String> {
+        let mut policy = Policy::default();
+        policy.put(entries).map(|()| policy)
+    }
+
+    pub(crate) fn entries(&self) -> &[Entry] {
+        &self.entries
+    }
+
+    /// Adds entries. As in RocketMQ, they replace those of the same resource and policy type.
+    pub(crate) fn put(&mut self, new: Vec<Entry>) -> Result<(), String> {
+        let too_many = || format!("a user has at most {ENTRIES_MAX} entries; one that ends in `*` covers many names");
+        if new.len() > ENTRIES_MAX {
+            return Err(too_many());
+        }
+        let is_replaced =
+            |old: &Entry| new.iter().any(|new| (new.policy, &new.resource) == (old.policy, &old.resource));
+        let mut entries: Vec<Entry> = self.entries.iter().filter(|old| !is_replaced(old)).cloned().collect();
+        entries.extend(new);
+        if entries.len() > ENTRIES_MAX {
+            return Err(too_many());
+        }
+        entries.sort_by(|left, right| (&left.resource, left.policy).cmp(&(&right.resource, right.policy)));
+        self.entries = entries;
+        Ok(())
+    }
+
+    pub(crate) fn remove(&mut self, policy: PolicyType, resource: &Resource) {
+        self.entries.retain(|entry| (entry.policy, &entry.resource) != (policy, resource));
+    }
+
+    /// The entry that decides for a client at `ip`; without one, the right is denied.
+    ///
+    /// For each action the most specific entry decides, and Deny wins a tie. Where one of several actions is enough, the most
+    /// specific of those decisions counts, and of equals one that allows.
+    pub(crate) fn decide(&self, right: &Right<'_>, ip: Option<IpAddr>) -> Option<&Entry> {
+        let name = right.name.as_deref();
+        let (patterns, exact) =
+            self.entries.split_at(self.entries.partition_point(|entry| exact_name(entry).is_none()));
+        let wanted = name.map(|name| (right.kind, name));
+        let exact = exact[exact.partition_point(|entry| exact_name(entry) < wanted)..].iter();
+        let covers = |entry: &&Entry| match &entry.resource {
+            Resource::Prefix(kind, prefix) => *kind == right.kind && name.unwrap_or_default().starts_with(prefix),
+            _ => true,
+        };
+        let matching = patterns.iter().filter(covers).chain(exact.take_while(|entry| exact_name(entry) == wanted));
+        let matching = matching.filter(|entry| entry.from.is_empty() || ip.is_some_and(|ip| entry.from.contains(ip)));
+        let decision = |action: Actions| {
+            matching
+                .clone()
+                .filter(|entry| entry.actions.overlaps(action))
+                .max_by_key(|entry| (entry.rank(), !entry.allows))
+        };
+        right.actions.each().filter_map(decision).max_by_key(|entry| (entry.rank(), entry.allows))
+    }
+
+    /// The entries that `wanted` picks, as requests and the file have them.
+    pub(crate) fn infos(&self, wanted: impl Fn(&Entry) -> bool) -> Vec<PolicyInfo> {
+        let info = |policy: PolicyType| {
+            let entries = self.entries.iter().filter(|entry| entry.policy == policy && wanted(entry));
+            PolicyInfo { entries: entries.map(Entry::info).collect(), policy_type: Some(format!("{policy:?}")) }
+        };
+        [PolicyType::Custom, PolicyType::Default]
+            .map(info)
+            .into_iter()
+            .filter(|info| !info.entries.is_empty())
+            .collect()
+    }
+}
+
+fn exact_name(entry: &Entry) -> Option<(Kind, &str)> {
+    match &entry.resource {
+        Resource::Exact(kind, name) => Some((*kind, name)),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// From `[default] Allow|Deny ACTIONS RESOURCE [ADDRESSES]`.
+    fn entry(line: &str) -> Entry {
+        let policy = if line.starts_with("default") { PolicyType::Default } else { PolicyType::Custom };
+        let words: Vec<String> = line.trim_start_matches("default ").split(' ').map(str::to_owned).collect();
+        let actions = words[1].split(',').map(str::to_owned).collect();
+        let source_ips = Some(words[3..].to_vec());
+        Entry::parse(policy, &EntryInfo { decision: words[0].clone(), actions, resource: words[2].clone(), source_ips })
+            .unwrap()
+    }
+
+    fn allows(entries: Vec<Entry>, actions: Actions, topic: Option<&str>) -> bool {
+        let right = Right { kind: Kind::Topic, name: topic.map(Into::into), actions };
+        Policy::of(entries).unwrap().decide(&right, Some([10, 0, 0, 1].into())).is_some_and(|entry| entry.allows)
+    }
+
+    #[test]
+    fn the_most_specific_entry_decides_and_deny_wins_a_tie() {
+        let read = Actions::SUB | Actions::GET;
+        for (lines, actions, expected) in [
+            (&[][..], Actions::PUB, false),
+            (&["Allow Pub Topic:Orders"], Actions::PUB, true),
+            (&["Allow Pub Topic:Orders"], Actions::SUB, false),
+            (&["Allow All Group:Orders", "Allow All Topic:Order", "Allow All Topic:Orders2*"], Actions::PUB, false),
+            (&["Allow Pub Topic:Orders", "Deny Pub Topic:Orders"], Actions::PUB, false),
+            (&["Deny Pub Topic:Orders", "Allow Pub Topic:Orders"], Actions::PUB, false),
+            (&["Deny All Topic:Orders*", "Allow Pub Topic:Orders"], Actions::PUB, true),
+            (&["Allow All Topic:O*", "Deny Pub Topic:Ord*"], Actions::PUB, false),
+            (&["Deny All *", "Allow Pub Topic:*"], Actions::PUB, true),
+            (&["default Allow Pub Topic:Orders", "Deny Pub *"], Actions::PUB, false),
+            (&["default Allow Pub Topic:*", "Deny Sub Topic:Orders"], Actions::PUB, true),
+            (&["Allow Pub Topic:Orders 10.0.0.0/8"], Actions::PUB, true),
+            (&["Allow Pub Topic:Orders 10.1.0.0/16"], Actions::PUB, false),
+            (&["Allow Get Topic:*", "Deny Sub Topic:Orders"], read, false),
+            (&["Allow Get Topic:Orders", "Deny Sub Topic:Orders"], read, true),
+        ] {
+            assert_eq!(
+                allows(lines.iter().map(|line| entry(line)).collect(), actions, Some("Orders")),
+                expected,
+                "{lines:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_right_on_all_topics_needs_an_entry_for_all() {
+        assert!(allows(vec![entry("Allow List Topic:*")], Actions::LIST, None));
+        assert!(!allows(vec![entry("Allow List Topic:a*"), entry("Allow List Topic:a")], Actions::LIST, None));
+    }
+
+    proptest! {
+        #[test]
+        fn a_resource_that_parses_reads_back(text in r"(\*|[Tt]opic|Group|cluster|Namespace|x):?[a-c*% :]{0,5}") {
+            if let Ok(resource) = text.parse::<Resource>() {
+                prop_assert_eq!(resource.to_string().parse(), Ok(resource));
+            }
+        }
+
+        #[test]
+        fn a_decision_is_that_of_a_plain_search(
+            lines in prop::collection::vec(r"(default )?(Allow|Deny) (Pub|Sub|All) (\*|(Topic|Group):([ab]{1,2}|[ab]{0,2}\*))", 0..12),
+            topic in "[ab]{1,2}",
+        ) {
+            let entries: Vec<Entry> = lines.iter().map(|line| entry(line)).collect();
+            let name = format!("Topic:{topic}");
+            let covers = |resource: String| resource == name || resource.strip_suffix('*').is_some_and(|stem| name.starts_with(stem));
+            let matching: Vec<&Entry> =
+                entries.iter().filter(|entry| entry.actions.overlaps(Actions::PUB) && covers(entry.resource.to_string())).collect();
+            let top = matching.iter().map(|entry| entry.rank()).max();
+            let expected = top.is_some() && matching.iter().all(|entry| Some(entry.rank()) != top || entry.allows);
+            prop_assert_eq!(allows(entries.clone(), Actions::PUB, Some(&topic)), expected);
+        }
+    }
+}

@@ -1,0 +1,311 @@
+//! The one table of what each request code needs, at a broker and at a NameServer.
+//!
+//! It decodes a request with the types that its handler uses, so both see the same names.
+
+use smallvec::{smallvec, SmallVec};
+
+use super::{Actions, Kind, Need};
+use crate::proto::body::{
+    from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody,
+    SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
+};
+use crate::proto::message::{ids, properties, system};
+use crate::proto::remoting::{
+    own_request::*, request::*, requests as header, response, ExtFields, FieldError, Response,
+};
+
+/// All of them must hold. With none, a broker serves every user and a NameServer serves everybody.
+pub(crate) type Needs<'a> = SmallVec<[Need<'a>; 2]>;
+
+/// Why a request has no needs. It is not served then.
+#[derive(Debug)]
+pub(crate) enum Unfit {
+    /// The table lacks the code.
+    Unlisted,
+    /// Only clients handle the code, or nobody in metaq.
+    NotServed,
+    Malformed(String),
+}
+
+impl Unfit {
+    pub(crate) fn response(self, code: i32) -> Response {
+        match self {
+            Unfit::Unlisted | Unfit::NotServed => Response::not_supported(code),
+            Unfit::Malformed(reason) => Response::error(response::SYSTEM_ERROR, reason),
+        }
+    }
+}
+
+impl From<FieldError> for Unfit {
+    fn from(error: FieldError) -> Unfit {
+        Unfit::Malformed(error.to_string())
+    }
+}
+
+impl From<JsonError> for Unfit {
+    fn from(error: JsonError) -> Unfit {
+        Unfit::Malformed(format!("the body cannot be read: {error}"))
+    }
+}
+
+/// What a request needs.
+pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<Needs<'a>, Unfit> {
+    let (publish, subscribe, update, delete) = (Actions::PUB, Actions::SUB, Actions::UPDATE, Actions::DELETE);
+    let (read, write) = (subscribe | Actions::GET, Actions::CREATE | update);
+    let one = |need| smallvec![need];
+    // The needs of a request that names a topic, a group or both in these fields of its header.
+    macro_rules! named {
+        ($header:ident: $($kind:ident($field:ident, $actions:expr)),+) => {{
+            let header = header::$header::decode(ext)?;
+            smallvec![$(Need::$kind(header.$field, $actions)),+]
+        }};
+    }
+    Ok(match code {
+        // Producers.
+        SEND_MESSAGE | SEND_MESSAGE_V2 | SEND_BATCH_MESSAGE | SEND_REPLY_MESSAGE | SEND_REPLY_MESSAGE_V2 => {
+            send(header::SendHeader::decode(code, ext)?)
+        }
+        END_TRANSACTION => {
+            one(Need::Message { offset: header::EndTransaction::decode(ext)?.commit_log_offset, actions: publish })
+        }
+        RECALL_MESSAGE => named!(RecallMessage: topic(topic, publish)),
+
+        // Consumers.
+        PULL_MESSAGE | LITE_PULL_MESSAGE => match header::PullHeader::decode(ext)? {
+            pull if pull.consumer_group == system::TOOLS_GROUP => one(Need::topic(pull.topic, subscribe)),
+            pull => smallvec![Need::topic(pull.topic, subscribe), Need::group(pull.consumer_group, subscribe)],
+        },
+        HEART_BEAT => heartbeat(from_slice(body)?),
+        // It affects only its own connection.
+        UNREGISTER_CLIENT => Needs::new(),
+        CHECK_CLIENT_CONFIG => one(Need::group(from_slice::<CheckClientRequestBody>(body)?.group, subscribe)),
+        GET_CONSUMER_LIST_BY_GROUP => named!(GetConsumerListByGroup: group(consumer_group, read)),
+        LOCK_BATCH_MQ | UNLOCK_BATCH_MQ => {
+            let LockBatchRequestBody { consumer_group, mq_set, .. } = from_slice(body)?;
+            let topics = mq_set.into_iter().map(|queue| Need::topic(queue.topic, subscribe));
+            topics.chain([Need::group(consumer_group, subscribe)]).collect()
+        }
+        CONSUMER_SEND_MSG_BACK => {
+            let header::ConsumerSendMsgBack { group, offset, .. } = header::ConsumerSendMsgBack::decode(ext)?;
+            smallvec![Need::group(group, subscribe), Need::Message { offset, actions: subscribe }]
+        }
+        QUERY_CONSUMER_OFFSET => named!(QueryConsumerOffset: topic(topic, read), group(consumer_group, read)),
+        UPDATE_CONSUMER_OFFSET => {
+            named!(UpdateConsumerOffset: topic(topic, subscribe | update), group(consumer_group, subscribe | update))
+        }
+
+        // Reading messages and queues.
+        QUERY_MESSAGE => named!(QueryMessage: topic(topic, read)),
+        VIEW_MESSAGE_BY_ID => {
+            one(Need::Message { offset: header::ViewMessageById::decode(ext)?.offset, actions: read })
+        }
+        SEARCH_OFFSET_BY_TIMESTAMP => named!(SearchOffsetByTimestamp: topic(topic, read)),
+        GET_MAX_OFFSET => named!(GetMaxOffset: topic(topic, read)),
+        GET_MIN_OFFSET => named!(GetMinOffset: topic(topic, read)),
+        GET_EARLIEST_MSG_STORETIME => named!(GetEarliestMsgStoretime: topic(topic, read)),
+        QUERY_CONSUME_QUEUE => {
+            let header::QueryConsumeQueue { topic, consumer_group, .. } = header::QueryConsumeQueue::decode(ext)?;
+            [Need::topic(topic, read)].into_iter().chain(consumer_group.map(|group| Need::group(group, read))).collect()
+        }
+
+        // Topics.
+        UPDATE_AND_CREATE_TOPIC => named!(UpdateAndCreateTopic: topic(topic, write)),
+        UPDATE_AND_CREATE_TOPIC_LIST => {
+            let topics = from_slice::<TopicConfigList>(body)?.topic_config_list;
+            topics.into_iter().map(|topic| Need::topic(topic.topic_name, write)).collect()
+        }
+        DELETE_TOPIC_IN_BROKER => named!(DeleteTopicInBroker: topic(topic, delete)),
+        GET_TOPIC_CONFIG => named!(GetTopicConfig: topic(topic, publish | read | write)),
+        GET_TOPIC_STATS_INFO => named!(GetTopicStatsInfo: topic(topic, read)),
+        QUERY_TOPIC_CONSUME_BY_WHO => named!(QueryTopicConsumeByWho: topic(topic, read)),
+        GET_ALL_TOPIC_CONFIG | GET_SYSTEM_TOPIC_LIST_FROM_BROKER => one(Need::every(Kind::Topic, Actions::LIST)),
+        RESUME_CHECK_HALF_MESSAGE => one(message(&header::ResumeCheckHalfMessage::decode(ext)?.msg_id, update)?),
+
+        // Groups.
+        UPDATE_AND_CREATE_SUBSCRIPTIONGROUP => {
+            one(Need::group(from_slice::<SubscriptionGroupConfig>(body)?.group_name, write))
+        }
+        UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST => {
+            let groups = from_slice::<SubscriptionGroupList>(body)?.group_config_list;
+            groups.into_iter().map(|group| Need::group(group.group_name, write)).collect()
+        }
+        DELETE_SUBSCRIPTIONGROUP => named!(DeleteSubscriptionGroup: group(group_name, delete)),
+        GET_SUBSCRIPTIONGROUP_CONFIG => named!(GetSubscriptionGroupConfig: group(group, read | write)),
+        UPDATE_AND_GET_GROUP_FORBIDDEN => {
+            let header = header::UpdateAndGetGroupForbidden::decode(ext)?;
+            one(Need::group(header.group, if header.readable.is_some() { update } else { read }))
+        }
+        SET_MESSAGE_REQUEST_MODE => {
+            one(Need::group(from_slice::<SetMessageRequestModeRequestBody>(body)?.consumer_group, update))
+        }
+        INVOKE_BROKER_TO_RESET_OFFSET => named!(ResetOffset: group(group, update), topic(topic, read | update)),
+        CLONE_GROUP_OFFSET => named!(CloneGroupOffset: group(dest_group, update), group(src_group, read)),
+        CONSUME_MESSAGE_DIRECTLY => {
+            let header = header::ConsumeMessageDirectly::decode(ext)?;
+            let message = header.msg_id.map(|id| message(&id, subscribe)).transpose()?;
+            [Need::group(header.consumer_group, subscribe)].into_iter().chain(message).collect()
+        }
+        GET_CONSUMER_CONNECTION_LIST => named!(GetConsumerConnectionList: group(consumer_group, read)),
+        GET_CONSUMER_RUNNING_INFO => named!(GetConsumerRunningInfo: group(consumer_group, read)),
+        INVOKE_BROKER_TO_GET_CONSUMER_STATUS => named!(GetConsumerStatus: group(group, read)),
+        GET_CONSUME_STATS => named!(GetConsumeStats: group(consumer_group, read)),
+        QUERY_CONSUME_TIME_SPAN => named!(QueryConsumeTimeSpan: group(group, read), topic(topic, read)),
+        QUERY_CORRECTION_OFFSET => named!(QueryCorrectionOffset: group(compare_group, read), topic(topic, read)),
+        QUERY_TOPICS_BY_CONSUMER => named!(QueryTopicsByConsumer: group(group, read)),
+        QUERY_SUBSCRIPTION_BY_CONSUMER => named!(QuerySubscriptionByConsumer: group(group, read)),
+        GET_ALL_SUBSCRIPTIONGROUP_CONFIG | GET_ALL_MESSAGE_REQUEST_MODE => one(Need::every(Kind::Group, Actions::LIST)),
+
+        // The broker as a whole, and its users.
+        GET_BROKER_CONFIG
+        | GET_BROKER_RUNTIME_INFO
+        | GET_BROKER_HA_STATUS
+        | GET_BROKER_CONSUME_STATS
+        | VIEW_BROKER_STATS_DATA
+        | GET_PRODUCER_CONNECTION_LIST
+        | GET_ALL_PRODUCER_INFO
+        | GET_ALL_CONSUMER_OFFSET
+        | GET_ALL_DELAY_OFFSET
+        | GET_TIMER_CHECK_POINT
+        | GET_TIMER_METRICS
+        | GET_RESUMED_TRANSACTIONS
+        | GET_STANDING
+        | AUTH_GET_USER
+        | AUTH_LIST_USER
+        | AUTH_GET_ACL
+        | AUTH_LIST_ACL => one(Need::cluster(Actions::GET)),
+        UPDATE_BROKER_CONFIG
+        | CLEAN_EXPIRED_CONSUMEQUEUE
+        | DELETE_EXPIRED_COMMITLOG
+        | CLEAN_UNUSED_TOPIC
+        | PROMOTE_BROKER
+        | AUTH_CREATE_USER
+        | AUTH_UPDATE_USER
+        | AUTH_DELETE_USER
+        | ROTATE_SECRET
+        | AUTH_CREATE_ACL
+        | AUTH_UPDATE_ACL
+        | AUTH_DELETE_ACL => one(Need::cluster(update)),
+
+        // Between servers.
+        WAIT_METADATA_CHANGE
+        | WAIT_ACCESS_CHANGE
+        | GET_KEPT_OFFSETS
+        | GET_DELETED_TOPICS
+        | GET_EXPIRED_QUEUES
+        | LEAVE_MASTER
+        | SUPERSEDE
+        | EXCHANGE_BROKER_HA_INFO
+        | CHECK_ACCESS
+        | REGISTER_BROKER
+        | UNREGISTER_BROKER
+        | BROKER_HEARTBEAT
+        | QUERY_DATA_VERSION
+        | REGISTER_TOPIC_IN_NAMESRV
+        | REPORT_FENCED => one(Need::Super("act as a server of the cluster")),
+
+        // NameServers.
+        GET_ROUTEINFO_BY_TOPIC
+        | GET_BROKER_CLUSTER_INFO
+        | GET_BROKER_MEMBER_GROUP
+        | GET_UNROUTED_BROKERS
+        | GET_ALL_TOPIC_LIST_FROM_NAMESERVER
+        | GET_TOPICS_BY_CLUSTER
+        | GET_SYSTEM_TOPIC_LIST_FROM_NS
+        | GET_UNIT_TOPIC_LIST
+        | GET_HAS_UNIT_SUB_TOPIC_LIST
+        | GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST
+        | GET_KV_CONFIG
+        | GET_KVLIST_BY_NAMESPACE
+        | GET_NAMESRV_CONFIG => Needs::new(),
+        DELETE_TOPIC_IN_NAMESRV => named!(DeleteTopicInNamesrv: topic(topic, delete)),
+        PUT_KV_CONFIG | DELETE_KV_CONFIG => match (ext.str("namespace"), ext.str("key")) {
+            (Some(namespace), Some(topic)) if namespace == system::ORDER_TOPIC_CONFIG => {
+                one(Need::topic(topic, if code == PUT_KV_CONFIG { write } else { write | delete }))
+            }
+            _ => one(Need::cluster(update)),
+        },
+        WIPE_WRITE_PERM_OF_BROKER | ADD_WRITE_PERM_OF_BROKER | UPDATE_NAMESRV_CONFIG => one(Need::cluster(update)),
+
+        CHECK_TRANSACTION_STATE
+        | NOTIFY_CONSUMER_IDS_CHANGED
+        | RESET_CONSUMER_CLIENT_OFFSET
+        | GET_CONSUMER_STATUS_FROM_CLIENT
+        | PUSH_REPLY_MESSAGE_TO_CLIENT
+        | NOTIFY_MIN_BROKER_ID_CHANGE
+        | RESET_MASTER_FLUSH_OFFSET
+        | QUERY_ASSIGNMENT
+        | UPDATE_AND_CREATE_ACL_CONFIG..=GET_BROKER_CLUSTER_ACL_CONFIG
+        | POP_MESSAGE..=POP_ROLLBACK
+        | BATCH_ACK_MESSAGE => return Err(Unfit::NotServed),
+        _ => return Err(Unfit::Unlisted),
+    })
+}
+
+/// What a request changes, for the audit log. `None` if it is no administrative change, or if its handler logs the details.
+#[inline]
+pub(crate) fn describe_change(code: i32, needs: &[Need<'_>]) -> Option<String> {
+    /// Resources of one request that are named.
+    const NAMED_MAX: usize = 10;
+    if !needs.first()?.is_change() || changes_users(code) {
+        return None;
+    }
+    let resource = |need: &Need<'_>| match need {
+        Need::Right(right) => right.resource(),
+        Need::Message { offset, .. } => format!("the message at {offset}"),
+        Need::Super(_) => "an internal topic".to_owned(),
+    };
+    let more = if needs.len() > NAMED_MAX { format!(" and {} more", needs.len() - NAMED_MAX) } else { String::new() };
+    Some(needs.iter().take(NAMED_MAX).map(resource).collect::<Vec<_>>().join(", ") + &more)
+}
+
+/// Whether requests with this code change users or policies.
+pub(crate) fn changes_users(code: i32) -> bool {
+    matches!(code, AUTH_CREATE_USER..=AUTH_DELETE_USER | AUTH_CREATE_ACL..=AUTH_DELETE_ACL | ROTATE_SECRET)
+}
+
+/// A timed message can recall one of any topic, by the property `TIMER_DEL_UNIQKEY=topic+key`.
+fn send(header: header::SendHeader<'_>) -> Needs<'_> {
+    let mut needs: Needs = smallvec![Need::topic(header.topic, Actions::PUB)];
+    if header.properties.may_contain(properties::TIMER_DEL_UNIQKEY) {
+        let text = header.properties.str();
+        let recalled = properties::iterate(&text).filter(|(property, _)| *property == properties::TIMER_DEL_UNIQKEY);
+        let topics = recalled.filter_map(|(_, value)| value.split_once('+'));
+        needs.extend(topics.map(|(topic, _)| Need::topic(topic.to_owned(), Actions::PUB)));
+    }
+    needs
+}
+
+/// A producer group is no resource: a back-check needs `Pub` on its message's topic instead.
+fn heartbeat<'a>(data: HeartbeatData) -> Needs<'a> {
+    let mut needs = Needs::new();
+    for consumer in data.consumer_data_set {
+        needs.push(Need::group(consumer.group_name, Actions::SUB));
+        needs.extend(
+            consumer
+                .subscription_data_set
+                .into_iter()
+                .map(|subscription| Need::topic(subscription.topic, Actions::SUB)),
+        );
+    }
+    needs
+}
+
+fn message<'a>(id: &str, actions: Actions) -> Result<Need<'a>, Unfit> {
+    let (_, position) = ids::parse_offset_message_id(id).map_err(|error| Unfit::Malformed(error.to_string()))?;
+    Ok(Need::Message { offset: position.0 as i64, actions })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{needs, Unfit};
+    use crate::proto::remoting::{own_request, request, ExtFields};
+
+    #[test]
+    fn every_request_code_has_a_row() {
+        let named = (0..300_000).filter_map(|code| Some((code, request::name(code).or(own_request::name(code))?)));
+        let unlisted =
+            |(code, _): &(i32, &str)| matches!(needs(*code, &ExtFields::default(), b"{}"), Err(Unfit::Unlisted));
+        assert_eq!(named.filter(unlisted).collect::<Vec<_>>(), []);
+        assert!(unlisted(&(13, "")));
+    }
+}

@@ -1,0 +1,169 @@
+//! Actions, resources, and what a request needs of them.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::ops::BitOr;
+
+use super::shown;
+use crate::proto::message::{names, parse, properties, system, BodyCrc, Parsed};
+
+/// A set of RocketMQ's actions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Actions(u8);
+
+impl Actions {
+    pub(crate) const NONE: Actions = Actions(0);
+    pub(crate) const PUB: Actions = Actions(1);
+    pub(crate) const SUB: Actions = Actions(1 << 1);
+    pub(crate) const CREATE: Actions = Actions(1 << 2);
+    pub(crate) const UPDATE: Actions = Actions(1 << 3);
+    pub(crate) const DELETE: Actions = Actions(1 << 4);
+    pub(crate) const GET: Actions = Actions(1 << 5);
+    pub(crate) const LIST: Actions = Actions(1 << 6);
+    pub(crate) const ALL: Actions = Actions(0x7F);
+
+    /// In the order of the bits.
+    const NAMES: [&str; 7] = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List"];
+
+    /// Reads names in any case. The error is the reason.
+    pub(crate) fn parse<T: AsRef<str>>(names: &[T]) -> Result<Actions, String> {
+        let expected = || format!("the actions are All, {}", Actions::NAMES.join(", "));
+        let one = |name: &str| match Actions::NAMES.iter().position(|known| known.eq_ignore_ascii_case(name)) {
+            Some(bit) => Ok(Actions(1 << bit)),
+            None if name.eq_ignore_ascii_case("All") => Ok(Actions::ALL),
+            None => Err(format!("`{}` is not an action; {}", shown(name), expected())),
+        };
+        let all = names.iter().try_fold(Actions::NONE, |all, name| one(name.as_ref().trim()).map(|one| all | one))?;
+        Some(all).filter(|all| *all != Actions::NONE).ok_or_else(|| format!("an action is missing; {}", expected()))
+    }
+
+    pub(crate) fn names(self) -> Vec<String> {
+        if self == Actions::ALL {
+            return vec!["All".to_owned()];
+        }
+        self.each().map(|action| Actions::NAMES[action.0.trailing_zeros() as usize].to_owned()).collect()
+    }
+
+    pub(crate) fn each(self) -> impl Iterator<Item = Actions> {
+        (0..Actions::NAMES.len()).map(|bit| Actions(1 << bit)).filter(move |action| self.overlaps(*action))
+    }
+
+    pub(crate) fn overlaps(self, other: Actions) -> bool {
+        self.0 & other.0 != 0
+    }
+
+    pub(crate) fn without(self, other: Actions) -> Actions {
+        Actions(self.0 & !other.0)
+    }
+}
+
+impl BitOr for Actions {
+    type Output = Actions;
+
+    fn bitor(self, other: Actions) -> Actions {
+        Actions(self.0 | other.0)
+    }
+}
+
+/// The type of a resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    Cluster,
+    Topic,
+    Group,
+}
+
+/// The right to any one of `actions` on a resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Right<'a> {
+    pub kind: Kind,
+    /// `None`: all resources of the kind. For [`Kind::Cluster`]: the broker's own cluster.
+    pub name: Option<Cow<'a, str>>,
+    pub actions: Actions,
+}
+
+impl Right<'_> {
+    /// As in `Topic:Orders`.
+    pub(crate) fn resource(&self) -> String {
+        format!("{:?}:{}", self.kind, shown(self.name.as_deref().unwrap_or("*")))
+    }
+}
+
+/// As in `Sub or Get on Topic:Orders`.
+impl fmt::Display for Right<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} on {}", self.actions.names().join(" or "), self.resource())
+    }
+}
+
+/// One condition of a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Need<'a> {
+    Right(Right<'a>),
+    /// Only super users and the cluster's servers may do this. It completes "only a super user may".
+    Super(&'static str),
+    /// One of these actions on the topic of the message at this commit log offset. [`Need::of_record`] resolves it.
+    Message {
+        offset: i64,
+        actions: Actions,
+    },
+}
+
+impl<'a> Need<'a> {
+    /// A retry or dead-letter topic belongs to its group, whose consumers also write it.
+    pub(crate) fn topic(name: impl Into<Cow<'a, str>>, actions: Actions) -> Need<'a> {
+        let name = name.into();
+        if system::is_internal_topic(&name) {
+            return Need::Super("use a topic that holds messages of other topics");
+        }
+        let Some(group) = names::group_of_retry_topic(&name).or(names::group_of_dlq_topic(&name)) else {
+            return Need::Right(Right { kind: Kind::Topic, name: Some(name), actions });
+        };
+        let actions =
+            if actions.overlaps(Actions::PUB) { actions.without(Actions::PUB) | Actions::SUB } else { actions };
+        Need::group(group.to_owned(), actions)
+    }
+
+    pub(crate) fn group(name: impl Into<Cow<'a, str>>, actions: Actions) -> Need<'a> {
+        Need::Right(Right { kind: Kind::Group, name: Some(name.into()), actions })
+    }
+
+    pub(crate) fn cluster(actions: Actions) -> Need<'a> {
+        Need::every(Kind::Cluster, actions)
+    }
+
+    pub(crate) fn every(kind: Kind, actions: Actions) -> Need<'a> {
+        Need::Right(Right { kind, name: None, actions })
+    }
+
+    /// A stored message belongs to the topic that its producer chose, also while it waits in an internal one.
+    pub(crate) fn of_record(record: &[u8], actions: Actions) -> Need<'static> {
+        let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else {
+            return Need::Super("use a record that cannot be read");
+        };
+        let (topic, text) = (record.topic(), record.properties());
+        let real = properties::find(&text, properties::REAL_TOPIC).filter(|_| system::is_internal_topic(&topic));
+        Need::topic(real.unwrap_or(&topic).to_owned(), actions)
+    }
+
+    /// Whether it is the right to an administrative change.
+    pub(crate) fn is_change(&self) -> bool {
+        let changes = Actions::CREATE | Actions::UPDATE | Actions::DELETE;
+        match self {
+            Need::Right(Right { actions, .. }) | Need::Message { actions, .. } => {
+                actions.without(changes) == Actions::NONE
+            }
+            Need::Super(_) => false,
+        }
+    }
+
+    pub(crate) fn into_owned(self) -> Need<'static> {
+        match self {
+            Need::Right(Right { kind, name, actions }) => {
+                Need::Right(Right { kind, name: name.map(|name| name.into_owned().into()), actions })
+            }
+            Need::Super(what) => Need::Super(what),
+            Need::Message { offset, actions } => Need::Message { offset, actions },
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Who a caller is, and whether it has a right.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, LazyLock};
+
+use super::{shown, Kind, Need, Right, Table, User};
+use crate::config::security::{request_codes, AccessConfig};
+use crate::env::{Credentials, Secret};
+use crate::proto::addresses::Addresses;
+
+/// What a broker's settings say about access.
+#[derive(Debug, Default)]
+pub(crate) struct Mode {
+    pub authenticates: bool,
+    authorizes: bool,
+    cluster: String,
+    /// Request codes that need no signature, and those that need no right.
+    unsigned_codes: Vec<i32>,
+    free_codes: Vec<i32>,
+}
+
+impl Mode {
+    pub(crate) fn new(config: &AccessConfig, cluster: &str) -> Result<Mode, String> {
+        Ok(Mode {
+            authenticates: config.is_on(),
+            authorizes: config.authorization_enabled || config.acl_enable,
+            cluster: cluster.to_owned(),
+            unsigned_codes: request_codes(&config.authentication_whitelist)?,
+            free_codes: request_codes(&config.authorization_whitelist)?,
+        })
+    }
+}
+
+/// All that decides about access at one moment.
+#[derive(Debug, Default)]
+pub(crate) struct Rules {
+    pub mode: Arc<Mode>,
+    /// The inner credentials, which the cluster's servers sign with.
+    pub members: Arc<Vec<Arc<Credentials>>>,
+    pub table: Arc<Table>,
+    /// Clients at these addresses may do everything, unsigned.
+    pub trusted: Addresses,
+}
+
+/// Who sent a request.
+#[derive(Clone, Debug)]
+pub(crate) struct Caller {
+    pub peer: SocketAddr,
+    who: Who,
+}
+
+#[derive(Clone, Debug)]
+enum Who {
+    /// Access control is off, or the address is trusted.
+    Trusted,
+    /// The request's code needs no signature.
+    Anonymous,
+    Member(Arc<Credentials>),
+    User(Arc<User>, Proof),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Proof {
+    Secret,
+    PreviousSecret,
+    Address,
+}
+
+/// Why a request is refused. The text is the remark of code 16.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Denied {
+    #[error("authentication required: the request is not signed")]
+    Unsigned,
+    /// One text for both, so that it does not reveal which users exist.
+    #[error("authentication failed: user `{}` does not exist, or the secret is wrong", shown(.0))]
+    Signature(String),
+    #[error("authentication failed: user `{0}` is disabled")]
+    Disabled(String),
+    #[error("authentication failed: the credentials of `{}` were revoked", shown(.0))]
+    Revoked(String),
+    #[error("access denied: user `{user}` lacks the right {right}")]
+    Lacks { user: String, right: Right<'static> },
+    #[error("access denied: only a super user may {0}")]
+    NeedsSuper(&'static str),
+    #[error("access denied: another user's connection has the client id `{}`", shown(.0))]
+    ClientId(String),
+    /// A broker's refusal, which a NameServer passes on.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl Caller {
+    /// Any caller of a server without access control.
+    pub(crate) fn trusted(peer: SocketAddr) -> Caller {
+        Caller { peer, who: Who::Trusted }
+    }
+
+    /// The name that it has proved.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match &self.who {
+            Who::Trusted | Who::Anonymous => None,
+            Who::Member(credentials) => Some(&credentials.user),
+            Who::User(user, _) => Some(&user.name),
+        }
+    }
+
+    pub(crate) fn is_super(&self) -> bool {
+        match &self.who {
+            Who::Trusted | Who::Member(_) => true,
+            Who::Anonymous => false,
+            Who::User(user, _) => user.is_super,
+        }
+    }
+}
+
+impl Rules {
+    /// The inner credentials of this name that signed a request.
+    pub(crate) fn member(&self, name: &str, signed: impl Fn(&Secret) -> bool) -> Option<&Arc<Credentials>> {
+        self.members.iter().find(|member| member.user == name && signed(&member.secret))
+    }
+
+    /// Finds out who sent a request with this `code`. It claims to be `name`, and `signed` tells whether a secret signed it.
+    pub(crate) fn authenticate(
+        &self,
+        peer: SocketAddr,
+        code: i32,
+        name: Option<&str>,
+        signed: impl Fn(&Secret) -> bool,
+    ) -> Result<Caller, Denied> {
+        let known = name.ok_or(Denied::Unsigned).and_then(|name| self.identify(peer.ip(), name, signed));
+        let who = match known {
+            Ok(Who::User(user, proof)) if user.is_super && self.mode.authenticates => Who::User(user, proof),
+            _ if self.trusts(peer.ip()) => Who::Trusted,
+            Err(_) if self.mode.unsigned_codes.contains(&code) && !self.authorizes(code) => Who::Anonymous,
+            who => who?,
+        };
+        Ok(Caller { peer, who })
+    }
+
+    fn trusts(&self, ip: IpAddr) -> bool {
+        !self.mode.authenticates || self.trusted.contains(ip)
+    }
+
+    fn identify(&self, ip: IpAddr, name: &str, signed: impl Fn(&Secret) -> bool) -> Result<Who, Denied> {
+        /// Checked for an unknown user, so that the refusal takes as long as for a known one.
+        static NOBODYS: LazyLock<Secret> = LazyLock::new(|| Secret::new(""));
+        if let Some(member) = self.member(name, &signed) {
+            return Ok(Who::Member(Arc::clone(member)));
+        }
+        let Some(user) = self.table.users.get(name) else {
+            std::hint::black_box(signed(&NOBODYS));
+            return Err(Denied::Signature(name.to_owned()));
+        };
+        let proof = if signed(&user.secret) {
+            Proof::Secret
+        } else if user.previous_secret.as_ref().is_some_and(&signed) {
+            Proof::PreviousSecret
+        } else if user.unsigned_from.contains(ip) {
+            Proof::Address
+        } else {
+            return Err(Denied::Signature(name.to_owned()));
+        };
+        user.enabled.then(|| Who::User(Arc::clone(user), proof)).ok_or_else(|| Denied::Disabled(name.to_owned()))
+    }
+
+    /// A caller that earlier rules authenticated, as these rules see it.
+    pub(crate) fn renew(&self, caller: &Caller) -> Result<Caller, Denied> {
+        let ip = caller.peer.ip();
+        let again = |name: &str, used: Option<&Secret>| {
+            self.identify(ip, name, |secret| Some(secret) == used).map_err(|_| Denied::Revoked(name.to_owned()))
+        };
+        let who = match &caller.who {
+            _ if self.trusts(ip) => Who::Trusted,
+            Who::Trusted => return Err(Denied::Unsigned),
+            Who::Anonymous => Who::Anonymous,
+            Who::Member(member) => again(&member.user, Some(&member.secret))?,
+            Who::User(user, Proof::Secret) => again(&user.name, Some(&user.secret))?,
+            Who::User(user, Proof::PreviousSecret) => again(&user.name, user.previous_secret.as_ref())?,
+            Who::User(user, Proof::Address) => again(&user.name, None)?,
+        };
+        Ok(Caller { peer: caller.peer, who })
+    }
+
+    /// Whether requests with this code need rights.
+    pub(crate) fn authorizes(&self, code: i32) -> bool {
+        self.mode.authorizes && !self.mode.free_codes.contains(&code)
+    }
+
+    /// Checks one need of a request with this `code`. Only a super user passes a [`Need::Message`] that is not resolved.
+    pub(crate) fn permit(&self, caller: &Caller, code: i32, need: &Need<'_>) -> Result<(), Denied> {
+        if caller.is_super() || !self.authorizes(code) {
+            return Ok(());
+        }
+        let Who::User(user, _) = &caller.who else { return Err(Denied::Unsigned) };
+        let right = match need {
+            Need::Right(right) if right.kind == Kind::Cluster => {
+                &Right { name: Some(self.mode.cluster.as_str().into()), ..*right }
+            }
+            Need::Right(right) => right,
+            Need::Super(what) => return Err(Denied::NeedsSuper(what)),
+            Need::Message { .. } => return Err(Denied::NeedsSuper("use a message whose topic is unknown")),
+        };
+        if user.policy.decide(right, Some(caller.peer.ip())).is_some_and(|entry| entry.allows) {
+            return Ok(());
+        }
+        let right = Right {
+            kind: right.kind,
+            name: right.name.as_deref().map(|name| name.to_owned().into()),
+            actions: right.actions,
+        };
+        Err(Denied::Lacks { user: user.name.clone(), right })
+    }
+}

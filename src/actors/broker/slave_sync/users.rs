@@ -1,0 +1,112 @@
+//! Copies users and policies from the master, over a connection of its own: a revocation must not wait for large tables.
+//!
+//! The slave takes the master's table whole. Its next request names the revision that it has saved, and so acknowledges it.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{anyhow, bail, Context, Result};
+use futures::future::select;
+
+use crate::access::{sealed, Table};
+use crate::actors::security::Upstream;
+use crate::actors::state::Node;
+use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
+use crate::env::Canary;
+use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::proto::body::from_slice;
+use crate::proto::remoting::requests::WaitAccessChange;
+use crate::proto::remoting::{own_request, request, response, Command};
+use crate::store::Trouble;
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
+
+/// Copies from `master` until the broker follows another one, or none. It needs inner credentials.
+pub(super) fn copy_from(node: &Arc<Node>, master: String) {
+    if !node.access.has_members() || node.access.is_from_file() {
+        return;
+    }
+    let copying = Copying { round: node.access.next_copying(), node: Arc::clone(node), master };
+    ractor::concurrency::spawn(async move {
+        select(pin!(copying.node.access.copying.since(copying.round)), pin!(copying.run())).await;
+    });
+}
+
+struct Copying {
+    node: Arc<Node>,
+    master: String,
+    round: u64,
+}
+
+impl Copying {
+    async fn run(&self) {
+        let mut trouble = Trouble::default();
+        loop {
+            let outcome = self.over_one_connection(&mut trouble).await;
+            *self.node.access.upstream() = Upstream::Unknown;
+            trouble.note(WHAT, &outcome);
+            self.node.env.clock.sleep(Duration::from_millis(RETRY_MS)).await;
+        }
+    }
+
+    async fn over_one_connection(&self, trouble: &mut Trouble) -> Result<()> {
+        let Node { env, access, role, .. } = &*self.node;
+        let connection = OwnedConnection(connect(env, &self.master, Arc::new(NoRequests), CONNECT_LIMIT).await?);
+        let mut revision = None;
+        loop {
+            let header = WaitAccessChange { broker_id: role.broker_id() as i64, revision };
+            let command = Command::request(own_request::WAIT_ACCESS_CHANGE).with_ext(&header);
+            let answer = connection.call(&*env.clock, command, RESPONSE_LIMIT).await?;
+            match answer.code {
+                response::SUCCESS if answer.body.is_empty() => {}
+                response::SUCCESS => {
+                    let members = Arc::clone(&access.snapshot().rules.members);
+                    let content = members.iter().find_map(|member| sealed::open(&member.secret, &answer.body));
+                    let table = Table::decode(&content.context("the table cannot be decrypted")?)
+                        .map_err(|why| anyhow!(why))?;
+                    revision = Some(table.revision);
+                    if !env.canary(Canary::SlaveKeepsOldUsers) || access.table().users.len() < table.users.len() {
+                        self.take(table, true).await?;
+                    }
+                    *access.upstream() = Upstream::Master(self.master.clone());
+                }
+                response::REQUEST_CODE_NOT_SUPPORTED => {
+                    *access.upstream() = Upstream::Foreign;
+                    self.copy_apaches(&connection).await?;
+                    env.clock.sleep(Duration::from_millis(ASK_EVERY_MS)).await;
+                }
+                code => bail!("{} refused with code {code}: {}", self.master, answer.remark.unwrap_or_default()),
+            }
+            trouble.note(WHAT, &Ok::<_, String>(()));
+        }
+    }
+
+    /// Apache's list of users has their secrets. A master without ACL 2.0 refuses both requests, and nothing is copied.
+    async fn copy_apaches(&self, connection: &ConnectionHandle) -> Result<()> {
+        let ask = |code| connection.call(&*self.node.env.clock, Command::request(code), RESPONSE_LIMIT);
+        let (users, acls) = (ask(request::AUTH_LIST_USER).await?, ask(request::AUTH_LIST_ACL).await?);
+        if users.code != response::SUCCESS || acls.code != response::SUCCESS || users.body.is_empty() {
+            return Ok(());
+        }
+        let users: Vec<_> = from_slice(&users.body).map_err(|_| anyhow!("the list of users cannot be read"))?;
+        let acls = if acls.body.is_empty() { Vec::new() } else { from_slice(&acls.body)? };
+        self.take(Table::of_lists(&users, acls)?, false).await
+    }
+
+    async fn take(&self, new: Table, has_revision: bool) -> Result<()> {
+        let (access, round) = (Arc::clone(&self.node.access), self.round);
+        let replace = move |table: &mut Table| {
+            match access.copying.count() == round {
+                true if has_revision => *table = new,
+                true => table.users = new.users,
+                false => {}
+            }
+            Ok(())
+        };
+        Ok(self.node.access.change(replace).await?)
+    }
+}
+
+const WHAT: &str = "copy users and policies from the master";

@@ -1,0 +1,134 @@
+//! With inner credentials, a NameServer takes a change only if they signed it, or if a broker confirms the signer's right.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+use tokio::sync::Semaphore;
+
+use crate::access::requests::{describe_change, needs};
+use crate::access::{Denied, Rules};
+use crate::actors::security::{AuditLog, Members, Security};
+use crate::env::Env;
+use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::proto::body::{from_slice, ClusterInfo};
+use crate::proto::remoting::requests::CheckAccess;
+use crate::proto::remoting::signature::Signed;
+use crate::proto::remoting::{own_request, response, Command, Head, RawFrame, Response, Serialization};
+
+/// Requests that brokers are asked about at one time, masters asked about each, and how long each step may take.
+const CHECKS_MAX: usize = 16;
+const MASTERS_ASKED_MAX: usize = 8;
+const CHECK_LIMIT: Duration = Duration::from_secs(2);
+/// The longest request that a broker is asked about.
+const CHECKED_BYTES_MAX: usize = 2 << 20;
+
+pub(super) struct Guard {
+    env: Env,
+    members: Members,
+    audit: AuditLog,
+    checks: Semaphore,
+}
+
+/// What becomes of a request.
+pub(super) enum Verdict {
+    Serve,
+    Refuse(Response),
+    /// A user signed it: go on with [`Guard::ask_brokers`].
+    AskBrokers(Question),
+}
+
+pub(super) struct Question {
+    peer: SocketAddr,
+    user: String,
+    code: i32,
+    what: Option<String>,
+    frame: Vec<u8>,
+}
+
+impl Guard {
+    /// `None` without inner credentials.
+    pub(super) fn new(security: &Security) -> Option<Arc<Guard>> {
+        let (env, members) = (security.env.clone(), Arc::clone(&security.members));
+        let guard = Guard { audit: AuditLog::new(&env.clock), checks: Semaphore::new(CHECKS_MAX), env, members };
+        (!guard.members.get().is_empty()).then(|| Arc::new(guard))
+    }
+
+    pub(super) fn judge(&self, peer: SocketAddr, head: &Head<'_>, frame: &RawFrame<'_>) -> Verdict {
+        let (code, signed) = (head.code, Signed::of(&head.ext, frame.body, head.version));
+        // No request of a NameServer needs its body for this, and an unknown peer must not have it parsed.
+        let needs = match needs(code, &head.ext, b"{}") {
+            Ok(needs) if needs.is_empty() => return Verdict::Serve,
+            Ok(needs) => needs,
+            Err(unfit) => return Verdict::Refuse(unfit.response(code)),
+        };
+        let Some(signed) = signed else { return Verdict::Refuse(self.refuse(peer, None, code, &Denied::Unsigned)) };
+        let what = describe_change(code, &needs);
+        let rules = Rules { members: self.members.get(), ..Rules::default() };
+        if rules.member(&signed.user, |secret| signed.is_by(secret)).is_some() {
+            what.inspect(|what| self.audit.permitted(peer, Some(&signed.user), code, what));
+            return Verdict::Serve;
+        }
+        let mut bytes = Vec::new();
+        if frame.len > CHECKED_BYTES_MAX || Command::of(head, frame).encode(Serialization::Json, &mut bytes).is_err() {
+            return Verdict::Refuse(self.refuse(
+                peer,
+                Some(&signed.user),
+                code,
+                &Denied::Signature(signed.user.to_string()),
+            ));
+        }
+        Verdict::AskBrokers(Question { peer, user: signed.user.into_owned(), code, what, frame: bytes })
+    }
+
+    /// Asks masters of `clusters`, the response to GET_BROKER_CLUSTER_INFO. One that confirms is enough. The error is the response.
+    pub(super) async fn ask_brokers(&self, question: Question, clusters: &Response) -> Result<(), Response> {
+        let Question { peer, user, code, what, frame } = question;
+        let busy = |_| Response::error(response::SYSTEM_BUSY, "too many signatures are being checked; try again later");
+        let _permit = self.checks.try_acquire().map_err(busy)?;
+        let header = CheckAccess { peer: peer.to_string().into() };
+        let command = Command::request(own_request::CHECK_ACCESS).with_ext(&header).with_body(frame);
+        let masters = masters(from_slice(&clusters.body).unwrap_or_default());
+        let mut answers: FuturesUnordered<_> = masters.iter().map(|master| self.ask(master, command.clone())).collect();
+        let mut why =
+            "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user"
+                .to_owned();
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Some(Command { code: response::SUCCESS, .. }) => {
+                    what.inspect(|what| self.audit.permitted(peer, Some(&user), code, what));
+                    return Ok(());
+                }
+                Some(Command { code: response::NO_PERMISSION, remark: Some(remark), .. }) => why = remark,
+                _ => {}
+            }
+        }
+        Err(self.refuse(peer, Some(&user), code, &Denied::Other(why)))
+    }
+
+    async fn ask(&self, master: &str, command: Command) -> Option<Command> {
+        let connection = OwnedConnection(connect(&self.env, master, Arc::new(NoRequests), CHECK_LIMIT).await.ok()?);
+        connection.call(&*self.env.clock, command, CHECK_LIMIT).await.ok()
+    }
+
+    fn refuse(&self, peer: SocketAddr, user: Option<&str>, code: i32, denied: &Denied) -> Response {
+        self.audit.refused(peer, user, code, denied);
+        Response::error(response::NO_PERMISSION, denied.to_string())
+    }
+}
+
+/// Each cluster may have other users, so all clusters get their turn before any gets a second one.
+fn masters(info: ClusterInfo) -> Vec<String> {
+    let mut turns = std::collections::BTreeMap::<String, usize>::new();
+    let mut masters = Vec::new();
+    for mut broker in info.broker_addr_table.into_values() {
+        if let Some(address) = broker.broker_addrs.remove(&0) {
+            let turn = turns.entry(broker.cluster).or_default();
+            *turn += 1;
+            masters.push((*turn, address));
+        }
+    }
+    masters.sort();
+    masters.into_iter().take(MASTERS_ASKED_MAX).map(|(_, address)| address).collect()
+}

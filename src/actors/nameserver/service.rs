@@ -1,0 +1,145 @@
+//! Hands the requests of connections to the actor.
+
+use std::future::Future;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use ractor::ActorRef;
+use tokio::sync::oneshot;
+
+use super::guard::{Guard, Verdict};
+use super::{NameServerMessage, Reply, Request};
+use crate::actors::security::Security;
+use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
+use crate::env::ConnectionId;
+use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
+use crate::proto::remoting::{encode_response, request, Head, RawFrame, Response, Serialization};
+
+/// The most bytes of requests under way, and of one connection's: brokers register with all their topics at once.
+const REQUEST_BYTES_MAX: usize = 256 << 20;
+/// See [`REQUEST_BYTES_MAX`].
+const REQUEST_BYTES_PER_CONNECTION_MAX: usize = 64 << 20;
+/// What a request under way costs besides its frame, about.
+const REQUEST_BYTES: usize = 256;
+/// The most bytes of responses that peers have not read.
+const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
+
+pub(super) struct NameServerService {
+    actor: ActorRef<NameServerMessage>,
+    flow: ByteBudget,
+    budget: Arc<Budget>,
+    entrance: Arc<Entrance>,
+    guard: Option<Arc<Guard>>,
+}
+
+/// One connection, and the bytes of its requests under way.
+pub(super) struct NameServerConnection {
+    id: ConnectionId,
+    peer: SocketAddr,
+    flow: SessionFlow,
+}
+
+impl NameServerService {
+    pub(super) fn new(actor: ActorRef<NameServerMessage>, security: &Security) -> NameServerService {
+        let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
+        NameServerService {
+            actor,
+            flow: ByteBudget::new(REQUEST_BYTES_MAX),
+            budget: Budget::new(&security.env.clock, bounds),
+            entrance: Arc::clone(&security.entrance),
+            guard: Guard::new(security),
+        }
+    }
+
+    /// A request for the actor, and its response.
+    fn prepare(
+        &self,
+        connection: ConnectionId,
+        code: i32,
+        frame: &RawFrame<'_>,
+        permit: Permit,
+    ) -> (NameServerMessage, impl Future<Output = Option<(Response, Charge)>> + use<>) {
+        let (session, answered) = oneshot::channel();
+        let reply = Reply { session, unwritten: Arc::clone(self.budget.unwritten()) };
+        let (serialization, header, body) = (frame.serialization, frame.header.to_vec(), frame.body.to_vec());
+        let request = Request { connection, code, serialization, header, body, reply, _permit: permit };
+        (NameServerMessage::Request(request), async { answered.await.ok() })
+    }
+}
+
+impl Service for NameServerService {
+    type Connection = NameServerConnection;
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        Some(Arc::clone(&self.budget))
+    }
+
+    fn entrance(&self) -> Option<&Arc<Entrance>> {
+        Some(&self.entrance)
+    }
+
+    fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> NameServerConnection {
+        let id = handle.id();
+        let _ = self.actor.cast(NameServerMessage::Connected { handle });
+        NameServerConnection { id, peer, flow: SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone()) }
+    }
+
+    fn request(
+        &self,
+        connection: &mut NameServerConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        let (serialization, opaque, oneway) = (frame.serialization, head.opaque, head.is_oneway());
+        let write = move |response: Response| {
+            (!oneway).then(|| {
+                Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer
+            })
+        };
+        let acquire =
+            |bytes| connection.flow.acquire(bytes).map_err(|error| Response::error(error.code(), error.to_string()));
+        let taken = acquire(frame.len + REQUEST_BYTES).and_then(|permit| {
+            let verdict = self.guard.as_ref().map(|guard| (guard, guard.judge(connection.peer, head, frame)));
+            let check = match verdict {
+                None | Some((_, Verdict::Serve)) => None,
+                Some((_, Verdict::Refuse(response))) => return Err(response),
+                Some((guard, Verdict::AskBrokers(question))) => {
+                    let (code, header) = (
+                        request::GET_BROKER_CLUSTER_INFO,
+                        format!(r#"{{"code":{}}}"#, request::GET_BROKER_CLUSTER_INFO),
+                    );
+                    let lookup =
+                        RawFrame { serialization: Serialization::Json, header: header.as_bytes(), body: &[], len: 0 };
+                    Some((Arc::clone(guard), question, self.prepare(connection.id, code, &lookup, acquire(frame.len)?)))
+                }
+            };
+            Ok((check, self.prepare(connection.id, head.code, frame, permit)))
+        });
+        match taken {
+            Err(response) => write(response).into_iter().for_each(|write| write(&mut output.bytes)),
+            Ok((None, (request, response))) => {
+                let _ = self.actor.cast(request);
+                output.later(Box::pin(async move { write(response.await?.0) }));
+            }
+            Ok((Some((guard, question, (lookup, clusters))), (request, response))) => {
+                let actor = self.actor.clone();
+                let _ = actor.cast(lookup);
+                output.later(Box::pin(async move {
+                    if let Err(refusal) = guard.ask_brokers(question, &clusters.await?.0).await {
+                        return write(refusal);
+                    }
+                    let _ = actor.cast(request);
+                    write(response.await?.0)
+                }));
+            }
+        }
+        Ok(())
+    }
+
+    fn submit(&self, _: &mut NameServerConnection, _: &mut Output) {}
+
+    fn disconnected(&self, connection: NameServerConnection) {
+        let _ = self.actor.cast(NameServerMessage::Closed { connection: connection.id });
+    }
+}

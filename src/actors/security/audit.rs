@@ -1,0 +1,98 @@
+//! Logs refusals and administrative changes, with user and address.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::access::{shown, Denied};
+use crate::env::{Clock, LogLimit, Millis, Pass};
+use crate::proto::remoting::{own_request, request};
+
+/// The target of its log lines, for `RUST_LOG`.
+const TARGET: &str = "metaq::audit_log";
+const PERIOD: Duration = Duration::from_secs(10);
+/// Different refusals, and different changes, that are logged in one period. A flood of refusals hides no change.
+const REFUSALS_MAX: u32 = 100;
+const CHANGES_MAX: u32 = 1000;
+
+pub(crate) struct AuditLog {
+    clock: Arc<dyn Clock>,
+    refusals: Mutex<Limit>,
+    changes: Mutex<Limit>,
+}
+
+impl AuditLog {
+    pub(crate) fn new(clock: &Arc<dyn Clock>) -> AuditLog {
+        AuditLog { clock: Arc::clone(clock), refusals: Limit::new(REFUSALS_MAX), changes: Limit::new(CHANGES_MAX) }
+    }
+
+    /// `user` is the name that the request claims.
+    pub(crate) fn refused(&self, peer: SocketAddr, user: Option<&str>, code: i32, denied: &Denied) {
+        let (user, why) = (shown(user.unwrap_or("-")), denied.to_string());
+        if let Some(Pass { held_back }) = self.pass(&self.refusals, (peer.ip(), code, why.clone())) {
+            tracing::warn!(target: TARGET, user, %peer, request = name(code), why, held_back, "refused a request");
+        }
+    }
+
+    /// A request for a change was let through.
+    pub(crate) fn permitted(&self, peer: SocketAddr, user: Option<&str>, code: i32, what: &str) {
+        let user = shown(user.unwrap_or("-"));
+        if let Some(Pass { held_back }) = self.pass(&self.changes, (peer.ip(), code, format!("{user} {what}"))) {
+            tracing::info!(target: TARGET, user, %peer, request = name(code), what, held_back, "administrative change");
+        }
+    }
+
+    fn pass(&self, limit: &Mutex<Limit>, line: Line) -> Option<Pass> {
+        limit.lock().unwrap_or_else(PoisonError::into_inner).pass(line, self.clock.monotonic_ms())
+    }
+}
+
+fn name(code: i32) -> String {
+    request::name(code).or(own_request::name(code)).map_or_else(|| code.to_string(), str::to_owned)
+}
+
+type Line = (IpAddr, i32, String);
+
+/// Lets each line through once in a period, and only so many different ones. The next period's first line counts the rest.
+struct Limit {
+    lines_max: u32,
+    began: Millis,
+    lines: u32,
+    seen: LogLimit<Line>,
+    held_back: u64,
+}
+
+impl Limit {
+    fn new(lines_max: u32) -> Mutex<Limit> {
+        Mutex::new(Limit { lines_max, began: Millis(0), lines: 0, seen: LogLimit::new(PERIOD), held_back: 0 })
+    }
+
+    fn pass(&mut self, line: Line, now: Millis) -> Option<Pass> {
+        let mut held_back = None;
+        if now.since(self.began) >= PERIOD.as_millis() as u64 {
+            (self.began, self.lines, self.seen) = (now, 0, LogLimit::new(PERIOD));
+            held_back = Some(std::mem::take(&mut self.held_back)).filter(|lines| *lines > 0);
+        }
+        if self.lines == self.lines_max || self.seen.pass(line, now).is_none() {
+            self.held_back += 1;
+            return None;
+        }
+        self.lines += 1;
+        Some(Pass { held_back })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_of_different_lines_is_counted() {
+        let mut limit = Limit::new(3).into_inner().unwrap();
+        let line = |number: i32| ([10, 0, 0, 1].into(), number, String::new());
+        let passed: Vec<i32> =
+            [1, 1, 2, 3, 4, 5].into_iter().filter(|n| limit.pass(line(*n), Millis(5)).is_some()).collect();
+        assert_eq!(passed, [1, 2, 3]);
+        assert_eq!(limit.pass(line(1), Millis(10_000)), Some(Pass { held_back: Some(3) }));
+    }
+}

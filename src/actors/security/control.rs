@@ -1,0 +1,259 @@
+//! A broker's users: their file, their changes, and the rules in force.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use anyhow::{anyhow, Context, Result};
+
+use super::{AuditLog, Members, Security};
+use crate::access::{ChangeError, Mode, PlainAcl, Rules, Table, TABLE_BYTES_MAX};
+use crate::config::security::AccessConfig;
+use crate::env::{Canary, Env};
+use crate::net::watched::{Changes, Files, Watched};
+use crate::store::private_file;
+
+/// Where a change of users goes that is asked of this broker.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Upstream {
+    /// No master has responded.
+    #[default]
+    Unknown,
+    /// To this master, whose table the slave copies.
+    Master(String),
+    /// Nowhere: the master is Apache's, whose tools send each change to all brokers.
+    Foreign,
+}
+
+pub(crate) struct AccessControl {
+    env: Env,
+    mode: Arc<Mode>,
+    members: Members,
+    /// What `config/access.json` holds.
+    table: Arc<Watched<Table>>,
+    /// With `aclEnable`, it takes the table's place.
+    plain: Option<Arc<Watched<PlainAcl>>>,
+    /// The table's file. Its lock orders the changes.
+    file: futures::lock::Mutex<PathBuf>,
+    /// Counts the changes of the three above.
+    changes: Arc<Changes>,
+    /// Counts the masters that a slave has followed.
+    pub copying: Changes,
+    upstream: Mutex<Upstream>,
+    /// The revision that each slave has saved, by its id.
+    copies: Mutex<BTreeMap<u64, i64>>,
+    /// Counts the slaves' reports.
+    pub copied: Changes,
+    pub audit: AuditLog,
+}
+
+/// The rules as a connection last saw them.
+#[derive(Clone)]
+pub(crate) struct Snapshot {
+    pub rules: Arc<Rules>,
+    count: u64,
+}
+
+impl AccessControl {
+    /// Reads the users of the store at `root`, and `plain_acl.yml` if the settings say so. It writes nothing.
+    pub(crate) fn open(
+        security: &Security,
+        config: &AccessConfig,
+        cluster: &str,
+        root: &Path,
+    ) -> Result<Arc<AccessControl>> {
+        let (env, changes, path) = (&security.env, &security.changes, root.join("config/access.json"));
+        let table = match env.disk.read_to_end(&path, TABLE_BYTES_MAX + 1) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Table::default()),
+            read => read.map_err(|error| error.to_string()).and_then(|bytes| Table::decode(&bytes)),
+        };
+        let way_out = "restore it, or delete it and create the users again";
+        let table =
+            table.map_err(|reason| anyhow!("cannot read the users in {}: {reason}; {way_out}", path.display()))?;
+        let file = PathBuf::from(&config.acl_file);
+        let load = move |files: &mut Files<'_>| load_plain(files, &file);
+        let plain = config.acl_enable.then(|| Watched::follow(env, "plain_acl.yml", Arc::clone(changes), load));
+        Ok(Arc::new(AccessControl {
+            mode: Arc::new(Mode::new(config, cluster).map_err(|reason| anyhow!(reason))?),
+            members: Arc::clone(&security.members),
+            table: Watched::new(table, Arc::clone(changes)),
+            plain: plain.transpose().map_err(|reason| anyhow!(reason))?,
+            file: futures::lock::Mutex::new(path),
+            changes: Arc::clone(changes),
+            ..AccessControl::off(env)
+        }))
+    }
+
+    /// Lets everybody in, and has no file.
+    pub(crate) fn off(env: &Env) -> AccessControl {
+        AccessControl {
+            env: env.clone(),
+            mode: Arc::default(),
+            members: Watched::new(Vec::new(), Arc::default()),
+            table: Watched::new(Table::default(), Arc::default()),
+            plain: None,
+            file: futures::lock::Mutex::default(),
+            changes: Arc::default(),
+            copying: Changes::default(),
+            upstream: Mutex::default(),
+            copies: Mutex::default(),
+            copied: Changes::default(),
+            audit: AuditLog::new(&env.clock),
+        }
+    }
+
+    /// Creates the users that the settings name. The store must be locked.
+    pub(crate) async fn add_configured_users(self: &Arc<Self>, config: &AccessConfig) -> Result<()> {
+        let imported = config
+            .migrate_auth_from_v1_enabled
+            .then(|| load_plain(&mut Files::on(&*self.env.disk), config.acl_file.as_ref()));
+        let (imported, initial) = (imported.transpose().map_err(|reason| anyhow!(reason))?, config.initial_user());
+        if imported.is_some() || initial.is_some() {
+            let add = move |table: &mut Table| {
+                imported.map_or(Ok(()), |plain| table.import(&plain.accounts))?;
+                initial.map_or(Ok(()), |initial| table.add_initial_user(&initial))
+            };
+            self.change(add).await.context("cannot create the users that the settings name")?;
+        }
+        if config.authentication_enabled && self.table.get().users.is_empty() && !self.has_members() {
+            anyhow::bail!(
+                "authenticationEnabled would let nobody in: this broker has no users; set initAuthenticationUser"
+            );
+        }
+        Ok(())
+    }
+
+    /// Whether requests need a signature.
+    pub(crate) fn is_on(&self) -> bool {
+        self.mode.authenticates
+    }
+
+    /// Whether the users are those of `plain_acl.yml`, which no request changes.
+    pub(crate) fn is_from_file(&self) -> bool {
+        self.plain.is_some()
+    }
+
+    /// Whether it has inner credentials. Only then do slaves copy the users.
+    pub(crate) fn has_members(&self) -> bool {
+        !self.members.get().is_empty()
+    }
+
+    /// The stored users, whether they are in force or not.
+    pub(crate) fn table(&self) -> Arc<Table> {
+        self.table.get()
+    }
+
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        let count = self.changes.count();
+        let PlainAcl { accounts, trusted } = match &self.plain {
+            Some(plain) => PlainAcl::clone(&plain.get()),
+            None => PlainAcl { accounts: self.table.get(), ..PlainAcl::default() },
+        };
+        Snapshot {
+            rules: Arc::new(Rules {
+                mode: Arc::clone(&self.mode),
+                members: self.members.get(),
+                table: accounts,
+                trusted,
+            }),
+            count,
+        }
+    }
+
+    /// Brings a snapshot up to date, and says whether it was not.
+    #[inline]
+    pub(crate) fn refresh(&self, snapshot: &mut Snapshot) -> bool {
+        let is_stale = snapshot.count != self.changes.count();
+        if is_stale {
+            *snapshot = self.snapshot();
+        }
+        is_stale
+    }
+
+    /// Completes once `snapshot` is out of date.
+    pub(crate) async fn changed(&self, snapshot: &Snapshot) {
+        self.changes.since(snapshot.count).await;
+    }
+
+    /// Saves a changed table and then puts it in force. A change that sets no revision gets a new one.
+    pub(crate) async fn change(
+        self: &Arc<Self>,
+        change: impl FnOnce(&mut Table) -> Result<(), ChangeError> + Send + 'static,
+    ) -> Result<(), ChangeError> {
+        let (control, (done, outcome)) = (Arc::clone(self), futures::channel::oneshot::channel());
+        // A task of its own: if the connection that asked closes, file and memory must not end up different.
+        ractor::concurrency::spawn(async move { drop(done.send(control.save(change).await)) });
+        outcome.await.unwrap_or_else(|_| Err(ChangeError::Failed("the broker is stopping".to_owned())))
+    }
+
+    async fn save(&self, change: impl FnOnce(&mut Table) -> Result<(), ChangeError>) -> Result<(), ChangeError> {
+        let path = self.file.lock().await;
+        let before = self.table.get();
+        let mut table = Table::clone(&before);
+        change(&mut table)?;
+        if table == *before {
+            return Ok(());
+        }
+        if table.revision == before.revision {
+            table.revision = self.env.rng.next_u64() as i64;
+        }
+        let content = table.encode();
+        if content.len() > TABLE_BYTES_MAX {
+            return Err(format!("all users and policies together have at most {TABLE_BYTES_MAX} bytes").into());
+        }
+        if !self.env.canary(Canary::UsersNotSaved) || before.users.is_empty() {
+            private_file::save(&*self.env.disk, &path, &content).await.map_err(|error| {
+                tracing::error!(%error, "users and policies stay as they were");
+                ChangeError::Failed(error.to_string())
+            })?;
+        }
+        self.table.set(table);
+        Ok(())
+    }
+
+    /// Ends a slave's copying, and returns the number under which the next one may begin.
+    pub(crate) fn next_copying(&self) -> u64 {
+        *self.upstream() = Upstream::Unknown;
+        self.copying.add();
+        self.copying.count()
+    }
+
+    /// When this returns, nothing of the master's table is applied any more.
+    pub(crate) async fn stop_copying(&self) {
+        self.next_copying();
+        drop(self.file.lock().await);
+    }
+
+    pub(crate) fn upstream(&self) -> MutexGuard<'_, Upstream> {
+        self.upstream.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A slave reports the revision that it has saved.
+    pub(crate) fn note_copy(&self, slave: u64, revision: i64) {
+        /// As many as a replica group has.
+        const SLAVES_MAX: usize = 256;
+        let mut copies = self.copies.lock().unwrap_or_else(PoisonError::into_inner);
+        if copies.len() < SLAVES_MAX || copies.contains_key(&slave) {
+            copies.insert(slave, revision);
+        }
+        self.copied.add();
+    }
+
+    /// Whether a slave has reported the current revision.
+    pub(crate) fn is_copied_by(&self, slave: u64) -> bool {
+        self.copies.lock().unwrap_or_else(PoisonError::into_inner).get(&slave) == Some(&self.table.get().revision)
+    }
+}
+
+/// As Apache does: the file, and the YAML files in the folder `acl` beside it. One of them must exist.
+fn load_plain(files: &mut Files<'_>, main: &Path) -> Result<PlainAcl, String> {
+    let mut paths = files.list(&main.with_file_name("acl"))?;
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "yml" || extension == "yaml"));
+    if files.exists(main) || paths.is_empty() {
+        paths.insert(0, main.to_owned());
+    }
+    let mut acl = PlainAcl::default();
+    paths.iter().try_for_each(|path| files.read(path, |yaml| acl.add(yaml)))?;
+    Ok(acl)
+}

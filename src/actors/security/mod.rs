@@ -1,0 +1,162 @@
+//! Applies a server's security settings: TLS on its ports and connections, inner credentials, users and the audit log.
+
+mod audit;
+mod control;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{anyhow, Context, Result};
+
+pub(crate) use self::audit::AuditLog;
+pub(crate) use self::control::{AccessControl, Snapshot, Upstream};
+use super::settings_file::SettingsFile;
+use crate::config::security::{inner_credentials, SecurityConfig};
+use crate::env::{Credentials, Env};
+use crate::net::tls::{self, self_signed, ClientAuth, Connector, KeyFiles, ServerTls};
+use crate::net::watched::{Changes, Files, Watched};
+use crate::net::{Dialer, Entrance, TlsMode};
+use crate::store::private_file;
+
+/// The inner credentials.
+pub(crate) type Members = Arc<Watched<Vec<Arc<Credentials>>>>;
+
+/// Where a server runs.
+pub(crate) struct Site<'a> {
+    /// Its data folder, which keeps a self-signed certificate.
+    pub folder: &'a Path,
+    /// The host names and addresses that clients may know it by.
+    pub names: Vec<String>,
+    /// `haTrustCertPath`
+    pub member_cas: &'a str,
+}
+
+/// What brokers and NameServers have in common.
+pub(crate) struct Security {
+    /// The server's `Env`, whose connections use its certificates and credentials.
+    pub env: Env,
+    pub entrance: Arc<Entrance>,
+    pub members: Members,
+    /// Counts the changes of `members`, and at a broker those of its users.
+    changes: Arc<Changes>,
+}
+
+impl Security {
+    /// Reads all files that the settings name, so that a wrong one stops the start.
+    pub(crate) async fn open(env: &Env, config: &SecurityConfig, site: Site<'_>) -> Result<Security> {
+        let config = with_tls_file(env, config)?;
+        let (changes, file) = (Arc::<Changes>::default(), path(&config.inner_credentials_file));
+        let inline = config.inner_credentials();
+        let load = move |files: &mut Files<'_>| {
+            file.as_ref().map_or(Ok(inline.clone()), |file| files.read(file, inner_credentials))
+        };
+        let members = Watched::follow(env, "the inner credentials", Arc::clone(&changes), load)
+            .map_err(|reason| anyhow!(reason))?;
+
+        let (mode, server) = (mode(&config), server_options(&config, &site));
+        let own = (mode != TlsMode::Disabled).then(|| server.identity.certificate.clone());
+        let is_used =
+            mode == TlsMode::Enforcing || config.client_tls || !matches!(server.client_auth, ClientAuth::None);
+        let is_configured = [&config.server_cert_path, &config.protocols, &config.ciphers, site.member_cas]
+            .iter()
+            .any(|it| !it.is_empty());
+        let create = config.server_cert_path.is_empty().then(|| -> self_signed::Ensure {
+            let (env, folder, names) = (env.clone(), site.folder.to_owned(), site.names);
+            Box::new(move || Box::pin(ensure_self_signed(env.clone(), folder.clone(), names.clone())))
+        });
+        let server = ServerTls::new(env, server, create);
+        if mode != TlsMode::Disabled && (is_used || is_configured) {
+            server.acceptor().await.map_err(|reason| anyhow!(reason))?;
+        }
+        if mode == TlsMode::Permissive && config.client_auth() == "require" {
+            tracing::warn!("clients in plain text need no certificate; set tls.server.mode=enforcing to refuse them");
+        }
+        let proxies = config.proxy_protocol_addresses.parse().map_err(|reason: String| anyhow!(reason))?;
+        let entrance = Entrance::new(env, mode, server, proxies);
+
+        let connector = config.client_tls.then(|| Connector::follow(env, client_options(&config, own)));
+        let dialer =
+            Dialer { tls: connector.transpose().map_err(|reason| anyhow!(reason))?, credentials: Arc::clone(&members) };
+        let env = if config.client_tls || config.has_inner_credentials() { dialer.attach(env) } else { env.clone() };
+        Ok(Security { env, entrance, members, changes })
+    }
+}
+
+/// The settings with those of `tls.config.file`, checked.
+pub(crate) fn with_tls_file(env: &Env, config: &SecurityConfig) -> Result<SecurityConfig> {
+    let mut config = config.clone();
+    if let Some(file) = path(&config.config_file) {
+        let named = || format!("tls.config.file {}", file.display());
+        config.apply_tls_file(&SettingsFile::read(&*env.disk, &file).with_context(named)?).with_context(named)?;
+    }
+    config.check().map_err(|reason| anyhow!("settings: {reason}"))?;
+    Ok(config)
+}
+
+/// Creates the self-signed certificate in a server's folder, unless it exists.
+pub(crate) async fn ensure_self_signed(env: Env, folder: PathBuf, mut names: Vec<String>) -> Result<(), String> {
+    let files = self_signed::files_in(&folder);
+    if env.disk.exists(&files.certificate) {
+        return Ok(());
+    }
+    names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+    names.extend([env.net.own_name(), env.net.own_address().to_string()]);
+    names.retain(|name| name.is_ascii() && !["", "0.0.0.0", "::"].contains(&name.as_str()));
+    names.sort();
+    names.dedup();
+    let (certificate, key) = self_signed::generate(names, env.clock.now()).map_err(|error| error.to_string())?;
+    // The key first: the certificate's name says that both are complete.
+    private_file::save(&*env.disk, &files.key, key.as_bytes()).await.map_err(|error| error.to_string())?;
+    private_file::save(&*env.disk, &files.certificate, certificate.as_bytes())
+        .await
+        .map_err(|error| error.to_string())?;
+    tracing::info!(path = %files.certificate.display(), "created a self-signed certificate");
+    Ok(())
+}
+
+fn path(text: &str) -> Option<PathBuf> {
+    (!text.is_empty()).then(|| text.into())
+}
+
+fn key_files(certificate: &str, key: &str) -> Option<KeyFiles> {
+    Some(KeyFiles { certificate: path(certificate)?, key: path(key)? })
+}
+
+fn mode(config: &SecurityConfig) -> TlsMode {
+    match config.mode() {
+        "disabled" => TlsMode::Disabled,
+        "permissive" => TlsMode::Permissive,
+        _ => TlsMode::Enforcing,
+    }
+}
+
+fn server_options(config: &SecurityConfig, site: &Site<'_>) -> tls::ServerOptions {
+    tls::ServerOptions {
+        identity: key_files(&config.server_cert_path, &config.server_key_path)
+            .unwrap_or_else(|| self_signed::files_in(site.folder)),
+        client_auth: match config.client_auth() {
+            "none" => ClientAuth::None,
+            "optional" => ClientAuth::Optional(config.server_trust_path.as_str().into()),
+            _ => ClientAuth::Required(config.server_trust_path.as_str().into()),
+        },
+        members: path(site.member_cas),
+        protocols: config.protocols.clone(),
+        ciphers: config.ciphers.clone(),
+    }
+}
+
+fn client_options(config: &SecurityConfig, own: Option<PathBuf>) -> tls::ClientOptions {
+    let trusted = path(&config.client_trust_path);
+    let insecure = !config.client_verifies || config.test_mode && trusted.is_none();
+    if insecure {
+        tracing::warn!(
+            "the certificates of other servers are not verified: see tls.client.authServer and tls.test.mode.enable"
+        );
+    }
+    tls::ClientOptions {
+        insecure,
+        trusted,
+        own,
+        identity: key_files(&config.client_cert_path, &config.client_key_path),
+    }
+}

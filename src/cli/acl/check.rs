@@ -1,0 +1,87 @@
+//! `metaq acl check`: explains a decision, with the rules that a broker uses.
+
+use std::net::IpAddr;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::actions;
+use super::change::policy_at;
+use crate::access::{Actions, Kind, Need, Policy, Resource};
+use crate::cli::connect::{run as run_on, Cluster, ClusterArgs};
+use crate::cli::console::tell;
+use crate::cli::show::{Cell, ListArgs};
+use crate::cli::user::ByBroker;
+use crate::cli::{UsageError, EXIT_REFUSED};
+use crate::proto::body::access::UserInfo;
+
+/// Explain whether a user has a right. Exits with 1 if any action is denied
+#[derive(Debug, Args)]
+pub(super) struct CheckArgs {
+    /// User name
+    name: String,
+    /// Actions, separated by `,`
+    #[arg(value_parser = actions)]
+    actions: Actions,
+    /// Topic:NAME, Group:NAME or Cluster:NAME; `Topic:*` asks about all topics, as listing them does
+    resource: Resource,
+    /// The client's address (default: leave out the entries that name addresses)
+    #[arg(long, value_name = "IP")]
+    from: Option<IpAddr>,
+    #[command(flatten)]
+    list: ListArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+pub(super) fn run(args: CheckArgs) -> Result<ExitCode> {
+    if args.resource.right(args.actions).is_none() {
+        return Err(UsageError(format!("`{}` is a pattern; name one resource", args.resource)).into());
+    }
+    run_on(&args.cluster, |cluster| check(cluster, &args))
+}
+
+async fn check(cluster: Cluster, args: &CheckArgs) -> Result<ExitCode> {
+    let (mut rows, mut all_allowed, mut has_addresses) = (ByBroker::default(), true, false);
+    for broker in cluster.admin.brokers().await? {
+        let users = cluster.admin.users(&broker).await?;
+        let user = users.iter().find(|user| user.username.as_deref() == Some(&args.name));
+        let policy = policy_at(&cluster, &broker, &args.name).await?;
+        has_addresses |= policy.entries().iter().any(|entry| !entry.from.is_empty());
+        for mut right in args.actions.each().filter_map(|action| args.resource.right(action)) {
+            let action = Cell::text(right.actions.names().concat());
+            let need = match (right.kind, right.name.take()) {
+                (Kind::Topic, Some(topic)) => Need::topic(topic, right.actions),
+                (kind, name) => {
+                    right.name = name.or((kind == Kind::Cluster).then(|| broker.cluster.as_str().into()));
+                    Need::Right(right)
+                }
+            };
+            let (allowed, why) = explain(user, &policy, &need, args.from);
+            all_allowed &= allowed;
+            rows.add(&broker.broker_name, vec![action, Cell::Flag(allowed), Cell::text(why)]);
+        }
+    }
+    cluster
+        .screen
+        .list(&rows.listing(&[("action", "ACTION"), ("allowed", "ALLOWED"), ("why", "WHY")], ""), &args.list)?;
+    if has_addresses && args.from.is_none() {
+        tell!("note: entries that name addresses were left out; give the client's address with `--from IP`");
+    }
+    Ok(if all_allowed { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) })
+}
+
+fn explain(user: Option<&UserInfo>, policy: &Policy, need: &Need<'_>, from: Option<IpAddr>) -> (bool, String) {
+    let is = |text: &Option<String>, word: &str| text.as_deref().is_some_and(|text| text.eq_ignore_ascii_case(word));
+    match (user, need) {
+        (None, _) => (false, "the user does not exist".to_owned()),
+        (Some(user), _) if is(&user.user_status, "disable") => (false, "the user is disabled".to_owned()),
+        (Some(user), _) if is(&user.user_type, "Super") => (true, "a super user has all rights".to_owned()),
+        (_, Need::Right(right)) => match policy.decide(right, from) {
+            Some(entry) => (entry.allows, format!("the entry `{entry}` decides")),
+            None => (false, format!("no entry allows {right}")),
+        },
+        _ => (false, "only a super user may use this topic".to_owned()),
+    }
+}

@@ -1,0 +1,122 @@
+//! TLS and signatures for the bench's own client.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+use std::{fmt, io};
+
+use anyhow::{anyhow, ensure, Context as _, Result};
+use futures::FutureExt;
+
+use crate::client::ClientOptions;
+use crate::env::real::poll::{Poller, Socket};
+use crate::env::{real, Clock, Stream};
+use crate::net::tls::Connector;
+use crate::net::watched::Files;
+use crate::proto::remoting::{frame, signature, Command, Head};
+
+/// How long a connection may take, and how long its handshake.
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+
+/// How to talk to a cluster. The default is plain and unsigned.
+#[derive(Clone, Default)]
+pub struct Wire {
+    pub options: ClientOptions,
+    tls: Option<Arc<Connector>>,
+}
+
+impl fmt::Debug for Wire {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.options.fmt(f)
+    }
+}
+
+impl Wire {
+    pub fn new(options: ClientOptions) -> Result<Wire> {
+        let env = real::env();
+        let tls =
+            options.tls.as_ref().map(|tls| Connector::load(&mut Files::on(&*env.disk), tls, &env.clock).map(Arc::new));
+        Ok(Wire { tls: tls.transpose().map_err(|reason| anyhow!(reason))?, options })
+    }
+
+    /// Opens a connection that `poller` watches under `token`.
+    pub fn connect(&self, clock: &dyn Clock, address: SocketAddr, poller: &Poller, token: u64) -> Result<Channel> {
+        let socket = Socket::connect(address, CONNECT_LIMIT).with_context(|| format!("cannot connect to {address}"))?;
+        poller.watch(&socket, token)?;
+        let Some(tls) = &self.tls else { return Ok(Channel { stream: Box::new(socket), is_tls: false }) };
+        let (mut waiting, name, end) = (Poller::new()?, address.to_string(), clock.monotonic() + CONNECT_LIMIT);
+        waiting.watch(&socket, 0)?;
+        let mut handshake = pin!(tls.connect(Box::new(socket), &name));
+        loop {
+            if let Some(stream) = handshake.as_mut().now_or_never() {
+                return Ok(Channel {
+                    stream: stream.with_context(|| format!("the TLS handshake with {address} failed"))?,
+                    is_tls: true,
+                });
+            }
+            ensure!(clock.monotonic() < end, "the TLS handshake with {address} timed out");
+            waiting.wait(Some(Duration::from_millis(100)), &mut Vec::new())?;
+        }
+    }
+
+    /// Whether [`Wire::sign`] changes anything.
+    pub fn signs(&self) -> bool {
+        self.options.credentials.is_some()
+    }
+
+    /// Appends whole frames with JSON headers to `out`, signed if there are credentials.
+    pub fn sign(&self, mut frames: &[u8], out: &mut Vec<u8>) -> Result<()> {
+        const FIELDS: &[u8] = b"\"extFields\":{";
+        let mut head = Head::default();
+        while let (Some(credentials), Some(frame)) = (&self.options.credentials, frame::next(frames)?) {
+            head.read(frame.serialization, frame.header)?;
+            let start = out.len();
+            match memchr::memmem::find(frame.header, FIELDS).filter(|_| !head.ext.is_empty()) {
+                Some(at) => {
+                    let (before, behind) = frames[..frame.len].split_at(8 + at + FIELDS.len());
+                    out.extend_from_slice(before);
+                    signature::write_json_fields(out, credentials, &head.ext, frame.body);
+                    out.extend_from_slice(behind);
+                    let len = out.len() - start;
+                    out[start..][..4].copy_from_slice(&(len as u32 - 4).to_be_bytes());
+                    out[start + 4..][..4].copy_from_slice(&((len - 8 - frame.body.len()) as u32).to_be_bytes());
+                }
+                None => Command::of(&head, &frame).signed(credentials).encode(frame.serialization, out)?,
+            }
+            frames = &frames[frame.len..];
+        }
+        out.extend_from_slice(frames);
+        Ok(())
+    }
+}
+
+/// A connection that never waits.
+pub struct Channel {
+    stream: Box<dyn Stream>,
+    is_tls: bool,
+}
+
+impl Channel {
+    /// What has come; `None` if nothing has. Less than `into` holds means that nothing more is there.
+    pub fn read(&mut self, into: &mut [u8]) -> io::Result<Option<usize>> {
+        let mut filled = 0;
+        while filled < into.len() && (filled == 0 || self.is_tls) {
+            match self.stream.poll_read(&mut Context::from_waker(Waker::noop()), &mut into[filled..])? {
+                Poll::Ready(0) => return Ok(Some(filled)),
+                Poll::Ready(read) => filled += read,
+                Poll::Pending => break,
+            }
+        }
+        Ok(Some(filled).filter(|filled| *filled > 0))
+    }
+
+    /// Writes what there is room for; `None` if there is none.
+    pub fn write(&mut self, bytes: &[u8]) -> io::Result<Option<usize>> {
+        Ok(match self.stream.poll_write(&mut Context::from_waker(Waker::noop()), bytes)? {
+            Poll::Ready(written) => Some(written),
+            Poll::Pending => None,
+        })
+    }
+}

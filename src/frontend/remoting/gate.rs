@@ -1,0 +1,122 @@
+//! With access control on, every request passes here before it is served.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::access::requests::{describe_change, needs, Needs};
+use crate::access::{Caller, Denied, Need, Rules};
+use crate::actors::security::{AccessControl, Snapshot};
+use crate::env::Canary;
+use crate::frontend::Backend;
+use crate::net::{ConnectionHandle, Output};
+use crate::ops::access::Ticket;
+use crate::proto::remoting::signature::Signed;
+use crate::proto::remoting::{response, Head, Response};
+
+/// One connection's view of the rules.
+pub(super) struct Gate {
+    seen: Snapshot,
+    /// A task watches the rights of its heartbeats.
+    is_watched: bool,
+}
+
+/// A request that may be served. Needs that name a stored message are still open: see [`Ticket::check_messages`].
+pub(super) struct Admitted<'a> {
+    caller: Caller,
+    code: i32,
+    needs: Needs<'a>,
+    seen: &'a Snapshot,
+}
+
+impl Admitted<'_> {
+    /// For a request that outlives the read that brought it.
+    pub(super) fn ticket(self) -> Ticket {
+        let needs = self.needs.into_iter().map(Need::into_owned).collect();
+        Ticket { caller: self.caller, code: self.code, needs, seen: self.seen.clone() }
+    }
+}
+
+impl Gate {
+    /// `None` if access control is off.
+    pub(super) fn new(access: &AccessControl) -> Option<Box<Gate>> {
+        access.is_on().then(|| Box::new(Gate { seen: access.snapshot(), is_watched: false }))
+    }
+
+    /// The error is the response.
+    pub(super) fn admit<'a>(
+        &'a mut self,
+        backend: &Backend,
+        peer: SocketAddr,
+        head: &'a Head<'a>,
+        body: &'a [u8],
+    ) -> Result<Admitted<'a>, Response> {
+        let access = &backend.node.access;
+        if !backend.node.env.canary(Canary::ConnectionKeepsOldRights) {
+            access.refresh(&mut self.seen);
+        }
+        let (caller, needs) = check(access, &self.seen.rules, peer, head, body)?;
+        Ok(Admitted { caller, code: head.code, needs, seen: &self.seen })
+    }
+
+    /// Closes the connection once its last heartbeat would be refused: a member without rights must not keep its queues.
+    pub(super) fn watch_heartbeats(
+        &mut self,
+        backend: &Arc<Backend>,
+        connection: &ConnectionHandle,
+        output: &mut Output,
+    ) {
+        if std::mem::replace(&mut self.is_watched, true) {
+            return;
+        }
+        let (backend, connection, mut seen) = (Arc::clone(backend), connection.clone(), self.seen.clone());
+        output.hold(Box::pin(async move {
+            let access = &backend.node.access;
+            loop {
+                access.changed(&seen).await;
+                access.refresh(&mut seen);
+                let Some(mut ticket) = backend.remoting.heartbeat_of(connection.id()) else { continue };
+                if let Err(denied) = ticket.renew(access) {
+                    refuse(access, &ticket, &denied);
+                    connection.close();
+                    return None;
+                }
+            }
+        }));
+    }
+}
+
+/// Authenticates a request and checks its needs. It logs a refusal, and an administrative change that it lets through.
+pub(super) fn check<'a>(
+    access: &AccessControl,
+    rules: &Rules,
+    peer: SocketAddr,
+    head: &'a Head<'a>,
+    body: &'a [u8],
+) -> Result<(Caller, Needs<'a>), Response> {
+    let (code, signed) = (head.code, Signed::of(&head.ext, body, head.version));
+    let name = signed.as_ref().map(|signed| &*signed.user);
+    let refused = |denied: Denied| {
+        access.audit.refused(peer, name, code, &denied);
+        denial(&denied)
+    };
+    let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
+    let caller = rules.authenticate(peer, code, name, is_by).map_err(refused)?;
+    let needs = needs(code, &head.ext, body).map_err(|unfit| unfit.response(code))?;
+    for need in needs.iter().filter(|need| !matches!(need, Need::Message { .. })) {
+        rules.permit(&caller, code, need).map_err(refused)?;
+    }
+    if let Some(what) = describe_change(code, &needs) {
+        access.audit.permitted(peer, caller.name(), code, &what);
+    }
+    Ok((caller, needs))
+}
+
+/// Logs the refusal of a request that was admitted, and returns its response.
+pub(super) fn refuse(access: &AccessControl, ticket: &Ticket, denied: &Denied) -> Response {
+    access.audit.refused(ticket.caller.peer, ticket.caller.name(), ticket.code, denied);
+    denial(denied)
+}
+
+fn denial(denied: &Denied) -> Response {
+    Response::error(response::NO_PERMISSION, denied.to_string())
+}

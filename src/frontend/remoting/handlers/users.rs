@@ -1,0 +1,221 @@
+//! Users and their policies: 3001 to 3010, and what slaves and NameServers ask about them.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+
+use super::{json, Call, Refused};
+use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Entry, PolicyType, Table};
+use crate::actors::security::Upstream;
+use crate::broker::metadata_sync::HOLD_MS;
+use crate::broker::BrokerError;
+use crate::frontend::remoting::gate;
+use crate::frontend::Backend;
+use crate::net::{connect, NoRequests, OwnedConnection, Request};
+use crate::ops::access::change_users;
+use crate::proto::body::access::{AclInfo, UserInfo};
+use crate::proto::body::from_slice;
+use crate::proto::remoting::requests::{AclRequest, CheckAccess, ListAcls, ListUsers, UserRequest, WaitAccessChange};
+use crate::proto::remoting::signature::Signed;
+use crate::proto::remoting::{frame, own_request, request, response, Head, Response};
+
+/// How long a slave waits for its master when it passes a change on.
+const FORWARD_LIMIT: Duration = Duration::from_secs(4);
+
+impl From<ChangeError> for Refused {
+    fn from(error: ChangeError) -> Refused {
+        Refused(Response::error(error.code(), error.to_string()))
+    }
+}
+
+type Change = Box<dyn FnOnce(&mut Table) -> Result<(), ChangeError> + Send>;
+
+/// 3001 to 3003, 3006 to 3008, and 70012. The remark of a success names the slaves that lack the change.
+pub async fn change(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, replication, .. } = &*call.backend;
+    if !node.role.takes_writes() && node.access.has_members() && !node.access.is_from_file() {
+        let upstream = node.access.upstream().clone();
+        match upstream {
+            Upstream::Master(master) => return forward(call, &master).await,
+            Upstream::Unknown => {
+                return Err("users are changed at the master, which this broker cannot reach".to_owned().into())
+            }
+            Upstream::Foreign => {}
+        }
+    }
+    let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
+    let (what, change) = match call.command.code {
+        request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL => policy_change(call)?,
+        _ => user_change(call, caller.is_super())?,
+    };
+    let lacking = change_users(node, replication, change).await?;
+    node.access.audit.permitted(call.peer, caller.name(), call.command.code, &what);
+    let ids = lacking.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
+    let remark = (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}"));
+    Ok(Response { remark, ..Response::success() })
+}
+
+/// What is to change, in words without secrets, and the change.
+fn user_change(call: &Call, by_super: bool) -> Result<(String, Change), Refused> {
+    let (code, named) = (call.command.code, UserRequest::decode(&call.ext()?)?.username.map(Into::into));
+    let mut info = match code {
+        request::AUTH_DELETE_USER => UserInfo::default(),
+        _ => from_slice(&call.command.body)
+            .map_err(|_| ChangeError::Invalid("the body is not a user's JSON".to_owned()))?,
+    };
+    let name: String =
+        named.or(info.username).ok_or_else(|| ChangeError::Invalid("the user name is missing".to_owned()))?;
+    let secret = info.password.as_ref().map(|_| "a new secret");
+    let parts = [Some(&*format!("User:{name}")), info.user_type.as_deref(), info.user_status.as_deref(), secret]
+        .map(|part| part.map(shown));
+    info.username = Some(name.clone());
+    let change = move |table: &mut Table| match code {
+        request::AUTH_CREATE_USER => table.create_user(&info, by_super),
+        request::AUTH_UPDATE_USER => table.update_user(&info, by_super),
+        own_request::ROTATE_SECRET => table.rotate_secret(&info, by_super),
+        _ => table.delete_user(&name, by_super),
+    };
+    Ok((parts.into_iter().flatten().collect::<Vec<_>>().join(", "), Box::new(change)))
+}
+
+fn policy_change(call: &Call) -> Result<(String, Change), Refused> {
+    let ext = call.ext()?;
+    let header = AclRequest::decode(&ext)?;
+    let user = |subject: Option<&str>| {
+        subject_user(subject.unwrap_or_default()).map(str::to_owned).map_err(ChangeError::Invalid)
+    };
+    if call.command.code == request::AUTH_DELETE_ACL {
+        let (name, resource) =
+            (user(header.subject.as_deref())?, header.resource.map(|resource| resource.into_owned()));
+        let policy = PolicyType::parse(header.policy_type.as_deref()).map_err(ChangeError::Invalid)?;
+        let what = shown(&format!("User:{name}: {}", resource.as_deref().unwrap_or("all entries")));
+        return Ok((what, Box::new(move |table| table.delete_entries(&name, policy, resource.as_deref()))));
+    }
+    let acl: AclInfo = from_slice(&call.command.body)?;
+    let name = user(header.subject.as_deref().or(acl.subject.as_deref()))?;
+    let entries = Entry::parse_all(&acl.policies).map_err(ChangeError::Invalid)?;
+    if entries.is_empty() {
+        return Err(ChangeError::Invalid("the policy has no entries".to_owned()).into());
+    }
+    let what = shown(&format!("User:{name}: {}", entries.iter().map(Entry::to_string).collect::<Vec<_>>().join("; ")));
+    Ok((what, Box::new(move |table| table.put_entries(&name, entries))))
+}
+
+/// Apache's tools send a change to every broker. The master checks the caller's signature and rights again.
+async fn forward(call: &Call, master: &str) -> Result<Response, Refused> {
+    let env = &call.backend.node.env;
+    let (until, failed) =
+        (env.clock.monotonic() + FORWARD_LIMIT, |why: String| format!("cannot reach the master {master}: {why}"));
+    let connection =
+        connect(env, master, Arc::new(NoRequests), FORWARD_LIMIT).await.map_err(|error| failed(error.to_string()))?;
+    let answer = OwnedConnection(connection).call_until(Request::forwarded(call.command.clone()), until).await;
+    let answer = answer.map_err(|error| failed(error.to_string()))?;
+    Ok(Response { code: answer.code, remark: answer.remark, ..Response::success() })
+}
+
+fn users_in_force(call: &Call) -> Arc<Table> {
+    Arc::clone(&call.backend.node.access.snapshot().rules.table)
+}
+
+/// 3004. As with all four reads, a success without a body means that there is none.
+pub fn user(call: &Call) -> Result<Response, Refused> {
+    let name = UserRequest::decode(&call.ext()?)?.username.unwrap_or_default().into_owned();
+    Ok(users_in_force(call).users.get(&name).map_or_else(Response::success, |user| json(&user.info())))
+}
+
+/// 3005
+pub fn list_users(call: &Call) -> Result<Response, Refused> {
+    let filter = ListUsers::decode(&call.ext()?)?.filter.unwrap_or_default().into_owned();
+    Ok(list(
+        users_in_force(call)
+            .users
+            .values()
+            .filter(|user| user.name.contains(&filter))
+            .map(|user| user.info())
+            .collect(),
+    ))
+}
+
+/// 3009
+pub fn acl(call: &Call) -> Result<Response, Refused> {
+    let subject = AclRequest::decode(&call.ext()?)?.subject.unwrap_or_default().into_owned();
+    let name = subject_user(&subject).map_err(ChangeError::Invalid)?;
+    Ok(users_in_force(call)
+        .users
+        .get(name)
+        .and_then(|user| user.acl(""))
+        .map_or_else(Response::success, |acl| json(&acl)))
+}
+
+/// 3010
+pub fn list_acls(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let ListAcls { subject_filter, resource_filter } = ListAcls::decode(&ext)?;
+    let (subject, resource, table) =
+        (subject_filter.unwrap_or_default(), resource_filter.unwrap_or_default(), users_in_force(call));
+    let users = table.users.values().filter(|user| format!("User:{}", user.name).contains(&*subject));
+    Ok(list(users.filter_map(|user| user.acl(&resource)).collect()))
+}
+
+fn list<T: serde::Serialize>(items: Vec<T>) -> Response {
+    if items.is_empty() {
+        Response::success()
+    } else {
+        json(&items)
+    }
+}
+
+/// 70013. It needs the inner credentials, whatever the settings and the caller's rights say.
+pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
+    let (node, ext) = (&call.backend.node, call.ext()?);
+    let (access, header) = (&node.access, WaitAccessChange::decode(&ext)?);
+    let mut hold = node.env.clock.sleep(Duration::from_millis(HOLD_MS as u64));
+    loop {
+        let seen = access.snapshot();
+        let signed = Signed::of(&ext, &call.command.body, call.command.version);
+        let Some(member) = signed.and_then(|signed| seen.rules.member(&signed.user, |secret| signed.is_by(secret)))
+        else {
+            return Err(Refused(Response::error(
+                response::NO_PERMISSION,
+                "only the inner credentials may copy the users",
+            )));
+        };
+        if !node.role.takes_writes() {
+            return Err(BrokerError::NotAMaster.into());
+        }
+        let table = access.table();
+        if header.revision != Some(table.revision) {
+            return Ok(Response::success().with_body(sealed::seal(&member.secret, table.encode())));
+        }
+        access.note_copy(header.broker_id as u64, table.revision);
+        // A closing connection waits for this response.
+        let closed = async {
+            while !call.connection.is_closed() {
+                node.env.clock.sleep(Duration::from_millis(500)).await;
+            }
+        };
+        let (changed, closed) = (pin!(access.changed(&seen)), pin!(closed));
+        if matches!(select(changed, select(&mut hold, closed)).await, Either::Right(_)) {
+            return Ok(Response::success());
+        }
+    }
+}
+
+/// 70014. NameServers have no users, so they ask a broker about a change that a user has signed.
+pub fn check_access(call: &Call) -> Result<Response, Refused> {
+    let access = &call.backend.node.access;
+    let peer =
+        CheckAccess::decode(&call.ext()?)?.peer.parse().map_err(|_| "the field `peer` is not IP:PORT".to_owned())?;
+    let frame = frame::next(&call.command.body).ok().flatten().ok_or_else(|| "the body is not a frame".to_owned())?;
+    let head = Head::parse(frame.serialization, frame.header)?;
+    let (caller, _) = gate::check(access, &access.snapshot().rules, peer, &head, frame.body).map_err(Refused)?;
+    match caller.name() {
+        Some(_) => Ok(Response::success()),
+        None => Err(Refused(Response::error(
+            response::NO_PERMISSION,
+            "access denied: only the inner credentials may change this NameServer",
+        ))),
+    }
+}

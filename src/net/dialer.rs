@@ -1,0 +1,38 @@
+//! TLS and credentials for the connections that a process opens.
+
+use std::io;
+use std::sync::Arc;
+
+use super::tls::Connector;
+use super::watched::Watched;
+use crate::env::{BoxFuture, Credentials, Env, Identity, Stream};
+
+/// Each new connection takes the current certificates, and each request the current credentials.
+pub(crate) struct Dialer {
+    pub tls: Option<Arc<Watched<Connector>>>,
+    /// The first one signs.
+    pub credentials: Arc<Watched<Vec<Arc<Credentials>>>>,
+}
+
+impl Dialer {
+    /// `env` with this dialer for its connections.
+    pub(crate) fn attach(self, env: &Env) -> Env {
+        let mut env = env.clone();
+        env.identity = Some(Arc::new(self));
+        env
+    }
+}
+
+impl Identity for Dialer {
+    fn secure<'a>(&'a self, stream: Box<dyn Stream>, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            let Some(tls) = &self.tls else { return Ok(stream) };
+            let failed = |error: io::Error| io::Error::other(format!("the TLS handshake failed: {error}"));
+            tls.get().connect(stream, address).await.map_err(failed)
+        })
+    }
+
+    fn credentials(&self) -> Option<Arc<Credentials>> {
+        self.credentials.get().first().cloned()
+    }
+}

@@ -1,0 +1,247 @@
+//! What an accepted connection passes before its protocol begins: a load balancer's PROXY header, then TLS.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{ready, Context, Poll};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use tokio::sync::Semaphore;
+
+use super::tls::{Port, ServerTls};
+use super::Prefixed;
+use crate::env::{BoxFuture, Env, LogLimit, Pass, Stream};
+use crate::proto::addresses::Addresses;
+use crate::proto::foreign;
+use crate::proto::proxy::{self, Beginning};
+
+/// How long a PROXY header or a TLS handshake may take.
+const HANDSHAKE_LIMIT: Duration = Duration::from_secs(10);
+/// TLS handshakes at one time. Each can hold 64 KiB.
+const HANDSHAKES_MAX: usize = 1024;
+const LOG_EVERY: Duration = Duration::from_secs(10);
+/// The first byte of a TLS handshake. A frame or a replication report begins with 0 or 1.
+const TLS_HANDSHAKE: u8 = 0x16;
+
+/// `tls.server.mode`
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TlsMode {
+    Disabled,
+    Permissive,
+    Enforcing,
+}
+
+/// Why a connection did not get in.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum EntranceError {
+    #[error("{0}")]
+    Refused(&'static str),
+    #[error("the TLS handshake failed: {0}")]
+    Handshake(io::Error),
+    #[error("there is no certificate: {0}")]
+    NoCertificate(String),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// Serves all ports of one server.
+pub struct Entrance {
+    env: Env,
+    mode: TlsMode,
+    tls: ServerTls,
+    proxies: Addresses,
+    handshakes: Semaphore,
+    logged: Mutex<LogLimit<&'static str>>,
+}
+
+impl Entrance {
+    pub(crate) fn new(env: &Env, mode: TlsMode, tls: ServerTls, proxies: Addresses) -> Arc<Entrance> {
+        let (handshakes, logged) = (Semaphore::new(HANDSHAKES_MAX), Mutex::new(LogLimit::new(LOG_EVERY)));
+        Arc::new(Entrance { env: env.clone(), mode, tls, proxies, handshakes, logged })
+    }
+
+    /// Lets a connection in. It waits only for a load balancer's header: the first read starts TLS if the peer does.
+    pub(crate) async fn admit(self: &Arc<Self>, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
+        let peer = stream.peer_addr()?;
+        let stream: Box<dyn Stream> = match self.proxies.contains(peer.ip()) {
+            true => Box::new(self.behind_proxy(stream).await.inspect_err(|error| self.log(peer, error))?),
+            false => stream,
+        };
+        if self.mode == TlsMode::Disabled {
+            return Ok(stream);
+        }
+        let addresses = (stream.peer_addr()?, stream.local_addr()?);
+        Ok(Box::new(Undecided { addresses, state: State::Unread(stream, Arc::clone(self)) }))
+    }
+
+    /// Lets a connection in at the replication port, and says whether its address is `listed` or its certificate a member's.
+    /// A listed address needs no TLS.
+    pub(crate) async fn admit_replica(
+        &self,
+        stream: Box<dyn Stream>,
+        listed: impl Fn(SocketAddr) -> bool,
+    ) -> Result<(Box<dyn Stream>, bool), EntranceError> {
+        let mut stream = match self.proxies.contains(stream.peer_addr()?.ip()) {
+            true => self.behind_proxy(stream).await?,
+            false => Prefixed::new(stream, Vec::new()),
+        };
+        if stream.ahead.is_empty() {
+            stream.look_ahead().await?;
+        }
+        let is_listed = listed(stream.peer_addr()?);
+        match (stream.ahead[0] == TLS_HANDSHAKE, self.mode) {
+            (true, TlsMode::Permissive | TlsMode::Enforcing) => {
+                let (stream, is_member) = self.handshake(stream, Port::Replication).await?;
+                Ok((stream, is_member || is_listed))
+            }
+            (false, TlsMode::Enforcing) if !is_listed => Err(not_tls(&stream.ahead)),
+            _ => Ok((Box::new(stream), is_listed)),
+        }
+    }
+
+    /// Takes the PROXY header off, if there is one.
+    async fn behind_proxy(&self, stream: Box<dyn Stream>) -> Result<Prefixed, EntranceError> {
+        let mut stream = Prefixed::new(stream, Vec::new());
+        let read = async {
+            loop {
+                match proxy::parse(&stream.ahead).map_err(EntranceError::Refused)? {
+                    Beginning::Incomplete => stream.look_ahead().await?,
+                    Beginning::Other => return Ok(stream),
+                    Beginning::Header { len, client } => {
+                        stream.ahead.drain(..len);
+                        stream.client = client;
+                        return Ok(stream);
+                    }
+                }
+            }
+        };
+        self.in_time(Box::pin(read), "a load balancer sent no complete PROXY header in time").await
+    }
+
+    async fn handshake(&self, stream: Prefixed, port: Port) -> Result<(Box<dyn Stream>, bool), EntranceError> {
+        let busy = EntranceError::Refused("too many TLS handshakes are under way");
+        let _permit = self.handshakes.try_acquire().map_err(|_| busy)?;
+        let accept = async {
+            let acceptor = self.tls.acceptor().await.map_err(EntranceError::NoCertificate)?;
+            acceptor.accept(Box::new(stream), port).await.map_err(EntranceError::Handshake)
+        };
+        self.in_time(Box::pin(accept), "the TLS handshake timed out").await
+    }
+
+    /// Bounds a step that an unknown peer can drag out.
+    pub(crate) async fn in_time<T>(
+        &self,
+        step: BoxFuture<'_, Result<T, EntranceError>>,
+        late: &'static str,
+    ) -> Result<T, EntranceError> {
+        match select(step, self.env.clock.sleep(HANDSHAKE_LIMIT)).await {
+            Either::Left((outcome, _)) => outcome,
+            Either::Right(_) => Err(EntranceError::Refused(late)),
+        }
+    }
+
+    fn log(&self, peer: SocketAddr, error: &EntranceError) {
+        let kind = match error {
+            EntranceError::Refused(kind) => kind,
+            EntranceError::Handshake(_) => "handshake",
+            EntranceError::NoCertificate(_) => "certificate",
+            // Such as a health check that only connects.
+            EntranceError::Io(_) => return,
+        };
+        let pass = self.logged.lock().unwrap_or_else(PoisonError::into_inner).pass(kind, self.env.clock.monotonic_ms());
+        if let Some(Pass { held_back }) = pass {
+            tracing::warn!(%peer, why = %error, held_back, "refused a connection");
+        }
+    }
+}
+
+fn not_tls(beginning: &[u8]) -> EntranceError {
+    let plain = "the peer does not use TLS, but tls.server.mode is enforcing";
+    EntranceError::Refused(foreign::refusal(beginning).unwrap_or(plain))
+}
+
+/// A connection whose first byte decides between TLS and plain text. Plain text is read straight into the caller's buffer.
+struct Undecided {
+    /// The peer's and the own.
+    addresses: (SocketAddr, SocketAddr),
+    state: State,
+}
+
+enum State {
+    Unread(Box<dyn Stream>, Arc<Entrance>),
+    Handshake(BoxFuture<'static, io::Result<Box<dyn Stream>>>),
+    Open(Box<dyn Stream>),
+    Refused,
+}
+
+impl Undecided {
+    #[cold]
+    fn poll_first_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
+        match &mut self.state {
+            State::Unread(stream, _) => {
+                let read = ready!(stream.poll_read(cx, into))?;
+                if read == 0 || self.decide(&into[..read]) {
+                    return Poll::Ready(Ok(read));
+                }
+            }
+            State::Handshake(handshake) => {
+                self.state = ready!(handshake.as_mut().poll(cx)).map_or(State::Refused, State::Open);
+            }
+            State::Open(_) => {}
+            State::Refused => return Poll::Ready(Err(io::ErrorKind::ConnectionRefused.into())),
+        }
+        self.poll_read(cx, into)
+    }
+
+    /// Whether the first bytes are plain text that is let in.
+    fn decide(&mut self, first: &[u8]) -> bool {
+        let State::Unread(stream, entrance) = std::mem::replace(&mut self.state, State::Refused) else { return false };
+        let (peer, _) = self.addresses;
+        if first[0] == TLS_HANDSHAKE {
+            let stream = Prefixed::new(stream, first.to_vec());
+            self.state = State::Handshake(Box::pin(async move {
+                let accepted =
+                    entrance.handshake(stream, Port::Clients).await.inspect_err(|error| entrance.log(peer, error));
+                accepted.map(|(stream, _)| stream).map_err(io::Error::other)
+            }));
+        } else if entrance.mode == TlsMode::Enforcing {
+            entrance.log(peer, &not_tls(first));
+        } else {
+            self.state = State::Open(stream);
+        }
+        matches!(self.state, State::Open(_))
+    }
+}
+
+impl Stream for Undecided {
+    fn peer_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.addresses.0)
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.addresses.1)
+    }
+
+    fn poll_read(&mut self, cx: &mut Context<'_>, into: &mut [u8]) -> Poll<io::Result<usize>> {
+        match &mut self.state {
+            State::Open(stream) => stream.poll_read(cx, into),
+            _ => self.poll_first_read(cx, into),
+        }
+    }
+
+    /// In all our protocols the peer speaks first. An early write goes on after the read that decides.
+    fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        match &mut self.state {
+            State::Open(stream) => stream.poll_write(cx, bytes),
+            _ => Poll::Pending,
+        }
+    }
+
+    fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        match &mut self.state {
+            State::Open(stream) | State::Unread(stream, _) => stream.poll_shutdown(cx),
+            _ => Poll::Ready(Ok(())),
+        }
+    }
+}

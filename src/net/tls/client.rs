@@ -1,0 +1,149 @@
+//! The client's side of a handshake.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name, Resumption};
+use rustls::crypto::{verify_tls12_signature, verify_tls13_signature, WebPkiSupportedAlgorithms};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, SignatureScheme};
+
+use super::pem::{self, Certificates};
+use super::stream::TlsStream;
+use super::{provider, KeyFiles, Time};
+use crate::env::{Clock, Env, Stream};
+use crate::net::watched::{Files, Watched};
+
+/// Where Debian, Red Hat, SUSE, Alpine and macOS keep their CAs.
+const SYSTEM_CAS: [&str; 4] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+];
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ClientOptions {
+    /// Accept any certificate.
+    pub insecure: bool,
+    /// The CAs, or the servers' own certificates. Without it, the system's CAs.
+    pub trusted: Option<PathBuf>,
+    /// A server's own certificate, which other servers of its cluster may share.
+    pub own: Option<PathBuf>,
+    /// What it presents to a server that asks.
+    pub identity: Option<KeyFiles>,
+}
+
+/// Starts TLS on connections to servers.
+pub(crate) struct Connector(Arc<ClientConfig>);
+
+impl Connector {
+    /// Loads the files, and again when they change. The error says which one is wrong.
+    pub(crate) fn follow(env: &Env, options: ClientOptions) -> Result<Arc<Watched<Connector>>, String> {
+        let clock = Arc::clone(&env.clock);
+        let load = move |files: &mut Files<'_>| Connector::load(files, &options, &clock);
+        Watched::follow(env, "the certificates for connections to servers", Arc::default(), load)
+    }
+
+    /// Loads the files once.
+    pub(crate) fn load(
+        files: &mut Files<'_>,
+        options: &ClientOptions,
+        clock: &Arc<dyn Clock>,
+    ) -> Result<Connector, String> {
+        let mut trusted = Vec::new();
+        if !options.insecure {
+            let system = || SYSTEM_CAS.iter().map(Path::new).find(|path| files.exists(path));
+            if let Some(path) = options.trusted.as_deref().or_else(system) {
+                trusted = files.read(path, pem::certificates)?;
+            }
+        }
+        let roots = pem::roots(&trusted);
+        if let Some(path) = &options.own {
+            trusted.push(files.read(path, pem::certificates)?.swap_remove(0));
+        }
+        let algorithms = provider().signature_verification_algorithms;
+        let builder = ClientConfig::builder_with_details(Arc::new(provider()), Arc::new(Time(Arc::clone(clock))))
+            .with_safe_default_protocol_versions()
+            .map_err(|error| error.to_string())?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(Verifier {
+                insecure: options.insecure,
+                trusted,
+                roots,
+                algorithms,
+            }));
+        let mut config = match &options.identity {
+            Some(paths) => builder.with_client_cert_resolver(pem::identity(files, paths)?),
+            None => builder.with_no_client_auth(),
+        };
+        config.resumption = Resumption::disabled();
+        Ok(Connector(Arc::new(config)))
+    }
+
+    /// Runs the handshake with the server at `host:port`.
+    pub(crate) async fn connect(&self, stream: Box<dyn Stream>, address: &str) -> io::Result<Box<dyn Stream>> {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let connection = ClientConnection::new(Arc::clone(&self.0), name).map_err(io::Error::other)?;
+        Ok(Box::new(TlsStream::handshake(stream, connection.into()).await?))
+    }
+}
+
+/// Accepts a certificate that a trusted CA issued for the server's name, or one that is itself trusted, whatever its names.
+#[derive(Debug)]
+struct Verifier {
+    insecure: bool,
+    trusted: Certificates,
+    roots: Arc<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        if !self.insecure && !self.trusted.iter().any(|trusted| trusted == own) {
+            let own = ParsedCertificate::try_from(own)?;
+            verify_server_cert_signed_by_trust_anchor(&own, &self.roots, chain, now, self.algorithms.all)?;
+            verify_server_name(&own, name)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        match self.insecure {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => verify_tls12_signature(message, own, signature, &self.algorithms),
+        }
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        own: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        match self.insecure {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => verify_tls13_signature(message, own, signature, &self.algorithms),
+        }
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}

@@ -1,0 +1,51 @@
+//! TLS by rustls, as a [`Stream`](crate::env::Stream) around another one. So it runs over TCP and in the simulator.
+//!
+//! Handshakes draw their random bytes from the operating system, not from `Env`. With an Ed25519 certificate all their
+//! lengths are fixed, so a simulation still repeats.
+
+mod client;
+mod pem;
+pub(crate) mod self_signed;
+mod server;
+mod stream;
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::UnixTime;
+use rustls::time_provider::TimeProvider;
+
+pub(crate) use client::{ClientOptions, Connector};
+pub(crate) use server::{ClientAuth, Port, ServerOptions, ServerTls};
+
+use crate::env::Clock;
+
+/// The PEM files of a certificate and of its key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct KeyFiles {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
+}
+
+#[allow(deprecated, reason = "ring has no post-quantum key exchange, but it builds with only a C compiler")]
+fn provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
+/// The time by which certificates expire.
+struct Time(Arc<dyn Clock>);
+
+impl TimeProvider for Time {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(Duration::from_millis(self.0.now().0.try_into().ok()?)))
+    }
+}
+
+impl fmt::Debug for Time {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the node's clock")
+    }
+}

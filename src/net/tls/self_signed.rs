@@ -1,0 +1,30 @@
+//! The certificate of a server that was given none.
+
+use std::path::Path;
+
+use rcgen::{CertificateParams, DnType, KeyPair};
+use time::{Duration, OffsetDateTime};
+
+use super::KeyFiles;
+use crate::env::{BoxFuture, Millis};
+
+const VALID_FOR: Duration = Duration::days(3650);
+/// For clients whose clock is behind.
+const VALID_BEFORE: Duration = Duration::days(1);
+
+/// Creates the files unless they exist.
+pub(crate) type Ensure = Box<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
+
+/// Where it is kept in a server's folder.
+pub(crate) fn files_in(folder: &Path) -> KeyFiles {
+    KeyFiles { certificate: folder.join("tls/cert.pem"), key: folder.join("tls/key.pem") }
+}
+
+/// A new ECDSA P-256 certificate for these host names and IP addresses, and its key, both as PEM.
+pub(crate) fn generate(names: Vec<String>, now: Millis) -> Result<(String, String), rcgen::Error> {
+    let now = OffsetDateTime::UNIX_EPOCH + Duration::milliseconds(now.0);
+    let (mut parameters, key) = (CertificateParams::new(names)?, KeyPair::generate()?);
+    parameters.distinguished_name.push(DnType::CommonName, "metaq self-signed");
+    (parameters.not_before, parameters.not_after) = (now - VALID_BEFORE, now + VALID_FOR);
+    Ok((parameters.self_signed(&key)?.pem(), key.serialize_pem()))
+}

@@ -1,0 +1,121 @@
+//! Rights that must be checked later than a request's arrival, and changes of users.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::select;
+
+use crate::access::{Caller, ChangeError, Denied, Need, Rules, Table};
+use crate::actors::security::{AccessControl, Snapshot};
+use crate::actors::state::{store_failure, Lane, Log, Node, Replication};
+use crate::broker::BrokerError;
+use crate::env::Canary;
+use crate::proto::PhysicalOffset;
+use crate::store::{StoreError, Wait};
+
+/// How long a change of users waits for the slaves. Apache's tools wait 5 s for the response.
+const COPY_LIMIT: Duration = Duration::from_secs(2);
+
+/// What a request was let in with.
+#[derive(Clone)]
+pub(crate) struct Ticket {
+    pub caller: Caller,
+    pub code: i32,
+    pub needs: Vec<Need<'static>>,
+    /// The rules that it passed.
+    pub seen: Snapshot,
+}
+
+/// Why a ticket does not hold.
+pub(crate) enum Invalid {
+    Denied(Denied),
+    /// The message that it names cannot be read.
+    Message(BrokerError),
+}
+
+impl Ticket {
+    /// Checks the needs that name a stored message against that message's own topic.
+    pub(crate) async fn check_messages(&self, node: &Node, log: &Log, lane: &Lane) -> Result<(), Invalid> {
+        if self.caller.is_super()
+            || !self.seen.rules.authorizes(self.code)
+            || node.env.canary(Canary::MessageOfAnyTopic)
+        {
+            return Ok(());
+        }
+        for need in &self.needs {
+            if let Need::Message { offset, actions } = *need {
+                let record = listed_record(log, lane, offset).await.map_err(Invalid::Message)?;
+                self.seen
+                    .rules
+                    .permit(&self.caller, self.code, &Need::of_record(&record, actions))
+                    .map_err(Invalid::Denied)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks it again if the rules have changed.
+    pub(crate) fn renew(&mut self, access: &AccessControl) -> Result<(), Denied> {
+        if !access.refresh(&mut self.seen) {
+            return Ok(());
+        }
+        let rules: &Rules = &self.seen.rules;
+        self.caller = rules.renew(&self.caller)?;
+        self.needs.iter().try_for_each(|need| rules.permit(&self.caller, self.code, need))
+    }
+
+    /// Completes when a change of the rules ends it.
+    pub(crate) async fn revoked(&mut self, access: &AccessControl) -> Denied {
+        loop {
+            access.changed(&self.seen).await;
+            if let Err(denied) = self.renew(access) {
+                return denied;
+            }
+        }
+    }
+}
+
+async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, BrokerError> {
+    let missing = BrokerError::NoMessageAtOffset { offset };
+    let Ok(at) = u64::try_from(offset).map(PhysicalOffset) else { return Err(missing) };
+    let store = Arc::clone(&log.store);
+    let read = move |wait| {
+        let mut record = Vec::new();
+        store.listed_record_at(wait, at, &mut record).map(|()| record)
+    };
+    let record = match read(Wait::Never) {
+        Err(error) if error.is_cold() => lane.run(move || read(Wait::ForDevice)).await,
+        record => record,
+    };
+    record.map_err(|error| if matches!(error, StoreError::NoRecord { .. }) { missing } else { store_failure(&error) })
+}
+
+/// Saves a change of users or policies, puts it in force, and waits for the slaves. Returns the ids of those that lack it.
+pub(crate) async fn change_users(
+    node: &Node,
+    replication: &Replication,
+    change: impl FnOnce(&mut Table) -> Result<(), ChangeError> + Send + 'static,
+) -> Result<Vec<u64>, ChangeError> {
+    let access = &node.access;
+    if access.is_from_file() {
+        return Err(ChangeError::Failed("with aclEnable, users and rights are changed in plain_acl.yml".to_owned()));
+    }
+    access.change(change).await?;
+    if !node.role.takes_writes() || node.env.canary(Canary::RevocationNotAwaited) {
+        return Ok(Vec::new());
+    }
+    let lacking =
+        || replication.group.get().slaves.into_iter().filter(|slave| !access.is_copied_by(*slave)).collect::<Vec<_>>();
+    let copied = async {
+        loop {
+            let reports = access.copied.count();
+            if !access.has_members() || lacking().is_empty() {
+                return;
+            }
+            access.copied.since(reports).await;
+        }
+    };
+    select(pin!(copied), node.env.clock.sleep(COPY_LIMIT)).await;
+    Ok(lacking())
+}
