@@ -51,6 +51,9 @@ var checks = []check{
 	{"across-send-after", acrossSend},
 	{"across-refuse-after", acrossRefuse},
 	{"across-consume-after", acrossConsume},
+	{"secure-consume-after", secureConsume},
+	{"secure-refused-after", secureRefused},
+	{"secure-plain-after", securePlain},
 }
 
 func main() {

@@ -14,11 +14,12 @@ import traceback
 
 import across
 import group
+import security
 import send
 
 AT_A_TIME = 8
 SECONDS = 180
-CHECKS = {**group.CHECKS, **send.CHECKS, **across.CHECKS}
+CHECKS = {**group.CHECKS, **send.CHECKS, **across.CHECKS, **security.CHECKS}
 
 
 def main(arguments):

@@ -21,7 +21,8 @@ _alive = []  # a client that the garbage collector takes is shut down in the mid
 class Scene:
     """The names and clients of one check."""
 
-    def __init__(self, check):
+    def __init__(self, check, credentials=None):
+        self.credentials = credentials  # a user and its secret, for the clients made from now on
         # The two halves of a check that spans a restart share their names.
         shared = re.sub("-(before|after)$", "", check)
         prefix = f"{os.environ['INTEROP_RUN']}_{os.environ['INTEROP_DRIVER']}_{shared}"
@@ -42,6 +43,7 @@ class Scene:
         producer.set_timeout(20000)
         producer.set_max_message_size(4 << 20)
         dll.SetProducerInstanceName(producer._handle, _to_bytes(self._instance()))
+        self._sign(producer)
         producer.start()
         _alive.append(producer)
         return producer
@@ -63,6 +65,7 @@ class Scene:
         consumer.set_thread_count(4)
         dll.Subscribe(consumer._handle, _to_bytes(topic), _to_bytes(tags))
         consumer._register_callback(on_message)
+        self._sign(consumer)
         consumer.start()
         _alive.append(consumer)
         return consumer
@@ -70,9 +73,14 @@ class Scene:
     def pull_consumer(self):
         consumer = PullConsumer(self.group)
         consumer.set_namesrv_addr(NAMESRV)
+        self._sign(consumer)
         consumer.start()
         _alive.append(consumer)
         return consumer
+
+    def _sign(self, client):
+        if self.credentials:
+            client.set_session_credentials(*self.credentials, "ALIYUN")
 
     def _instance(self):
         self._instances += 1

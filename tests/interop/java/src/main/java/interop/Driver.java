@@ -38,6 +38,7 @@ public final class Driver {
         QueryChecks.addTo(checks);
         MigrationChecks.addTo(checks);
         AcrossChecks.addTo(checks);
+        SecurityChecks.addTo(checks);
         Load.addTo(checks);
     }
 

@@ -134,7 +134,11 @@ final class Scene implements AutoCloseable {
         return consumer;
     }
 
-    private void configure(ClientConfig client) {
+    void onClose(Runnable closer) {
+        closers.push(closer);
+    }
+
+    void configure(ClientConfig client) {
         client.setNamesrvAddr(System.getenv("NAMESRV_ADDR"));
         client.setInstanceName(prefix + "_" + instances.incrementAndGet());
         client.setPollNameServerInterval(1000);
