@@ -125,9 +125,9 @@ def normalise(name, printed):
 class MqAdmin:
     """One process that runs one command after another."""
 
-    def __init__(self, classpath, directory):
+    def __init__(self, classpath, directory, properties=()):
         directory.mkdir(parents=True, exist_ok=True)
-        self._argv = java_argv(classpath, directory, "interop.MqAdmin")
+        self._argv = java_argv(classpath, directory, "interop.MqAdmin", properties=properties)
         self._directory = directory
 
     def __enter__(self):
