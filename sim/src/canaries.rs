@@ -53,6 +53,8 @@ const ROUTES_MATCH: &str = "routes match the brokers' topics";
 const MATCHES: &str = "a filtered group gets exactly what matches";
 const STAYS: &str = "a route stays while its broker registers";
 
+const RIGHTS: &str = "nothing is stored or read without the right";
+const GRANTED: &str = "a granted right holds";
 const SOUND: &str = "a stopped broker's store is sound";
 const SKIPPED: &str = "consumers skip nothing";
 const SHOWN: &str = "slaves show what their master shows";
@@ -84,6 +86,13 @@ pub const ALL: &[Planted] = &[
     row(Canary::ColdReadsUnfair, "cold_neighbours", &[SHARED]),
     row(Canary::ColdReadsInTurn, "cold_neighbours", &[SIDE_BY_SIDE]),
     row(Canary::SkipChecksums, "store_torn", &[WHOLE, KEPT, DENSE]),
+    row(Canary::UsersNotSaved, "revocation", &[GRANTED]),
+    row(Canary::SlaveKeepsOldUsers, "revocation", &[RIGHTS, GRANTED]),
+    row(Canary::RevocationNotAwaited, "revocation", &[RIGHTS, GRANTED]),
+    row(Canary::ConnectionKeepsOldRights, "revocation", &[RIGHTS, GRANTED]),
+    row(Canary::WaitingPullKeepsRight, "revocation", &[RIGHTS]),
+    row(Canary::MessageOfAnyTopic, "revocation", &[RIGHTS]),
+    row(Canary::ReplicationForAll, "revocation", &[RIGHTS]),
     // The last look that every run gets.
     row(Canary::AnswerNamesFirstQueue, "slave_topics_again", &["the reference model explains the history"]),
     row(Canary::RebuiltWithoutTag, "broker_kill", &[SOUND]),

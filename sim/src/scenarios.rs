@@ -19,6 +19,8 @@ mod slave_lag;
 #[path = "../scenarios/half_message_back_check.rs"]
 mod half_message_back_check;
 
+#[path = "../scenarios/access/mod.rs"]
+mod access;
 #[path = "../scenarios/groups/mod.rs"]
 mod groups;
 #[path = "../scenarios/library/mod.rs"]
@@ -115,11 +117,13 @@ pub const SUBJECTS: &[Subject] = &[
     transactions::SUBJECT,
     groups::SUBJECT,
     library::SUBJECT,
+    access::SUBJECT,
     swarm::SUBJECT,
 ];
 
 /// The marks of each subject.
 pub(crate) const MARKS: &[&[&str]] = &[
+    access::MARKS,
     groups::MARKS,
     library::MARKS,
     nameserver::MARKS,

@@ -53,6 +53,21 @@ const FIXED: &[&str] = &[
     "kvConfigPath",
     "configStorePath",
     "configBlackList",
+    // Access control and TLS, which the scenario `revocation` sets for itself.
+    "authenticationEnabled",
+    "authorizationEnabled",
+    "initAuthenticationUser",
+    "authenticationWhitelist",
+    "authorizationWhitelist",
+    "aclEnable",
+    "aclFile",
+    "migrateAuthFromV1Enabled",
+    "innerClientAuthenticationCredentials",
+    "innerCredentialsFile",
+    "haAllowedAddresses",
+    "haTrustCertPath",
+    "haPlainText",
+    "proxyProtocolAddresses",
     // Values that are only passed on to clients, and topics that are only listed.
     "regionId",
     "traceOn",
@@ -76,8 +91,9 @@ impl Default for Varied {
         let defaults = BrokerSettings::default().to_properties() + &NameServerSettings::default().to_properties();
         let defaults = defaults.lines().filter_map(|line| line.split_once('='));
         let defaults = defaults.chain(DRAWN.iter().map(|(key, values)| (*key, values[0])));
-        let usual =
-            defaults.filter(|(key, _)| !FIXED.contains(key)).map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let usual = defaults
+            .filter(|(key, _)| !FIXED.contains(key) && !key.starts_with("tls."))
+            .map(|(key, value)| (key.to_owned(), value.to_owned()));
         Varied { usual: usual.collect(), seen: BTreeMap::new() }
     }
 }

@@ -25,6 +25,7 @@ pub const MARKS: &[&str] = &[
     "a send waited for its sync too long",
     "a send waited for slaves too long",
     "a waiting pull was woken",
+    "a waiting pull lost its right",
     "a late commit was left out",
     "a group was reset while it pulled",
     "a lock that ran out went to another client",

@@ -29,6 +29,8 @@ mod nameserver;
 mod released;
 mod rules;
 #[cfg(feature = "tokio")]
+mod security;
+#[cfg(feature = "tokio")]
 mod session_threads;
 mod store;
 mod store_check;

@@ -19,6 +19,10 @@ pub fn metaq(args: &[&str]) -> Command {
     }
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
+    for name in ["CONFIG", "CONTEXT", "USER", "SECRET", "SECRET_FILE", "NEW_SECRET", "TLS_CA"] {
+        command.env_remove(format!("METAQ_{name}"));
+    }
+    command.env_remove("XDG_CONFIG_HOME").env_remove("ROCKETMQ_HOME");
     ignoring(&mut command, &[]);
     command
 }

@@ -1,0 +1,103 @@
+//! A user who never gives up: it sends, polls and looks at both brokers, over connections that stay open.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use metaq::env::Credentials;
+use metaq::proto::message::{parse, BodyCrc, Parsed};
+use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
+use metaq::proto::remoting::{request, Command};
+
+use super::checker::{Attempt, Journal};
+use crate::client::Remote;
+use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
+use crate::world::{NodeId, World};
+
+pub(super) const NAME: &str = "alice";
+pub(super) const SECRET: &str = "of alice";
+
+/// What one connection of the user does again and again.
+#[derive(Clone, Copy)]
+pub(super) enum Habit {
+    Send,
+    /// A long poll.
+    Pull,
+    /// Asks for the message at the log's start, which is confidential.
+    View,
+}
+
+pub(super) async fn keep_trying(
+    world: World,
+    node: NodeId,
+    broker: NodeId,
+    habit: Habit,
+    journal: Arc<Mutex<Journal>>,
+) {
+    let mut remote = Remote::new(world.env(node), format!("{}:{BROKER_PORT}", world.ip(broker)));
+    let (credentials, mut offset) = (Credentials::new(NAME, SECRET), 0);
+    loop {
+        let sent = format!("user {}", world.next_message());
+        let (command, pause_ms) = match habit {
+            Habit::Send => (send(TOPIC, &sent), 400),
+            Habit::Pull => (pull(offset, 3_000), 100),
+            Habit::View => {
+                (Command::request(request::VIEW_MESSAGE_BY_ID).with("offset", "0").with("topic", TOPIC), 700)
+            }
+        };
+        let (request, began) = (command.code, world.now());
+        if let Ok(answer) = remote.call(command.signed(&credentials), Duration::from_secs(5)).await {
+            offset = answer.ext("nextBeginOffset").and_then(|next| next.parse().ok()).unwrap_or(offset);
+            let (during, received) = (began..world.now(), bodies(&answer.body));
+            journal.lock().unwrap().attempts.push(Attempt {
+                broker,
+                during,
+                request,
+                response: answer.code,
+                sent,
+                received,
+            });
+        }
+        world.sleep(Duration::from_millis(pause_ms)).await;
+    }
+}
+
+pub(super) fn send(topic: &str, body: &str) -> Command {
+    let (producer_group, default_topic) = ("shop".into(), "TBW102".into());
+    let header = SendHeader {
+        producer_group,
+        topic: topic.into(),
+        default_topic,
+        default_topic_queue_nums: 1,
+        ..SendHeader::default()
+    };
+    Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body)
+}
+
+pub(super) fn pull(offset: i64, hold_ms: i64) -> Command {
+    const SUSPEND_AND_SUBSCRIPTION: i32 = 2 | 4;
+    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
+        consumer_group: GROUP.into(),
+        topic: TOPIC.into(),
+        queue_id: 0,
+        queue_offset: offset,
+        max_msg_nums: 32,
+        sys_flag: SUSPEND_AND_SUBSCRIPTION,
+        commit_offset: 0,
+        suspend_timeout_millis: hold_ms,
+        subscription: Some("*".into()),
+        sub_version: 0,
+        expression_type: None,
+        max_msg_bytes: None,
+        request_source: None,
+        proxy_forward_client_id: None,
+    })
+}
+
+pub(super) fn bodies(mut records: &[u8]) -> Vec<String> {
+    let mut bodies = Vec::new();
+    while let Ok(Parsed::Record(record)) = parse(records, BodyCrc::Verify) {
+        bodies.push(String::from_utf8_lossy(record.body()).into_owned());
+        records = &records[record.total_size() as usize..];
+    }
+    bodies
+}

@@ -1,0 +1,124 @@
+//! `metaq up --secure`, `user`, `acl` and `context`, as an operator uses them.
+
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use super::put;
+use crate::cli::process::{metaq, run, Process};
+
+fn up(data: &Path, more: &[&str]) -> Process {
+    let data = data.to_str().unwrap();
+    let any = "127.0.0.1:0";
+    Process::start(
+        &[
+            &["up", "--data", data, "--nameserver", any, "--broker", any, "--set", "mappedFileSizeCommitLog=4194304"],
+            more,
+        ]
+        .concat(),
+    )
+}
+
+/// Runs command lines with a file of contexts of its own.
+struct Shell(TempDir);
+
+impl Shell {
+    /// The exit code, standard output, and standard error.
+    fn run(&self, line: &str) -> (i32, String, String) {
+        let words: Vec<&str> = line.split(' ').map(|word| word.trim_matches('\'')).collect();
+        let output = metaq(&words).env("METAQ_CONFIG", self.0.path().join("contexts.json")).output().unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
+    }
+
+    #[track_caller]
+    fn says(&self, line: &str, code: i32, what: &str) -> String {
+        let (ended, out, err) = self.run(line);
+        assert!(ended == code && (out.contains(what) || err.contains(what)), "{line}: {ended}\n{out}{err}");
+        out
+    }
+}
+
+#[test]
+fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
+    let (data, shell) = (TempDir::new().unwrap(), Shell(TempDir::new().unwrap()));
+    let mut server = up(data.path(), &["--secure", "--slaves", "1"]);
+    let nameserver = server.line("nameserver ");
+    let connect = server.line("connect ");
+    let ready = server.line("ready").replace("'a book'", "first");
+    shell.says(&format!("topic list -n {nameserver}"), 3, "--tls-ca");
+    shell.says(&format!("send Orders x -n {nameserver} --tls-insecure"), 1, "the request is not signed");
+    shell.says(ready.strip_prefix("try: metaq ").unwrap(), 0, "");
+    shell.says(connect.strip_prefix("metaq ").unwrap(), 0, "commands use it from now on");
+
+    let secret = shell.says("user create billing", 0, "created user `billing` on 1 broker");
+    let billing = format!("--user billing --secret-file {}", put(shell.0.path(), "billing", &secret));
+    let tail = format!("tail Orders --group billing --from begin {billing}");
+    shell.says(&tail, 1, "lacks the right");
+    shell.says("acl grant billing Sub Topic:Orders Group:billing", 0, "changed the rights");
+    shell.says(&tail, 0, "first");
+    shell.says(&format!("tail Orders --from begin {billing}"), 0, "first");
+    shell.says(&format!("send Orders x {billing}"), 1, "lacks the right Pub on Topic:Orders");
+    shell.says(&format!("topic delete Orders --yes {billing}"), 1, "lacks the right");
+    shell.says("acl grant billing Pub Topic:Orders", 0, "");
+    shell.says(&format!("send Orders second {billing}"), 0, "");
+    shell.says("acl list billing --format {resource}={actions}", 0, "Topic:Orders=Pub,Sub");
+
+    shell.says("acl grant billing All Topic:Ord*", 0, "");
+    shell.says("acl revoke billing Pub Topic:Orders", 0, "the entry `Allow All on Topic:Ord*` still decides");
+    shell.says("acl delete billing Topic:Ord* --yes", 0, "");
+    shell.says("acl revoke billing Pub Topic:Orders", 1, "has no such entry");
+    shell.says("acl check billing Sub Topic:Orders", 0, "the entry `Allow Sub on Topic:Orders` decides");
+    shell.says("acl check billing Pub Topic:Orders", 1, "no entry allows Pub on Topic:Orders");
+    shell.says("acl grant nobody Pub Topic:Orders", 1, "user `nobody` not found");
+
+    let rotated = shell.says("user rotate billing", 0, "--finish");
+    shell.says(&tail, 0, "");
+    shell.says("user rotate billing --finish", 0, "");
+    shell.says(&tail, 1, "the secret is wrong");
+    shell.says("user delete billing --yes", 0, "deleted user");
+    assert_eq!(shell.says("user list --format {user}:{type}", 0, ""), "admin:super\n");
+    shell.says("bench produce --messages 200 --warmup 0 --json", 0, r#""errors":0"#);
+    shell.says("topic delete Orders --yes", 0, "");
+    shell.says("cluster health", 0, "");
+    let settings = shell.says("cluster config", 0, "(hidden)");
+
+    server.signal(libc::SIGTERM);
+    let ended = server.ended();
+    assert!(ended.lines_with("refused a request").any(|line| line.contains("billing") && line.contains("127.0.0.1:")));
+    assert!(ended
+        .lines_with("administrative change")
+        .any(|line| line.contains("admin") && line.contains("Allow Sub on Group:billing")));
+    let admin = std::fs::read_to_string(data.path().join("secrets/admin")).unwrap();
+    for secret in [secret, rotated, admin].map(|secret| secret.trim().to_owned()) {
+        assert!(secret.len() == 32 && !ended.says(&secret) && !settings.contains(&secret));
+    }
+    let mut again = up(data.path(), &[]);
+    shell.says(&format!("topic list -n {}", again.line("nameserver ")), 3, "--tls-ca");
+}
+
+#[test]
+fn contexts_are_saved_chosen_and_deleted() {
+    let shell = Shell(TempDir::new().unwrap());
+    shell.says("context create a -n 127.0.0.1:1", 0, "commands use it");
+    shell.says("context create b -n 127.0.0.1:2 --user bob", 0, "metaq context use b");
+    shell.says("context create b -n 127.0.0.1:3", 1, "--replace");
+    shell.says("topic list", 3, "127.0.0.1:1");
+    shell.says("topic list --context b", 2, "user `bob` has no secret");
+    shell.says("context use b", 0, "");
+    shell.says("topic list -n 127.0.0.1:1", 3, "127.0.0.1:1");
+    shell.says("context delete b", 0, "");
+    shell.says("topic list --context b", 1, "context `b` not found");
+    assert_eq!(shell.says("context list --format {context}:{nameservers}:{current}", 0, ""), "a:127.0.0.1:1:false\n");
+}
+
+#[test]
+fn printed_settings_and_their_errors_show_no_secret() {
+    let inner = r#"innerClientAuthenticationCredentials={"accessKey":"a","secretKey":"hunter2 #1"}"#;
+    for server in ["broker", "nameserver"] {
+        let printed = run(&[server, "-p", "--set", inner, "--set", "tls.server.keyPassword=hunter2"]);
+        assert!(printed.code == Some(0) && printed.says("Credentials=(hidden)") && !printed.says("hunter2"));
+        let refused = run(&[server, "-p", "--set", &inner.replace("secretKey", "secret")]);
+        assert!(refused.code == Some(2) && refused.says("is expected") && !refused.says("hunter2"));
+    }
+}

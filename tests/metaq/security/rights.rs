@@ -1,0 +1,113 @@
+//! What each request needs, and when a change is in force.
+
+use std::time::Duration;
+
+use metaq::proto::remoting::{own_request, request, response, Command};
+use serde_json::json;
+
+use super::{about_user, policy, protected, User, LONG};
+use crate::cluster::support::{bodies, heartbeat, messages, pull_command, send_command, until};
+
+/// A request with every field that any handler asks for.
+fn full(code: i32) -> Command {
+    let mut command = send_command("Orders", "", &[]);
+    command.code = code;
+    let names = "topic consumerGroup group groupName producerGroup srcGroup destGroup compareGroup key clientId clientID recallHandle \
+                 statsName statsKey defaultTopic namespace value peer";
+    let numbers = "queueId offset queueOffset maxMsgNums sysFlag commitOffset suspendTimeoutMillis subVersion timestamp maxNum \
+                   beginTimestamp endTimestamp delayLevel readQueueNums writeQueueNums perm index count tranStateTableOffset \
+                   commitLogOffset commitOrRollback defaultTopicQueueNums bornTimestamp flag";
+    command.ext.extend(
+        names.split_whitespace().map(|name| (name, "Orders")).chain(numbers.split_whitespace().map(|name| (name, "0"))),
+    );
+    let body = json!({
+        "consumerDataSet": [{ "groupName": "g" }],
+        "topicConfigList": [{ "topicName": "Orders" }],
+        "groupConfigList": [{ "groupName": "g" }],
+    });
+    command.with("msgId", "7F00000100002A9F0000000000000000").with("isForce", "true").with_body(body.to_string())
+}
+
+#[tokio::test]
+async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
+    let (broker, admin) = protected("").await;
+    admin.get(send_command("Orders", "a book", &[])).await;
+    let (nobody, guesser) =
+        (admin.creates(&broker, "nobody", &[]).await, User::with(&broker, "admin", "a guess").await);
+    for code in (0..300_000).filter(|code| request::name(*code).or(own_request::name(*code)).is_some()) {
+        assert_eq!(nobody.client.ask(full(code)).await.code, response::NO_PERMISSION, "{code}");
+        guesser.refused(full(code), "does not exist, or the secret is wrong").await;
+        let answer = nobody.ask(full(code)).await;
+        let expected = match code {
+            request::UNREGISTER_CLIENT => &[response::SUCCESS][..],
+            _ => &[response::NO_PERMISSION, response::REQUEST_CODE_NOT_SUPPORTED],
+        };
+        assert!(
+            expected.contains(&answer.code) && answer.body.is_empty(),
+            "{code}: {} {:?}",
+            answer.code,
+            answer.remark
+        );
+    }
+    assert_eq!(bodies(&messages(&admin.get(pull_command("g", "Orders", 0, Duration::ZERO)).await.body)), ["a book"]);
+}
+
+#[tokio::test]
+async fn a_refusal_names_the_missing_right() {
+    let (broker, admin) = protected("").await;
+    let shop = admin.creates(&broker, "shop", &["Allow Pub Topic:Orders", "Allow Pub Topic:Local 10.0.0.0/8"]).await;
+    let billing = admin.creates(&broker, "billing", &["Allow Sub Topic:Ord*", "Allow Sub Group:billing"]).await;
+    shop.get(send_command("Orders", "a book", &[])).await;
+    let pull = |group, topic| pull_command(group, topic, 0, Duration::ZERO);
+    assert_eq!(bodies(&messages(&billing.get(pull("billing", "Orders")).await.body)), ["a book"]);
+    billing.get(send_command("%RETRY%billing", "again", &[])).await;
+
+    shop.refused(send_command("Local", "x", &[]), "user `shop` lacks the right Pub on Topic:Local").await;
+    shop.refused(pull("billing", "Orders"), "lacks the right Sub on Topic:Orders").await;
+    shop.refused(send_command("%RETRY%billing", "x", &[]), "Sub on Group:billing").await;
+    shop.refused(Command::request(request::GET_BROKER_CONFIG), "Get on Cluster:DefaultCluster").await;
+    billing.refused(pull("other", "Orders"), "Sub on Group:other").await;
+    billing.refused(pull("billing", "%DLQ%other"), "Sub on Group:other").await;
+    billing.refused(heartbeat("c", "billing", "Salaries", ("*", 0)), "Sub on Topic:Salaries").await;
+}
+
+#[tokio::test]
+async fn a_revocation_ends_waiting_pulls_and_membership() {
+    let (broker, admin) = protected("").await;
+    admin.get(send_command("Orders", "a book", &[])).await;
+    let rights = ["Allow Sub Topic:Orders", "Allow Sub Group:billing"];
+    let (puller, member) = (admin.creates(&broker, "billing", &rights).await, User::of(&broker, "billing").await);
+    member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
+    let revoke = async {
+        until(&broker.env, async || (broker.handle().shared().store.queue("Orders", 0)?.waiting() == 1).then_some(()))
+            .await;
+        admin.creates(&broker, "bystander", &[]).await;
+        member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
+        admin.get(policy("billing", &["Deny Sub Topic:Orders"])).await;
+    };
+    futures::join!(puller.refused(pull_command("billing", "Orders", 1, LONG), "Sub on Topic:Orders"), revoke);
+    until(&broker.env, async || member.client.handle.is_closed().then_some(())).await;
+
+    admin.get(policy("billing", &rights)).await;
+    puller.get(pull_command("billing", "Orders", 0, LONG)).await;
+    admin.get(about_user(request::AUTH_UPDATE_USER, "billing", json!({ "userStatus": "disable" }))).await;
+    puller.refused(pull_command("billing", "Orders", 0, LONG), "user `billing` is disabled").await;
+}
+
+#[tokio::test]
+async fn whitelists_and_authentication_alone_do_what_apaches_do() {
+    let (broker, admin) = protected("authenticationWhitelist=310,26\nauthorizationWhitelist=310,11\n").await;
+    let nobody = admin.creates(&broker, "nobody", &[]).await;
+    nobody.client.send("Orders", "unsigned", &[]).await;
+    nobody.get(pull_command("g", "Orders", 0, LONG)).await;
+    assert_eq!(nobody.client.pull("g", "Orders", 0, LONG).await.code, response::NO_PERMISSION);
+    assert_eq!(nobody.client.ask(Command::request(request::GET_BROKER_CONFIG)).await.code, response::NO_PERMISSION);
+
+    let broker = broker.restarted_with("authenticationEnabled=true").await;
+    let nobody = User::of(&broker, "nobody").await;
+    nobody.get(Command::request(request::GET_BROKER_CONFIG)).await;
+    nobody
+        .refused(about_user(request::AUTH_UPDATE_USER, "nobody", json!({ "userType": "Super" })), "only a super user")
+        .await;
+    assert_eq!(nobody.client.ask(send_command("Orders", "unsigned", &[])).await.code, response::NO_PERMISSION);
+}
