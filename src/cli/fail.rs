@@ -122,7 +122,7 @@ fn client_hint(error: &Error) -> Option<&'static str> {
         Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("TLS") => {
             Some("does the server have TLS? Its log says why it closed the connection")
         }
-        Error::NoNameServer { reason } if reason.contains("closed") => {
+        Error::NoNameServer { reason } if reason.contains("was lost") => {
             Some("if the server requires TLS, add `--tls-ca FILE`; its log says why it closed the connection")
         }
         Error::NoNameServer { .. } => Some(NO_NAMESERVER),

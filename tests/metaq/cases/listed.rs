@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The areas whose every case is listed, with their last numbers.
-const AREAS: [(&str, u32); 20] = [
+const AREAS: [(&str, u32); 21] = [
     ("STO", 11),
     ("DSK", 5),
     ("IDX", 6),
@@ -21,6 +21,7 @@ const AREAS: [(&str, u32); 20] = [
     ("RES", 5),
     ("REP", 8),
     ("ROL", 10),
+    ("SEC", 3),
     ("OTH", 7),
     ("OPN", 29),
     ("OP", 17),

@@ -109,7 +109,7 @@ fn contexts_are_saved_chosen_and_deleted() {
     shell.says("topic list -n 127.0.0.1:1", 3, "127.0.0.1:1");
     shell.says("context delete b", 0, "");
     shell.says("topic list --context b", 1, "context `b` not found");
-    assert_eq!(shell.says("context list --format {context}:{nameservers}:{current}", 0, ""), "a:127.0.0.1:1:false\n");
+    assert_eq!(shell.says("context list --format {context}:{nameservers}:{current}", 0, ""), "a:127.0.0.1:1:no\n");
 }
 
 #[test]
