@@ -86,7 +86,7 @@ pub struct Subject {
     pub name: &'static str,
     /// Its heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `cargo test -p sim` runs. A sweep shares its runs out likewise.
+    /// Each scenario with the number of seeds that `.ci/full` runs; `cargo test -p sim` runs two at most. A sweep shares its runs out likewise.
     pub scenarios: &'static [(Scenario, u64)],
 }
 

@@ -1,7 +1,7 @@
 //! Each scenario, and each plan that is kept in `plans/`, as a test of its own name.
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
-//! planted bug on, to see what a failure looks like.
+//! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -18,6 +18,9 @@ use sim::sweep::{child, child_of_plan};
 
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: u64 = 40;
+
+/// Without `METAQ_SIM_FULL`, a scenario begins with at most this many seeds.
+const QUICK_SEEDS: u64 = 2;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
@@ -39,8 +42,9 @@ fn trials() -> anyhow::Result<Vec<Trial>> {
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
     })?;
+    let seeds_max = variable("METAQ_SIM_FULL", |_| Ok(u64::MAX))?.unwrap_or(QUICK_SEEDS);
     let trial = |(scenario, count): &'static (Scenario, u64)| {
-        let (seeds, is_chosen) = (chosen.clone().unwrap_or(0..*count), chosen.is_some());
+        let (seeds, is_chosen) = (chosen.clone().unwrap_or(0..seeds_max.min(*count)), chosen.is_some());
         let label = match seeds.end - seeds.start {
             1 => format!("seed {}", seeds.start),
             _ => format!("seeds {seeds:?}"),

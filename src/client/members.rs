@@ -15,7 +15,7 @@ use crate::proto::body::{
     to_vec, ConsumeMessageDirectlyResult, ConsumerData, HeartbeatData, MessageQueue, ProducerData,
 };
 use crate::proto::remoting::requests::UnregisterClient;
-use crate::proto::remoting::{request, Command};
+use crate::proto::remoting::{request, response, Command};
 
 /// The groups of one client.
 #[derive(Default)]
@@ -24,6 +24,8 @@ pub(super) struct Members {
     pub consumers: Seats<Arc<dyn GroupMember>>,
     /// Addresses of all masters, while a producer answers questions about transactions: any of them may have one.
     pub askers: BTreeSet<String>,
+    /// The last heartbeats were refused, and the log says so.
+    is_denied: bool,
 }
 
 /// Answers what became of the transaction of a message, as END_TRANSACTION says it.
@@ -135,11 +137,15 @@ impl Shared {
         }
     }
 
-    /// Tells every broker which groups this client is in.
-    pub async fn heartbeat_all(&self) {
-        let Some(body) = self.heartbeat_body() else { return };
+    /// Tells every broker which groups this client is in. Returns a refusal for want of credentials or rights, if there is one.
+    pub async fn heartbeat_all(&self) -> Option<Error> {
+        let body = self.heartbeat_body()?;
         let beats = self.member_brokers().into_iter().map(|address| self.heartbeat_to(address, body.clone(), true));
-        join_all(beats).await;
+        let denial = join_all(beats).await.into_iter().flatten().next();
+        if let (false, Some(error)) = (std::mem::replace(&mut self.members().is_denied, denial.is_some()), &denial) {
+            tracing::warn!("heartbeats are refused, retrying: {error}");
+        }
+        denial
     }
 
     /// A connection was made: a broker that has lost the last one has forgotten this client.
@@ -156,16 +162,16 @@ impl Shared {
     }
 
     /// With `again`, on a new connection if the old one is gone.
-    async fn heartbeat_to(&self, address: String, body: Vec<u8>, again: bool) {
+    async fn heartbeat_to(&self, address: String, body: Vec<u8>, again: bool) -> Option<Error> {
         let command = Command::request(request::HEART_BEAT).with_body(body);
         let answer = match self.ask(&address, command.clone(), ANSWER_LIMIT).await {
             // Only now does a quiet connection show that its broker has started again, and knows nobody.
             Err(Error::Disconnected { .. }) if again => self.ask(&address, command, ANSWER_LIMIT).await,
             answer => answer,
         };
-        if let Err(error) = answer {
-            tracing::debug!(address, %error, "a heartbeat to a broker failed");
-        }
+        let error = answer.err()?;
+        tracing::debug!(address, %error, "a heartbeat to a broker failed");
+        Some(error).filter(|error| error.code() == Some(response::NO_PERMISSION))
     }
 
     /// `None` while this client is in no group.

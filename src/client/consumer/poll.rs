@@ -169,7 +169,7 @@ impl PullConsumerBuilder {
     ///
     /// # Errors
     /// [`Error::Invalid`] for an invalid setup, such as an option out of range; [`Error::Refused`] if a broker rejects
-    /// the SQL92 expression. Missing topics and brokers are not errors: the consumer waits for them.
+    /// the SQL92 expression, or the credentials or rights of a group member. Missing topics and brokers are not errors: the consumer waits for them.
     pub async fn start(mut self) -> Result<PullConsumer, Error> {
         self.check()?;
         self.setup.settings.limits.span = None;

@@ -169,7 +169,7 @@ impl Core {
             let _ = self.client.fresh_route(topic).await;
         }
         if member {
-            self.client.heartbeat_all().await;
+            self.client.heartbeat_all().await.map_or(Ok(()), Err)?;
         }
         let (done, taken) = oneshot::channel();
         self.tell(RebalanceMessage::Assign { done });

@@ -55,6 +55,8 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     let billing = format!("--user billing --secret-file {}", put(shell.0.path(), "billing", &secret));
     let tail = format!("tail Orders --group billing --from begin {billing}");
     shell.says(&tail, 1, "lacks the right");
+    shell.says("acl grant billing Sub Topic:Orders", 0, "changed the rights");
+    shell.says(&tail, 1, "lacks the right Sub on Group:billing");
     shell.says("acl grant billing Sub Topic:Orders Group:billing", 0, "changed the rights");
     shell.says(&tail, 0, "first");
     shell.says(&format!("tail Orders --from begin {billing}"), 0, "first");
