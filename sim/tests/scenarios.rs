@@ -20,7 +20,7 @@ use sim::sweep::{child, child_of_plan};
 const SEEDS_FOR_THE_MARK: u64 = 40;
 
 /// Without `METAQ_SIM_FULL`, a scenario begins with at most this many seeds.
-const QUICK_SEEDS: u64 = 2;
+const QUICK_SEEDS: u64 = 1;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{anyhow, Context, Result};
 use futures::future::LocalBoxFuture;
 
 use super::console::{say, start_logging, tell};
@@ -15,6 +15,7 @@ use super::secure::{self, Administrator};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::nameserver::NameServerHandle;
+use crate::actors::security::with_tls_file;
 use crate::actors::state::KnownGroup;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::env::{real, Env};
@@ -224,6 +225,7 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
         settings.listen_port = address.port();
     }
     if args.print {
+        with_tls_file(&real::env(), &security)?;
         (settings.to_properties() + &security.to_properties()).lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
@@ -254,6 +256,8 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
     }
     config.check_ports().map_err(UsageError)?;
     if args.print {
+        settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
+        with_tls_file(&real::env(), &settings.security)?;
         settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }

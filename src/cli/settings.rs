@@ -17,6 +17,7 @@ use crate::actors::overrides::Overrides;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
+use crate::config::security::APACHE_TLS_FILE;
 use crate::env::real;
 
 pub(super) use self::given::Given;
@@ -87,9 +88,8 @@ pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Re
 
 /// Apache's servers read this file without being told to.
 fn default_tls_file(layers: &mut Layers) {
-    const FILE: &str = "/etc/rocketmq/tls.properties";
-    if layers.last("tls.config.file").is_none() && real::env().disk.exists(Path::new(FILE)) {
-        layers.flag("the default", "tls.config.file", FILE);
+    if layers.last("tls.config.file").is_none() && real::env().disk.exists(Path::new(APACHE_TLS_FILE)) {
+        layers.flag("the default", "tls.config.file", APACHE_TLS_FILE);
     }
 }
 

@@ -119,6 +119,9 @@ impl fmt::Debug for SecretText {
     }
 }
 
+/// Apache's default for `tls.config.file`.
+pub(crate) const APACHE_TLS_FILE: &str = "/etc/rocketmq/tls.properties";
+
 /// What is shown instead of a secret.
 pub(super) const HIDDEN: &str = "(hidden)";
 

@@ -39,6 +39,7 @@ pub(crate) async fn share_with_nameserver(
     settings: &mut BrokerSettings,
     data: &Path,
 ) -> Result<SecurityConfig> {
+    settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
     let mut security = SecurityConfig { config_file: String::new(), ..with_tls_file(env, &settings.security)? };
     security.client_tls |= security.mode() == "enforcing";
     if security.client_tls && security.server_cert_path.is_empty() {

@@ -8,7 +8,7 @@ use crate::access::{shown, Denied};
 use crate::env::{Clock, LogLimit, Millis, Pass};
 use crate::proto::remoting::{own_request, request};
 
-/// The target of its log lines, for `RUST_LOG`.
+/// The target of its log lines, for `METAQ_LOG`.
 const TARGET: &str = "metaq::audit_log";
 const PERIOD: Duration = Duration::from_secs(10);
 /// Different refusals, and different changes, that are logged in one period. A flood of refusals hides no change.

@@ -11,7 +11,7 @@ use anyhow::{anyhow, Context, Result};
 pub(crate) use self::audit::AuditLog;
 pub(crate) use self::control::{AccessControl, Snapshot, Upstream};
 use super::settings_file::SettingsFile;
-use crate::config::security::{inner_credentials, SecurityConfig};
+use crate::config::security::{inner_credentials, SecurityConfig, APACHE_TLS_FILE};
 use crate::env::{Credentials, Env};
 use crate::net::tls::{self, self_signed, ClientAuth, Connector, KeyFiles, ServerTls};
 use crate::net::watched::{Changes, Files, Watched};
@@ -85,7 +85,9 @@ impl Security {
 /// The settings with those of `tls.config.file`, checked.
 pub(crate) fn with_tls_file(env: &Env, config: &SecurityConfig) -> Result<SecurityConfig> {
     let mut config = config.clone();
-    if let Some(file) = path(&config.config_file) {
+    // Apache prints its default among its settings, also where no such file exists.
+    let is_expected = |file: &PathBuf| file != Path::new(APACHE_TLS_FILE) || env.disk.exists(file);
+    if let Some(file) = path(&config.config_file).filter(is_expected) {
         let named = || format!("tls.config.file {}", file.display());
         config.apply_tls_file(&SettingsFile::read(&*env.disk, &file).with_context(named)?).with_context(named)?;
     }

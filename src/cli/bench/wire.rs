@@ -12,10 +12,12 @@ use futures::FutureExt;
 
 use crate::client::ClientOptions;
 use crate::env::real::poll::{Poller, Socket};
+use crate::env::Credentials;
 use crate::env::{real, Clock, Stream};
 use crate::net::tls::Connector;
 use crate::net::watched::Files;
 use crate::proto::remoting::{frame, signature, Command, Head};
+use crate::proto::remoting::{ExtFields, Text};
 
 /// How long a connection may take, and how long its handshake.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
@@ -77,7 +79,7 @@ impl Wire {
                 Some(at) => {
                     let (before, behind) = frames[..frame.len].split_at(8 + at + FIELDS.len());
                     out.extend_from_slice(before);
-                    signature::write_json_fields(out, credentials, &head.ext, frame.body);
+                    write_json_fields(out, credentials, &head.ext, frame.body);
                     out.extend_from_slice(behind);
                     let len = out.len() - start;
                     out[start..][..4].copy_from_slice(&(len as u32 - 4).to_be_bytes());
@@ -89,6 +91,18 @@ impl Wire {
         }
         out.extend_from_slice(frames);
         Ok(())
+    }
+}
+
+/// The two fields that sign a request, as members of a JSON object, each with a comma behind it.
+fn write_json_fields(out: &mut Vec<u8>, credentials: &Credentials, ext: &ExtFields<'_>, body: &[u8]) {
+    let own = (signature::ACCESS_KEY.into(), Some(Text::plain(&credentials.user)));
+    let fields = ext.iter().map(|field| (field.name.str(), field.value)).chain([own]);
+    let signed = signature::signature_of(&credentials.secret, fields, body);
+    for (name, value) in [(signature::ACCESS_KEY, &credentials.user), (signature::SIGNATURE, &signed)] {
+        out.extend_from_slice(&[b"\"", name.as_bytes(), b"\":"].concat());
+        serde_json::to_writer(&mut *out, value).expect("a text can be written to memory");
+        out.push(b',');
     }
 }
 

@@ -20,7 +20,7 @@ use crate::client::{Error, MessageQueue};
 use crate::proto::message::names::{dlq_topic, group_of_dlq_topic};
 
 /// In this group's name offsets of dead-letter topics say what was redriven. It exists on every broker.
-const MARKS: &str = "TOOLS_CONSUMER";
+const MARKS: &str = crate::proto::message::system::TOOLS_GROUP;
 
 /// Arguments of `metaq dlq`.
 #[derive(Debug, Args)]

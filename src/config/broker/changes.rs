@@ -232,12 +232,23 @@ fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, Set
     Ok(Some(std::mem::replace(table, changed)))
 }
 
+/// Whether the pair only repeats a security setting, as tools do that send a whole file. A secret never counts: the response
+/// would confirm a guess.
+fn repeats_security<T: Table>(table: &T, (key, value): &(String, String)) -> bool {
+    let is_same = |changed: Option<T>| changed.is_none_or(|changed| changed == *table);
+    security::default_of(key).is_some()
+        && !security::is_secret(key)
+        && keys::changed(table, Server::Broker, key, value).is_ok_and(is_same)
+}
+
 fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
     let pairs = keys::requested_pairs(Server::Broker, text)?;
+    let (repeated, pairs): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|pair| repeats_security(table, pair));
     if pairs.iter().any(|(key, _)| table.config().is_protected(key)) {
         return Err(UpdateError::Protected);
     }
     let (mut changed, mut update) = (table.clone(), Update::default());
+    update.ignored.extend(repeated.into_iter().map(|(key, _)| Warning::WithoutEffect { key }));
     for (key, value) in pairs {
         match set(&mut changed, &key, &value) {
             Ok(Some(before)) => {

@@ -10,8 +10,8 @@ use smallvec::SmallVec;
 use super::{version, Command, ExtFields, Text};
 use crate::env::{Credentials, Secret};
 
-const ACCESS_KEY: &str = "AccessKey";
-const SIGNATURE: &str = "Signature";
+pub(crate) const ACCESS_KEY: &str = "AccessKey";
+pub(crate) const SIGNATURE: &str = "Signature";
 /// The Go client sends it without signing it.
 const SECURITY_TOKEN: &str = "SecurityToken";
 /// Java clients up to 4.9.3 send it without signing it.
@@ -70,8 +70,8 @@ impl Command {
         self.remove_signature();
         self.ext.push(ACCESS_KEY, &credentials.user);
         let fields = self.ext.iter().map(|(name, value)| (name.into(), Some(Text::plain(value))));
-        let signature = mac(&credentials.secret, fields, None, body).finalize().into_bytes();
-        self.ext.push(SIGNATURE, &BASE64_STANDARD.encode(signature));
+        let signature = signature_of(&credentials.secret, fields, body);
+        self.ext.push(SIGNATURE, &signature);
     }
 
     /// Whoever receives a signed request can replay it, so one that is passed on to a client must not stay signed.
@@ -83,17 +83,13 @@ impl Command {
     }
 }
 
-/// The two fields that sign a request, as members of a JSON object, each with a comma behind it.
-#[cfg(feature = "tokio")]
-pub(crate) fn write_json_fields(out: &mut Vec<u8>, credentials: &Credentials, ext: &ExtFields<'_>, body: &[u8]) {
-    let own = (ACCESS_KEY.into(), Some(Text::plain(&credentials.user)));
-    let fields = ext.iter().map(|field| (field.name.str(), field.value)).chain([own]);
-    let signature = BASE64_STANDARD.encode(mac(&credentials.secret, fields, None, body).finalize().into_bytes());
-    for (name, value) in [(ACCESS_KEY, &credentials.user), (SIGNATURE, &signature)] {
-        out.extend_from_slice(&[b"\"", name.as_bytes(), b"\":"].concat());
-        serde_json::to_writer(&mut *out, value).expect("a text can be written to memory");
-        out.push(b',');
-    }
+/// The value of `Signature` for a request with these fields, `AccessKey` among them.
+pub(crate) fn signature_of<'a>(
+    secret: &Secret,
+    fields: impl Iterator<Item = (Cow<'a, str>, Option<Text<'a>>)>,
+    body: &[u8],
+) -> String {
+    BASE64_STANDARD.encode(mac(secret, fields, None, body).finalize().into_bytes())
 }
 
 fn mac<'a>(

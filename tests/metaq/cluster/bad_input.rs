@@ -185,6 +185,14 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         request::EXCHANGE_BROKER_HA_INFO => {
             &[("masterHaAddress", Text, false, ""), ("masterFlushOffset", Number, false, "0")]
         }
+        request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER | request::AUTH_DELETE_USER | request::AUTH_GET_USER => {
+            &[("username", Text, false, "alice")]
+        }
+        request::AUTH_LIST_USER => &[("filter", Text, false, "a")],
+        request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL | request::AUTH_GET_ACL => {
+            &[("subject", Text, false, "User:alice"), ("resource", Text, false, "Topic:Orders")]
+        }
+        request::AUTH_LIST_ACL => &[("subjectFilter", Text, false, "a"), ("resourceFilter", Text, false, "O")],
         request::GET_TIMER_CHECK_POINT
         | request::GET_TIMER_METRICS
         | request::SET_MESSAGE_REQUEST_MODE
@@ -219,6 +227,7 @@ fn broker_body(code: i32) -> Vec<u8> {
         request::UPDATE_AND_CREATE_TOPIC_LIST => {
             to_vec(&TopicConfigList { topic_config_list: vec![TopicConfig::new("Listed", 1, 6)] })
         }
+        request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER => br#"{"password":"secret"}"#.to_vec(),
         request::UPDATE_BROKER_CONFIG => b"traceOn=true\n".to_vec(),
         request::SET_MESSAGE_REQUEST_MODE => br#"{"topic":"Orders","consumerGroup":"cg","mode":"PULL"}"#.to_vec(),
         request::HEART_BEAT => to_vec(&HeartbeatData { client_id: "c".into(), ..HeartbeatData::default() }),

@@ -64,7 +64,7 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     shell.says(&format!("topic delete Orders --yes {billing}"), 1, "lacks the right");
     shell.says("acl grant billing Pub Topic:Orders", 0, "");
     shell.says(&format!("send Orders second {billing}"), 0, "");
-    shell.says("acl list billing --format {resource}={actions}", 0, "Topic:Orders=Pub,Sub");
+    shell.says("acl list billing --format {resource}={actions}", 0, "Topic:Orders=Pub Sub");
 
     shell.says("acl grant billing All Topic:Ord*", 0, "");
     shell.says("acl revoke billing Pub Topic:Orders", 0, "the entry `Allow All on Topic:Ord*` still decides");
@@ -80,10 +80,10 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     shell.says(&tail, 1, "the secret is wrong");
     shell.says("user delete billing --yes", 0, "deleted user");
     assert_eq!(shell.says("user list --format {user}:{type}", 0, ""), "admin:super\n");
-    shell.says("bench produce --messages 200 --warmup 0 --json", 0, r#""errors":0"#);
+    shell.says("bench produce --messages 200 --warmup 0 --json", 0, r#""errors":{}"#);
     shell.says("topic delete Orders --yes", 0, "");
     shell.says("cluster health", 0, "");
-    let settings = shell.says("cluster config", 0, "(hidden)");
+    let settings = shell.says("cluster config broker-a", 0, "(hidden)");
 
     server.signal(libc::SIGTERM);
     let ended = server.ended();

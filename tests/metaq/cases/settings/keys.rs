@@ -39,27 +39,20 @@ fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
 }
 
 #[test]
-fn opn_3_a_broker_that_is_asked_for_access_control_does_not_start() {
+fn opn_3_a_broker_that_cannot_give_the_protection_asked_for_does_not_start() {
     let directory = TempDir::new().unwrap();
     let data = directory.path().join("store");
     let file = file(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
     let refused = ran(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]));
-    let first =
-        "`aclEnable=true` is not supported: metaq has no access control; remove the key to run without it (line 2)";
-    assert_refused(&refused, 1, &[first, "`authenticationEnabled=TRUE`"]);
+    assert_refused(&refused, 1, &["aclEnable excludes authenticationEnabled"]);
+    assert_refused(&printed("broker", "authorizationEnabled=true", &[]), 1, &["needs authenticationEnabled"]);
     let up = run(&["up", "--data", text(&data), "--nameserver", ANY, "--broker", ANY, "--set", "aclEnable=true"]);
-    assert!(up.code == Some(2) && up.says("no access control"), "{up:?}");
+    assert!(up.code == Some(1) && up.says("plain_acl.yml"), "{up:?}");
     assert!(!data.exists(), "nothing was touched");
 }
 
 /// Values that ask for a feature that is not there.
-pub(super) const UNSERVED: [&str; 19] = [
-    "aclEnable=true",
-    "authenticationEnabled=true",
-    "authorizationEnabled=true",
-    "tlsMode=enforcing",
-    "tls.server.mode=enforcing",
-    "useTLS=true",
+pub(super) const UNSERVED: [&str; 13] = [
     "enableControllerMode=true",
     "enableDLegerCommitLog=true",
     "enableSlaveActingMaster=true",
@@ -86,9 +79,8 @@ fn op_1_files_flags_and_the_library_give_the_same_verdict() {
         assert_refused(&by_flag, 2, &[&refusal]);
         assert!(BrokerSettings::default().apply(pair).unwrap_err().to_string().starts_with(&refusal));
     }
-    for pair in ["enableControllerInNamesrv=true", "tls.server.mode=enforcing"] {
-        assert_refused(&printed("nameserver", pair, &[]), 1, &[pair]);
-    }
+    let pair = "enableControllerInNamesrv=true";
+    assert_refused(&printed("nameserver", pair, &[]), 1, &[pair]);
 }
 
 #[test]

@@ -27,6 +27,7 @@ async fn op_1_a_request_for_a_missing_feature_is_refused() {
         assert_answer(&client, update, &format!("traceOn=false\n{pair}"), 1, "is not supported").await;
     }
     assert_answer(&client, update, "aclEnable=false\nsendMessageThreadPoolNums=4", 0, "has no effect").await;
+    assert_answer(&client, update, "aclEnable=true", 16, "black list").await;
     assert!(!broker.directory().join("config/broker.properties").exists(), "nothing was saved");
 
     assert_answer(&client, update, "bindAddress=127.0.0.2", 0, "restart required for: bindAddress").await;
