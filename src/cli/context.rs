@@ -94,8 +94,8 @@ impl Contexts {
         Ok(runtime.block_on(private_file::save(&*disk, &disk.resolve(&path)?, json.as_bytes()))?)
     }
 
-    pub(super) fn current(&self) -> Option<&Login> {
-        self.contexts.get(self.current.as_ref()?)
+    pub(super) fn current(&self) -> Result<Option<&Login>, Failure> {
+        self.current.as_deref().map(|name| self.get(name)).transpose()
     }
 
     pub(super) fn get(&self, name: &str) -> Result<&Login, Failure> {

@@ -74,7 +74,7 @@ impl LoginArgs {
             // One cluster's credentials are not sent to another.
             let fits =
                 |context: &&Login| given.nameservers.as_deref().is_none_or(|given| given == context.nameservers());
-            let current = contexts.current().filter(fits).cloned();
+            let current = contexts.current()?.filter(fits).cloned();
             return Ok(given.or(current.unwrap_or_default()));
         };
         // NAMESRV_ADDR is often set for other programs, and does not override a context that is asked for.
@@ -194,7 +194,7 @@ pub(super) fn read_secret(path: &Path) -> Result<String> {
     let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
     let line = text
         .as_deref()
-        .and_then(|text| text.trim_start_matches('\u{feff}').lines().next())
+        .and_then(|text| text.trim_start_matches('\u{feff}').split(['\r', '\n']).next())
         .filter(|line| !line.is_empty());
     Ok(line.context("its first line is empty or not UTF-8").with_context(unreadable)?.to_owned())
 }

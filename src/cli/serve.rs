@@ -225,7 +225,7 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
         settings.listen_port = address.port();
     }
     if args.print {
-        with_tls_file(&real::env(), &security)?;
+        let security = with_tls_file(&real::env(), &security)?;
         (settings.to_properties() + &security.to_properties()).lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
@@ -257,7 +257,7 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
     config.check_ports().map_err(UsageError)?;
     if args.print {
         settings.access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
-        with_tls_file(&real::env(), &settings.security)?;
+        settings.security = with_tls_file(&real::env(), &settings.security)?;
         settings.to_properties().lines().for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }

@@ -102,6 +102,8 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
     let producer =
         cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
     let mut marks = if from_mark { queues.clone() } else { Vec::new() };
+    // Without the right to save the marks, each try would send the same letters again.
+    mark(&cluster, &marks).await.context("nothing was sent, because the progress could not be saved")?;
     let (mut sent, mut left) = (0, 0);
     let outcome = scan(&cluster, &queues, &filter, async |message| {
         let message = message.unpacked();
@@ -118,7 +120,9 @@ pub async fn redrive(cluster: Cluster, args: RedriveArgs) -> Result<ExitCode> {
         Ok(sent + left < found)
     })
     .await;
-    mark(&cluster, &marks).await?;
+    mark(&cluster, &marks)
+        .await
+        .with_context(|| format!("{sent} dead letters were sent, but not marked as redriven"))?;
     if args.list.json.json {
         say!("{}", json!({ "redriven": sent, "to": to }));
     }

@@ -51,6 +51,9 @@ impl Merge {
                     _ => self.behind.push(message),
                 }
             }
+            if let Some(refusal) = reader.take_refusal() {
+                return Err(refusal.into());
+            }
             let now: i64 = reader.positions().iter().map(|(_, position)| position).sum();
             idle = if now == progress { idle + 1 } else { 0 };
             progress = now;

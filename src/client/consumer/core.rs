@@ -133,6 +133,8 @@ pub(super) struct Core {
     pub seat: OnceLock<Seat>,
     /// Nothing more is pulled of any queue.
     pub paused: AtomicBool,
+    /// See [`super::PullConsumer::take_refusal`].
+    pub refusal: std::sync::Mutex<Option<Error>>,
     /// A rebalance is asked for and has not begun.
     pub rebalance_pending: AtomicBool,
     pub counters: Counters,

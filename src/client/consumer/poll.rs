@@ -190,6 +190,12 @@ impl PullConsumer {
         Ok(std::mem::take(&mut batch.messages).into())
     }
 
+    /// The latest refusal of a pull since the last call, if it lasts until a person acts: a missing right, for example.
+    /// The consumer goes on trying.
+    pub fn take_refusal(&self) -> Option<Error> {
+        self.core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+    }
+
     async fn next_batch(&mut self, wait: Duration) -> Result<Option<Batch>, Error> {
         self.taken_done();
         let clock = Arc::clone(&self.core.client.env.clock);

@@ -72,7 +72,11 @@ pub(super) async fn run(core: Arc<Core>, owned: Arc<OwnedQueue>) {
                     let (group, queue) = (&core.group, &owned.queue);
                     tracing::error!(group, queue.topic, queue.queue_id, "pulls are refused, retrying: {error}");
                 }
-                after_error(&core, &owned, &error)
+                let pause = after_error(&core, &owned, &error);
+                if lasting.is_some() {
+                    *core.refusal.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = Some(error);
+                }
+                pause
             }
         };
         within(&*core.client.env.clock, pause, taken_away(&owned)).await;

@@ -98,6 +98,7 @@ impl Setup {
             actor: OnceLock::new(),
             seat: OnceLock::new(),
             paused: AtomicBool::new(false),
+            refusal: std::sync::Mutex::default(),
             rebalance_pending: AtomicBool::new(false),
             counters: Counters::default(),
             started_at: shared.env.clock.now(),

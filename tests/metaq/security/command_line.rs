@@ -55,6 +55,9 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     let billing = format!("--user billing --secret-file {}", put(shell.0.path(), "billing", &secret));
     let tail = format!("tail Orders --group billing --from begin {billing}");
     shell.says(&tail, 1, "lacks the right");
+    shell.says("acl grant billing Get Topic:Orders", 0, "");
+    shell.says(&format!("tail Orders {billing}"), 1, "lacks the right Sub on Topic:Orders");
+    shell.says("acl revoke billing Get Topic:Orders", 0, "");
     shell.says("acl grant billing Sub Topic:Orders", 0, "changed the rights");
     shell.says(&tail, 1, "lacks the right Sub on Group:billing");
     shell.says("acl grant billing Sub Topic:Orders Group:billing", 0, "changed the rights");
@@ -112,6 +115,8 @@ fn contexts_are_saved_chosen_and_deleted() {
     shell.says("context delete b", 0, "");
     shell.says("topic list --context b", 1, "context `b` not found");
     assert_eq!(shell.says("context list --format {context}:{nameservers}:{current}", 0, ""), "a:127.0.0.1:1:no\n");
+    put(shell.0.path(), "contexts.json", r#"{"current":"gone"}"#);
+    shell.says("topic list", 1, "context `gone` not found");
 }
 
 #[test]
@@ -122,5 +127,8 @@ fn printed_settings_and_their_errors_show_no_secret() {
         assert!(printed.code == Some(0) && printed.says("Credentials=(hidden)") && !printed.says("hunter2"));
         let refused = run(&[server, "-p", "--set", &inner.replace("secretKey", "secret")]);
         assert!(refused.code == Some(2) && refused.says("is expected") && !refused.says("hunter2"));
+        let folder = TempDir::new().unwrap();
+        let file = format!("tls.config.file={}", put(folder.path(), "tls.properties", "tls.server.mode=enforcing"));
+        assert!(run(&[server, "-p", "--set", &file]).says("tls.server.mode=enforcing"));
     }
 }
