@@ -2,15 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
+use std::pin::pin;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::LocalBoxFuture;
+use futures::future::{pending, select, Either, LocalBoxFuture};
 
 use super::console::{start_logging, tell, words};
 use super::fail::Failure;
+use super::hosted;
 use super::login::LoginArgs;
 use super::show::{Screen, When};
 use crate::client::{Admin, Client, ClientOptions, Error, Scope};
@@ -69,19 +71,31 @@ type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<ExitCode>> 
 /// One runtime for all commands: a copy for each makes the binary a tenth larger.
 fn run_boxed(args: &ClusterArgs, work: Work<'_>) -> Result<ExitCode> {
     start_logging("error");
-    let login = args.login.resolve()?;
-    let connection = (login.nameservers().to_owned(), login.client_options()?);
+    let is_hosted = hosted::connection().is_some();
+    let (connection, named) = match hosted::connection() {
+        Some(connection) => (connection, String::new()),
+        None => {
+            let login = args.login.resolve()?;
+            ((login.nameservers().to_owned(), login.client_options()?), args.login.flags())
+        }
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {
         let env = real::env();
         let client = Client::within(&env, &connection.0, args.scope(), connection.1.clone())?;
-        let named = args.login.flags();
+        let limit = if is_hosted { env.clock.sleep(hosted::TIME_LIMIT) } else { Box::pin(pending()) };
         let (admin, screen, scope) = (client.admin(), Screen::new(), args.scope());
         let cluster = Cluster { client: client.clone(), admin: admin.clone(), env, screen, scope, connection, named };
-        if !args.awaited {
-            cluster.check_scope().await?;
-        }
-        let outcome = work(cluster).await.inspect(|_| tell_missed_masters(&admin));
+        let command = async {
+            if !args.awaited {
+                cluster.check_scope().await?;
+            }
+            work(cluster).await.inspect(|_| tell_missed_masters(&admin))
+        };
+        let outcome = match select(pin!(command), limit).await {
+            Either::Left((outcome, _)) => outcome,
+            Either::Right(_) => Err(Failure::unreachable("the operation timed out; a change may be incomplete").into()),
+        };
         client.close().await;
         outcome
     });

@@ -9,7 +9,7 @@
 mod escape;
 mod log;
 
-use std::io;
+use std::io::{self, Write};
 use std::sync::OnceLock;
 
 pub(super) use self::escape::{bounded_line, data_line, escaped, quoted};
@@ -32,21 +32,34 @@ pub(super) fn all_written() -> anyhow::Result<()> {
     UNWRITTEN.get().map_or(Ok(()), |error| Err(anyhow::anyhow!("cannot write to standard output: {error}")))
 }
 
+/// Writes a line of data as it is; `false` if nobody reads any more.
+pub(super) fn write_data(line: &[u8]) -> bool {
+    super::hosted::take_data(line).unwrap_or_else(|| {
+        let mut out = io::stdout().lock();
+        written(out.write_all(line).and_then(|()| out.write_all(b"\n")))
+    })
+}
+
+/// Writes a line to standard error as it is.
+pub(super) fn write_talk(line: &str) {
+    if !super::hosted::take_note(line) {
+        let _ = writeln!(io::stderr(), "{line}");
+    }
+}
+
 /// Prints a line of data.
 macro_rules! say {
     ($($text:tt)*) => {{
-        use std::io::Write as _;
         let line = $crate::cli::console::data_line(&std::fmt::format(format_args!($($text)*)));
-        $crate::cli::console::written(writeln!(std::io::stdout(), "{line}"));
+        $crate::cli::console::write_data(line.as_bytes());
     }};
 }
 
 /// Prints a line of talk: errors, hints, warnings.
 macro_rules! tell {
     ($($text:tt)*) => {{
-        use std::io::Write as _;
         let line = $crate::cli::console::bounded_line(&std::fmt::format(format_args!($($text)*)));
-        let _ = writeln!(std::io::stderr(), "{line}");
+        $crate::cli::console::write_talk(&line);
     }};
 }
 

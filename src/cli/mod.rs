@@ -12,6 +12,8 @@ mod dlq;
 mod fail;
 mod generate;
 mod group;
+mod hosted;
+mod http;
 mod login;
 mod message;
 mod mqadmin;
@@ -38,6 +40,7 @@ use std::process::ExitCode;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 
 use self::console::tell;
+use self::http::HttpArgs;
 use self::settings::Given;
 
 /// Something was refused or not found.
@@ -93,12 +96,25 @@ enum Command {
         /// directory stays secure from then on
         #[arg(long)]
         secure: bool,
+        #[command(flatten)]
+        http: HttpArgs,
     },
     /// Start a NameServer
     #[command(alias = "namesrv")]
-    Nameserver(Given<NameserverArgs>),
+    Nameserver {
+        #[command(flatten)]
+        args: Given<NameserverArgs>,
+        #[command(flatten)]
+        http: HttpArgs,
+    },
     /// Start a broker, or promote a slave
-    Broker(BrokerArgs),
+    Broker {
+        #[command(flatten)]
+        args: BrokerArgs,
+        #[command(flatten)]
+        http: HttpArgs,
+    },
+    Console(http::ConsoleArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats
@@ -217,10 +233,11 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { args, secure } => serve::up(args, secure),
-        Command::Nameserver(args) => serve::nameserver(args),
-        Command::Broker(BrokerArgs { command: Some(command), .. }) => promote::run(command),
-        Command::Broker(args) => serve::broker(args),
+        Command::Up { args, secure, http } => serve::up(args, secure, http),
+        Command::Nameserver { args, http } => serve::nameserver(args, http),
+        Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
+        Command::Broker { args, http } => serve::broker(args, http),
+        Command::Console(args) => http::run_console(args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),
         Command::Topic(args) => topic::run(args),

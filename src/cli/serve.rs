@@ -11,6 +11,7 @@ use anyhow::{anyhow, Context, Result};
 use futures::future::LocalBoxFuture;
 
 use super::console::{say, start_logging, tell};
+use super::http::{Host, Http, HttpArgs, Protection};
 use super::secure::{self, Administrator};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
@@ -28,7 +29,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: Given<UpArgs>, secure: bool) -> Result<ExitCode> {
+pub fn up(args: Given<UpArgs>, secure: bool, http: HttpArgs) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
@@ -56,6 +57,8 @@ pub fn up(args: Given<UpArgs>, secure: bool) -> Result<ExitCode> {
                 administrator.add_to(&env, settings).await?;
             }
         }
+        let host = Host::of_broker(&configs[0], broker_address)?;
+        let http = Http::start(&env, http, broker_address.port() != 0, host).await?;
         let settings = settings::nameserver_in(&args.data)?;
         let nameserver = NameServerHandle::start_with(&env, settings, &security, nameserver_address, &args.data)
             .await
@@ -78,6 +81,7 @@ pub fn up(args: Given<UpArgs>, secure: bool) -> Result<ExitCode> {
         for slave in slaves {
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
+        http.announce(reachable(nameserver.address()).to_string(), true, &members);
         let flags = match administrator {
             Some(administrator) => {
                 administrator.announce(&broker.node().stored_settings(), reachable(nameserver.address()))
@@ -217,7 +221,7 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 }
 
 /// `metaq nameserver`
-pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
+pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCode> {
     let (mut settings, security, data) = settings::nameserver(&args)?;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
@@ -236,8 +240,12 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
         let env = real::env();
         let kv_config = settings.kv_config_path.clone();
         let nameserver = NameServerHandle::start_with(&env, settings, &security, address, &data).await?;
+        let (folder, names) = (data.join(&kv_config).with_file_name(""), vec![address.ip().to_string()]);
+        let host = Host { security, folder, names, protection: Protection::Unknown(None), exporter: None };
+        let http = Http::start(&env, http, false, host).await?;
         say!("nameserver  {}", nameserver.address());
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
+        http.announce(reachable(nameserver.address()).to_string(), true, &[]);
         say!("ready       try: metaq broker -n {}", reachable(nameserver.address()));
         stop.await?;
         nameserver.stop().await;
@@ -246,7 +254,7 @@ pub fn nameserver(args: Given<NameserverArgs>) -> Result<ExitCode> {
 }
 
 /// `metaq broker`
-pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
+pub fn broker(args: BrokerArgs, http: HttpArgs) -> Result<ExitCode> {
     let mut settings = settings::broker(&args)?;
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
@@ -276,9 +284,11 @@ pub fn broker(args: BrokerArgs) -> Result<ExitCode> {
         if listen.is_none() && address.is_ipv4() && address.ip().is_unspecified() {
             address.set_ip(OwnHosts::resolve(&env, &settings.config).await?.wildcard(&env));
         }
+        let http = Http::start(&env, http, false, Host::of_broker(&settings, address)?).await?;
         let broker = BrokerHandle::start_with(&env, settings, address).await?;
         print_broker(&broker);
         settings::announce_store(&root, is_new);
+        http.announce(nameservers.clone(), false, std::slice::from_ref(&broker));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
             say!("ready");
@@ -317,7 +327,7 @@ fn print_broker(broker: &BrokerHandle) {
     say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.node().route_address());
 }
 
-fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
+pub(super) fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     // Boxed, so that the runtime's code is there once.
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
     start_logging("info");
@@ -334,7 +344,7 @@ fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     outcome
 }
 
-fn resolve(address: &str) -> Result<SocketAddr> {
+pub(super) fn resolve(address: &str) -> Result<SocketAddr> {
     let mut addresses = address.to_socket_addrs().map_err(|error| match error.kind() {
         std::io::ErrorKind::InvalidInput => UsageError(format!("`{address}` is not HOST:PORT")),
         _ => UsageError(format!("`{address}` cannot be resolved: {error}")),
@@ -343,7 +353,7 @@ fn resolve(address: &str) -> Result<SocketAddr> {
 }
 
 /// The address that `bindAddress` and `listenPort` name. Of a host name's addresses IPv4 goes first, as in Java.
-fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
+pub(super) fn resolve_bind_address(host: &str, port: u16) -> Result<SocketAddr> {
     let found = (host.trim_matches(['[', ']']), port).to_socket_addrs().ok();
     let unknown = || format!("bindAddress `{host}` is neither an IP address nor a resolvable host name");
     found.and_then(|all| all.min_by_key(SocketAddr::is_ipv6)).with_context(unknown)
@@ -359,7 +369,7 @@ fn named(nameserver: SocketAddr) -> String {
 }
 
 /// The address by which a process on this machine reaches a listener.
-fn reachable(address: SocketAddr) -> SocketAddr {
+pub(super) fn reachable(address: SocketAddr) -> SocketAddr {
     if address.ip().is_unspecified() {
         SocketAddr::from(([127, 0, 0, 1], address.port()))
     } else {

@@ -103,10 +103,10 @@ impl NewSecret {
     /// `None` if the user gave none.
     fn given(&self) -> Result<Option<String>> {
         if !self.prompt {
-            return self
-                .new_secret_file
-                .as_deref()
-                .map_or(Ok(std::env::var("METAQ_NEW_SECRET").ok()), |file| read_secret(file).map(Some));
+            return self.new_secret_file.as_deref().map_or(
+                Ok(std::env::var("METAQ_NEW_SECRET").ok().filter(|_| super::hosted::connection().is_none())),
+                |file| read_secret(file).map(Some),
+            );
         }
         let secret = ask_secret("New secret: ")?;
         if ask_secret("Once more: ")? != secret {

@@ -38,13 +38,11 @@ const ON: &[&str] = &["true"];
 const EMPTY: &[&str] = &[""];
 const PLUGINS: &str = "plugins for access control";
 
-const BOTH: &[Refused] = &[
-    unless("socksProxyConfig", &["{}", ""], "SOCKS client"),
-    unless("metricsExporterType", &["DISABLE", ""], "metrics exporter"),
-];
+const BOTH: &[Refused] = &[unless("socksProxyConfig", &["{}", ""], "SOCKS client")];
 
 const NAME_SERVER: &[Refused] = &[
     unless("enableControllerInNamesrv", OFF, "controller"),
+    unless("metricsExporterType", &["DISABLE", ""], "controller metrics; `--http` serves the NameServer's"),
     unless("clusterTest", OFF, "route lookup in another environment"),
 ];
 

@@ -127,6 +127,14 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
         };
         return if is_idle { Ok(None) } else { Err(SetError::bad_value(key, value, reason.to_owned())) };
     }
+    // `BrokerConfig` lacks the exporter's keys, and takes those values that ask for nothing.
+    let exporter = ["metricsExporterType", "metricsPromExporterHost", "metricsPromExporterPort"];
+    if server == Server::Broker && exporter.contains(&key) && !fields(settings).contains_key(key) {
+        let is_idle = key != exporter[0] || ["", "DISABLE"].contains(&&*value.trim().to_uppercase());
+        let refusal =
+            || SetError::NotOffered { key: shown(key), value: shown(value), feature: "exporter in a library" };
+        return if is_idle { Ok(None) } else { Err(refusal()) };
+    }
     let refusable = || server.refused().map(|refused| refused.key);
     if refusable().chain(server.harmless()).any(|listed| listed == key) {
         return Ok(None);

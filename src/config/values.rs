@@ -84,6 +84,12 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "brokerIP1" | "brokerIP2" if ip(value).is_some_and(|ip| ip.is_unspecified()) => {
             "clients cannot connect to a wildcard address"
         }
+        "metricsExporterType" if !["", "DISABLE", "PROM"].contains(&&*value.to_uppercase()) => {
+            "DISABLE or PROM is expected; metaq has no other exporter"
+        }
+        "metricsPromExporterHost" if !value.is_empty() && !is_host(value) => {
+            "an IP address or a host name is expected, without a port"
+        }
         "sessionThreads" if !is_thread_count(value) => THREAD_COUNT,
         "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
         _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",

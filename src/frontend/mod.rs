@@ -1,9 +1,10 @@
 //! The protocols that clients speak to a broker.
 
+pub(crate) mod metrics;
 pub(crate) mod remoting;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, MutexGuard};
+use std::sync::{Arc, MutexGuard, OnceLock};
 
 use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::role::RoleOwner;
@@ -12,7 +13,7 @@ use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle
 use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables};
 use crate::env::ConnectionId;
-use crate::net::ConnectionHandle;
+use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::status::Status;
 use crate::ops::pull::Reader;
 use crate::ops::send::Writer;
@@ -32,6 +33,8 @@ pub(crate) struct Backend {
     pub role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
+    /// The memory that they share, once the broker listens.
+    budget: OnceLock<Arc<Budget>>,
 }
 
 impl Backend {
@@ -51,6 +54,7 @@ impl Backend {
             role: RoleHandle::default(),
             peers: Peers::new(vec![Arc::clone(&remoting) as _]),
             remoting,
+            budget: OnceLock::new(),
         })
     }
 
@@ -71,7 +75,7 @@ impl Backend {
     }
 
     /// The parts that report on the broker as a whole.
-    fn status(&self) -> Status<'_> {
+    pub(crate) fn status(&self) -> Status<'_> {
         let Backend { node, log, tables, replication, long_polls, half_messages, timer, .. } = self;
         Status { node, log, tables, replication, long_polls, half_messages, timer }
     }

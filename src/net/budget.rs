@@ -96,7 +96,12 @@ impl Budget {
         &self.unwritten
     }
 
-    pub(super) fn sessions(&self) -> usize {
+    /// Bytes of incomplete frames, without those that have a reservation.
+    pub(crate) fn frame_bytes(&self) -> usize {
+        self.room.arrived()
+    }
+
+    pub(crate) fn sessions(&self) -> usize {
         self.sessions.load(Ordering::Relaxed)
     }
 

@@ -52,6 +52,11 @@ impl Room {
         Room { arrived: Gauge::new(bytes / 2), reservable: Arc::new(Semaphore::new(units as usize)), units }
     }
 
+    /// Bytes that count in the first half.
+    pub fn arrived(&self) -> usize {
+        self.arrived.used()
+    }
+
     /// For one more connection.
     pub fn for_connection(&self) -> FrameRoom {
         FrameRoom { room: self.clone(), arrived: self.arrived.charge(0), short_since: None, claim: Claim::None }

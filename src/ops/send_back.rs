@@ -85,5 +85,8 @@ fn copy(
     let (text, topic) = (record.properties(), record.topic());
     let origin = properties::find(&text, properties::RETRY_TOPIC).unwrap_or(&topic);
     node.statistics.group(origin, request.group).send_backs.add(1);
+    if names::is_dlq_topic(&plan.topic) {
+        node.statistics.count_dead_letter(origin, request.group);
+    }
     Ok(Some(batch))
 }

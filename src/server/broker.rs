@@ -28,6 +28,7 @@ use crate::broker::Effect;
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
+use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::remoting::service::BrokerService;
 use crate::frontend::Backend;
 use crate::net::{ListenerHandle, ListenerOptions, SessionThreads};
@@ -188,6 +189,19 @@ impl BrokerHandle {
     /// How replication stands.
     pub fn ha_status(&self) -> HaStatus {
         self.replication.ha.status()
+    }
+
+    /// The broker's metrics in Prometheus's text format, for a program that serves them itself. It may read the disk.
+    pub fn metrics(&self) -> String {
+        let mut report = Report::default();
+        add_broker(&mut report, &self.backend);
+        report.into_text()
+    }
+
+    /// For the HTTP port, which must not keep a stopped broker's files open.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn watched(&self) -> std::sync::Weak<Backend> {
+        Arc::downgrade(&self.backend)
     }
 
     /// All of its state behind one facade.

@@ -56,6 +56,7 @@ impl Embedded {
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));
         }
+        anyhow::ensure!(!all.extra.exports_metrics(), "settings: an embedded broker has no metrics port");
         let security = share_with_nameserver(env, &mut all, data).await?;
         let nameserver =
             NameServerHandle::start_with(env, NameServerSettings::default(), &security, any_port, data).await?;

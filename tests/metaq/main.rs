@@ -20,6 +20,8 @@ mod client;
 mod cluster;
 mod config_files;
 mod ha_frames;
+#[cfg(feature = "tokio")]
+mod http;
 mod index;
 mod index_bytes;
 mod mem_disk;

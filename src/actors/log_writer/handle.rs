@@ -10,6 +10,7 @@ use super::following::{Change, Replicate, Replicated};
 use super::reply::{Appended, Durability, Inbox, Reply, Ticket};
 use super::timing::Timing;
 use super::{lock, Arguments, DispatchSignal, LogMessage, LogSignal, LogWriterActor, LogWriterOptions, Quorum};
+use crate::broker::admin::statistics::Histogram;
 use crate::env::Env;
 use crate::ha::part_buffer::PartBuffer;
 use crate::proto::body::ExpiredQueues;
@@ -69,6 +70,11 @@ impl LogWriterHandle {
     /// The writer goes by the durations of `options` from now on. Its flush mode stays.
     pub(crate) fn set_timing(&self, options: &LogWriterOptions) {
         self.timing.set(options);
+    }
+
+    /// How long the fsyncs of the commit log have taken.
+    pub(crate) fn syncs(&self) -> &Histogram {
+        &self.timing.syncs
     }
 
     /// Hands a batch over; with `wait` it is answered once it is as durable as the flush mode promises, else once it is

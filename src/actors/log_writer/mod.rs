@@ -338,9 +338,11 @@ impl State {
             return;
         }
         if let Some(sync) = self.writer.as_mut().and_then(LogWriter::start_sync) {
-            let myself = myself.clone();
+            let (myself, clock, timing) = (myself.clone(), Arc::clone(&self.env.clock), Arc::clone(&self.timing));
             ractor::concurrency::spawn(async move {
+                let begun = clock.monotonic();
                 let done = sync.await;
+                timing.syncs.record(clock.monotonic().saturating_sub(begun), 1);
                 // If the writer is gone nobody waits for this any more.
                 let _ = myself.cast(LogMessage::Synced { done });
             });

@@ -4,10 +4,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::LogWriterOptions;
+use crate::broker::admin::statistics::Histogram;
 
 /// The durations of [`LogWriterOptions`], shared by the writer and its handles.
 #[derive(Default)]
 pub(super) struct Timing {
+    /// How long fsyncs have taken.
+    pub syncs: Histogram,
     pub sync_timeout: SharedDuration,
     pub slave_timeout: SharedDuration,
     pub flush_interval: SharedDuration,

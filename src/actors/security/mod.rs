@@ -147,7 +147,8 @@ fn server_options(config: &SecurityConfig, site: &Site<'_>) -> tls::ServerOption
     }
 }
 
-fn client_options(config: &SecurityConfig, own: Option<PathBuf>) -> tls::ClientOptions {
+/// How a server with these settings opens TLS connections. `own` is its certificate.
+pub(crate) fn client_options(config: &SecurityConfig, own: Option<PathBuf>) -> tls::ClientOptions {
     let trusted = path(&config.client_trust_path);
     let insecure = !config.client_verifies || config.test_mode && trusted.is_none();
     if insecure {

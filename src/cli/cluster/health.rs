@@ -2,6 +2,7 @@
 
 mod findings;
 
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -69,6 +70,15 @@ pub async fn health(cluster: Cluster, args: HealthArgs) -> Result<ExitCode> {
         }
         cluster.env.clock.sleep(PAUSE).await;
     }
+}
+
+/// Why a broker with this runtime information fails the check, whatever the state of the others.
+pub(in crate::cli) fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
+    // Without the others, a slave would be found to have no master.
+    let (cluster, name, address) = Default::default();
+    let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None };
+    let (state, what) = findings::of_registered(&broker, &[]);
+    (state == State::Failed).then_some(what)
 }
 
 fn verdict(args: &HealthArgs, healthy: bool) -> ExitCode {

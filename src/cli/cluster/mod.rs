@@ -12,6 +12,7 @@ use clap::{Args, Subcommand};
 
 use self::config::{config, ConfigArgs};
 use self::forget::{forget, ForgetArgs};
+pub(super) use self::health::own_failure;
 use self::health::{health, HealthArgs};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;

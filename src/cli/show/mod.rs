@@ -9,7 +9,7 @@ mod progress;
 mod template;
 mod when;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 
 use anyhow::Result;
 use clap::Args;
@@ -57,7 +57,7 @@ pub struct Screen {
 impl Screen {
     /// Standard output of this process.
     pub fn new() -> Screen {
-        let terminal = io::stdout().is_terminal();
+        let terminal = io::stdout().is_terminal() && super::hosted::connection().is_none();
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_none_or(|terminal| terminal == "dumb");
         Screen { zone: Zone::LOCAL, styled: terminal && !plain, terminal }
@@ -103,8 +103,7 @@ impl Screen {
 
     /// Prints a line of data; `false` if nobody reads any more.
     pub fn line(&self, line: &[u8]) -> bool {
-        let mut out = io::stdout().lock();
-        super::console::written(out.write_all(line).and_then(|()| out.write_all(b"\n")))
+        super::console::write_data(line)
     }
 }
 

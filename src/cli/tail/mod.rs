@@ -144,7 +144,7 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
     let mut reader = reader.assign(queues).flow_control(256, 16 << 20).start().await?;
     let mut merge = Merge::start(&mut reader, ranges).await?;
     let last = args.last.or_else(|| args.from.is_none().then_some(LAST));
-    let mut newest = VecDeque::new();
+    let (mut newest, mut bytes) = (VecDeque::new(), 0);
     while let Some(message) = merge.next(&mut reader).await? {
         let Some(last) = last else {
             if printer.print(&message) != Printed::Fine {
@@ -152,10 +152,12 @@ async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Resu
             }
             continue;
         };
+        bytes += message.body.len();
         newest.push_back(message);
         if newest.len() as u64 > last {
-            newest.pop_front();
+            bytes -= newest.pop_front().map_or(0, |oldest| oldest.body.len());
         }
+        super::hosted::check_room(bytes)?;
     }
     for message in newest {
         if printer.print(&message) != Printed::Fine {

@@ -94,7 +94,7 @@ pub(super) const BROKER: &[&str] = &[
      isolateLogEnable maxConsumeQueueScan maxStatsIdleTimeInMinutes metricGrpcExporterIntervalInMills
      metricGrpcExporterTimeOutInMills metricLoggingExporterIntervalInMills metricsExportBatchMaxDataPoints
      metricsGrpcExporterHeader metricsGrpcExporterTarget metricsInDelta metricsLabel metricsOtelCardinalityLimit
-     metricsPromExporterHost metricsPromExporterPort printChannelGroups printChannelGroupsMinNum sampleCountThreshold
+     printChannelGroups printChannelGroupsMinNum sampleCountThreshold
      timerCheckMetricsWhen timerEnableCheckMetrics timerMetricSmallThreshold transactionMetricFlushInterval",
     // Internals of Apache's timer and delay levels.
     "appendTopicForTimerDeleteKey enableScheduleAsyncDeliver mappedFileSizeTimerLog

@@ -27,9 +27,24 @@ settings! {
     /// Threads that serve client connections: 1 to 256, or `auto`. With 1, the log writer's thread does. `auto` is 1
     /// below four cores, else two fewer than the cores, 16 at most. metaq only.
     session_threads: String = "1".to_owned();
+
+    /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz` and `/readyz` on `metricsPromExporterPort`. `DISABLE`
+    /// does not.
+    metrics_exporter_type: String = "DISABLE".to_owned();
+
+    /// Address that the exporter listens on. Empty: `bindAddress`.
+    metrics_prom_exporter_host: String = String::new();
+
+    /// Port of the exporter.
+    metrics_prom_exporter_port: u16 = 5557;
 }
 
 impl ExtraConfig {
+    /// Whether `metricsExporterType` asks for a port.
+    pub(crate) fn exports_metrics(&self) -> bool {
+        self.metrics_exporter_type.trim().eq_ignore_ascii_case("PROM")
+    }
+
     /// What `sessionThreads` comes to on so many cores.
     pub(crate) fn session_thread_count(&self, cores: usize) -> usize {
         // One core is the log writer's; one is left for the index, fsyncs and the kernel's write-back.

@@ -31,7 +31,7 @@ pub fn env() -> Env {
 }
 
 /// The soft limit of open files.
-fn open_files_max() -> usize {
+pub(crate) fn open_files_max() -> usize {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: the kernel fills the structure, which outlives the call.
     match unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) } {

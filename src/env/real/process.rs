@@ -38,6 +38,18 @@ pub fn anonymous_memory(process: u32) -> io::Result<u64> {
     bytes_of(&status, "RssAnon:")
 }
 
+/// Resident memory of this process in bytes, with mapped files.
+#[cfg(feature = "tokio")]
+pub(crate) fn resident_memory() -> io::Result<u64> {
+    bytes_of(&fs::read_to_string("/proc/self/status")?, "VmRSS:")
+}
+
+/// Runs `work` on one of the runtime's blocking threads, where it may start a runtime of its own. `None` if it panics.
+#[cfg(feature = "tokio")]
+pub(crate) async fn on_blocking_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    tokio::task::spawn_blocking(work).await.ok()
+}
+
 /// Files, sockets and the like that a process has open.
 pub fn open_files(process: u32) -> io::Result<usize> {
     fs::read_dir(format!("/proc/{process}/fd")).map(Iterator::count)

@@ -95,6 +95,7 @@ impl BrokerService {
             stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
         };
         let budget = Budget::new(&backend.node.env.clock, bounds);
+        backend.budget.get_or_init(|| Arc::clone(&budget));
         BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: SessionThreads::default() }
     }
 

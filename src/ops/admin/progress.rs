@@ -74,6 +74,35 @@ impl Progress {
     pub fn topic(&self) -> &Arc<str> {
         self.topic.name()
     }
+
+    /// The group's lag over all read queues. Messages that have expired do not count.
+    pub(crate) fn lag(&self, store: &Store, wall: Millis) -> Lag {
+        let mut lag = Lag::default();
+        for (id, (committed, pulled)) in (0..self.topic.read_queues()).zip(&self.queues) {
+            let Some(queue) = store.queue(self.topic.name(), id as u32) else { continue };
+            let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
+            let [committed, pulled] = [*committed, *pulled].map(|offset| offset.max(min).min(max));
+            lag.in_flight += (pulled - committed) as u64;
+            lag.ready += (max - pulled) as u64;
+            let waits_since = |offset| stored_at(store, Some(&*queue).filter(|_| offset < max), offset).ok().flatten();
+            lag.age_ms = lag.age_ms.max(waits_since(committed).map_or(0, |time| wall.since(time)));
+            lag.ready_age_ms = lag.ready_age_ms.max(waits_since(pulled).map_or(0, |time| wall.since(time)));
+        }
+        lag
+    }
+}
+
+/// The messages of a topic that a group has not committed.
+#[derive(Default)]
+pub(crate) struct Lag {
+    /// Those that it has pulled.
+    pub in_flight: u64,
+    /// The others.
+    pub ready: u64,
+    /// The age of the oldest one.
+    pub age_ms: u64,
+    /// The age of the oldest one that it has not pulled.
+    pub ready_age_ms: u64,
 }
 
 /// How far a group is in the topics wanted. Topics that do not exist are left out, and so are those that the group's

@@ -119,7 +119,7 @@ impl Table {
         self.put("putLatency99", format!("{:.2}", latencies.quantile_ms(0.99)));
         self.put("putLatency999", format!("{:.2}", latencies.quantile_ms(0.999)));
         self.put("putMessageEntireTimeMax", statistics.put_latency.longest.get().as_millis());
-        self.put("getMessageEntireTimeMax", statistics.longest_get.get().as_millis());
+        self.put("getMessageEntireTimeMax", statistics.get_latency.longest.get().as_millis());
         self.put("dispatchMaxBuffer", 0);
     }
 
@@ -194,7 +194,7 @@ impl Table {
 }
 
 /// When the oldest message that is still there was stored.
-fn earliest_store_time(store: &Store) -> Option<Millis> {
+pub(crate) fn earliest_store_time(store: &Store) -> Option<Millis> {
     let mut bytes = Vec::new();
     let start = PhysicalOffset(store.min().0);
     store.record_at(start, &mut bytes).ok()?;

@@ -183,7 +183,7 @@ impl Pull {
         let broker = &node.statistics.broker;
         if outcome.records > 0 {
             let took = node.env.clock.monotonic().saturating_sub(begun);
-            node.statistics.longest_get.record(took);
+            node.statistics.get_latency.record(took, 1);
             self.counters.get_latency.add(took.as_millis() as u64);
             broker.found.add(1);
             broker.gets.add(u64::from(outcome.records));

@@ -8,6 +8,7 @@ use super::batch::{SendAnswer, SendBatch};
 use super::ReplyToken;
 use crate::actors::log_writer::{Appended, Durability};
 use crate::actors::state::{store_failure, Node, Settings};
+use crate::broker::admin::statistics::BatchSizes;
 use crate::broker::timer::DueSecond;
 use crate::broker::BrokerError;
 use crate::env::Canary;
@@ -60,13 +61,13 @@ impl<R: ReplyToken> Submitted<R> {
         // All sends of a batch share one latency, so measuring costs two clock reads a batch.
         node.statistics.put_latency.record(node.env.clock.monotonic().saturating_sub(self.at), answers.len());
         let durability = appended.map_or(Durability::SyncFailed, |appended| appended.durability);
-        let (mut puts, mut failed) = (0, 0);
+        let (mut puts, mut failed, mut sizes) = (0, 0, BatchSizes::default());
         for answer in answers {
             let results =
                 appended.and_then(|appended| appended.results.get(answer.records.clone())).unwrap_or_default();
             let stored = results.iter().flatten().filter(|one| one.repeated.is_none());
-            let (count, bytes) =
-                stored.fold((0, 0), |(count, bytes), one| (count + 1, bytes + (one.end.0 - one.physical.0)));
+            let lengths = stored.map(|one| one.end.0 - one.physical.0).inspect(|length| sizes.add(*length));
+            let (count, bytes) = lengths.fold((0, 0), |(count, bytes), length| (count + 1, bytes + length));
             puts += count;
             failed += (answer.records.len() - results.iter().flatten().count()) as u64;
             answer.counters.puts.add(count);
@@ -76,6 +77,7 @@ impl<R: ReplyToken> Submitted<R> {
                 respond(answer.reply, &self.settings, sent(node, answer, results, durability, unique_key));
             }
         }
+        node.statistics.sizes.add(&sizes);
         node.statistics.broker.puts.add(puts);
         node.statistics.broker.failed_puts.add(failed);
     }

@@ -260,6 +260,11 @@ impl State {
             let stored = outcomes.stored(write.item);
             if let (Ok(stored), Some(ledger), Some((half, decision))) = (&stored, &mut self.ledger, write.ends) {
                 ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
+                match decision {
+                    Decision::Commit => self.node.statistics.commits.add(1),
+                    Decision::Rollback => self.node.statistics.rollbacks.add(1),
+                    Decision::GivenUp => {}
+                }
             }
             if let Some((item, counters)) = &write.committed {
                 if let Ok(stored) = outcomes.stored(*item) {

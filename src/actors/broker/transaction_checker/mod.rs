@@ -98,13 +98,18 @@ pub struct HalfMessages {
 }
 
 impl HalfMessages {
+    /// How many there are, if the half queue ends at `max`.
+    pub(crate) fn count(&self, max: QueueOffset) -> usize {
+        let unread = max.0.saturating_sub(self.next.load(Ordering::Relaxed)) as usize;
+        self.open.load(Ordering::Relaxed).saturating_add(unread)
+    }
+
     /// Whether one more may be stored in the half queue, which ends at `max`.
     ///
     /// # Errors
     /// There are `limit` of them already.
     pub fn check_room(&self, max: QueueOffset, limit: usize) -> Result<(), BrokerError> {
-        let unread = max.0.saturating_sub(self.next.load(Ordering::Relaxed)) as usize;
-        if self.open.load(Ordering::Relaxed).saturating_add(unread) >= limit {
+        if self.count(max) >= limit {
             return Err(BrokerError::TableFull { what: "half messages", setting: "halfMessagesMax", limit });
         }
         Ok(())

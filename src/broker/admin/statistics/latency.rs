@@ -4,6 +4,8 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use super::Distribution;
+
 /// Exclusive upper bounds of the buckets in microseconds. They include those of [`CLASSES`].
 const BOUNDS_US: [u64; 23] = [
     50,
@@ -74,6 +76,7 @@ impl Longest {
 #[derive(Debug, Default)]
 pub(crate) struct Histogram {
     counts: [AtomicU64; BOUNDS_US.len()],
+    sum_us: AtomicU64,
     pub(crate) longest: Longest,
 }
 
@@ -83,7 +86,14 @@ impl Histogram {
         let micros = took.as_micros() as u64;
         let bucket = BOUNDS_US[..BOUNDS_US.len() - 1].partition_point(|bound| *bound <= micros);
         self.counts[bucket].fetch_add(requests as u64, Ordering::Relaxed);
+        self.sum_us.fetch_add(micros.saturating_mul(requests as u64), Ordering::Relaxed);
         self.longest.record(took);
+    }
+
+    /// All that was recorded, in microseconds.
+    pub(crate) fn distribution(&self) -> Distribution {
+        let buckets = BOUNDS_US.into_iter().zip(self.counts()).collect();
+        Distribution { buckets, sum: self.sum_us.load(Ordering::Relaxed) }
     }
 
     fn counts(&self) -> Counts {

@@ -6,6 +6,7 @@
 mod latency;
 mod rates;
 mod series;
+mod totals;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,7 +18,10 @@ use crate::proto::message::system;
 pub use rates::Rates;
 pub use series::Counter;
 
-use latency::{Histogram, History, Latencies, Longest};
+pub(crate) use latency::Histogram;
+pub(crate) use totals::{BatchSizes, Distribution, Sizes};
+
+use latency::{History, Latencies};
 use rates::Rate;
 use series::{Series, MINUTE_STEP_MS};
 
@@ -100,8 +104,13 @@ pub struct Statistics {
     pub broker: BrokerCounters,
     /// From a send's hand-over to the log writer until its response, including the waits for fsync and slaves.
     pub(crate) put_latency: Histogram,
-    /// The longest read of a pull.
-    pub(crate) longest_get: Longest,
+    /// The reads of pulls that found messages.
+    pub(crate) get_latency: Histogram,
+    pub(crate) sizes: Sizes,
+    /// Transactions that were committed.
+    pub(crate) commits: Counter,
+    /// Transactions that were rolled back.
+    pub(crate) rollbacks: Counter,
     /// `msgTraceTopicName`: a system topic under any name.
     trace_topic: String,
     tables: Mutex<Tables>,
@@ -135,6 +144,7 @@ struct TrackedTopic {
 struct TrackedGroup {
     counters: Arc<GroupCounters>,
     series: [Series; 4],
+    dead_letters: u64,
     is_system: bool,
 }
 
@@ -158,8 +168,17 @@ impl Statistics {
             put_latency: History::default(),
             next_sample: now.plus(MINUTE_STEP_MS),
         };
-        let (put_latency, longest_get, trace_topic) = Default::default();
-        Statistics { broker, put_latency, longest_get, trace_topic, tables: Mutex::new(tables) }
+        let (put_latency, get_latency, sizes, commits, rollbacks, trace_topic) = Default::default();
+        Statistics {
+            broker,
+            put_latency,
+            get_latency,
+            sizes,
+            commits,
+            rollbacks,
+            trace_topic,
+            tables: Mutex::new(tables),
+        }
     }
 
     /// The same for a broker whose traces go to this topic.
@@ -167,7 +186,7 @@ impl Statistics {
         Statistics { trace_topic: topic.to_owned(), ..self }
     }
 
-    fn is_system(&self, topic: &str) -> bool {
+    pub(crate) fn is_system(&self, topic: &str) -> bool {
         system::is_system_topic(topic) || topic == self.trace_topic
     }
 
@@ -200,9 +219,10 @@ impl Statistics {
         let counters = Arc::<GroupCounters>::default();
         if !full {
             let series = counters.all().map(|counter| Series::new(now, counter));
-            tables
-                .groups
-                .insert(key, TrackedGroup { counters: counters.clone(), series, is_system: self.is_system(topic) });
+            tables.groups.insert(
+                key,
+                TrackedGroup { counters: counters.clone(), series, dead_letters: 0, is_system: self.is_system(topic) },
+            );
         }
         counters
     }

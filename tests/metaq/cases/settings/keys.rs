@@ -52,7 +52,7 @@ fn opn_3_a_broker_that_cannot_give_the_protection_asked_for_does_not_start() {
 }
 
 /// Values that ask for a feature that is not there.
-pub(super) const UNSERVED: [&str; 13] = [
+pub(super) const UNSERVED: [&str; 12] = [
     "enableControllerMode=true",
     "enableDLegerCommitLog=true",
     "enableSlaveActingMaster=true",
@@ -65,7 +65,6 @@ pub(super) const UNSERVED: [&str; 13] = [
     "enableLmq=true",
     "enableMultiDispatch=true",
     "timerPrecisionMs=200",
-    "metricsExporterType=PROM",
 ];
 
 #[test]

@@ -1,0 +1,84 @@
+//! Totals since the start, which only metrics report.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+
+use super::{GroupCounters, Statistics, TopicCounters};
+
+/// Inclusive upper bounds of message sizes in bytes, as in RocketMQ.
+const SIZE_BOUNDS: [u64; 7] = [1 << 10, 4 << 10, 512 << 10, 1 << 20, 2 << 20, 4 << 20, u64::MAX];
+
+/// A histogram's contents.
+pub(crate) struct Distribution {
+    /// Each bucket's upper bound and own count. The last bound is `u64::MAX`.
+    pub buckets: Vec<(u64, u64)>,
+    pub sum: u64,
+}
+
+/// The sizes of the messages of one batch of sends.
+#[derive(Default)]
+pub(crate) struct BatchSizes {
+    counts: [u64; SIZE_BOUNDS.len()],
+    bytes: u64,
+}
+
+impl BatchSizes {
+    #[inline]
+    pub(crate) fn add(&mut self, bytes: u64) {
+        self.counts[SIZE_BOUNDS.iter().position(|bound| bytes <= *bound).unwrap_or(0)] += 1;
+        self.bytes += bytes;
+    }
+}
+
+/// The sizes of all messages that producers have sent.
+#[derive(Debug, Default)]
+pub(crate) struct Sizes {
+    counts: [AtomicU64; SIZE_BOUNDS.len()],
+    bytes: AtomicU64,
+}
+
+impl Sizes {
+    pub(crate) fn add(&self, batch: &BatchSizes) {
+        for (total, count) in self.counts.iter().zip(batch.counts).filter(|(_, count)| *count > 0) {
+            total.fetch_add(count, Ordering::Relaxed);
+        }
+        self.bytes.fetch_add(batch.bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn distribution(&self) -> Distribution {
+        let counts = self.counts.iter().map(|count| count.load(Ordering::Relaxed));
+        Distribution { buckets: SIZE_BOUNDS.into_iter().zip(counts).collect(), sum: self.bytes.load(Ordering::Relaxed) }
+    }
+}
+
+/// What one group did in one topic.
+pub(crate) struct GroupTotals {
+    pub topic: Arc<str>,
+    pub group: Arc<str>,
+    pub counters: Arc<GroupCounters>,
+    pub dead_letters: u64,
+}
+
+impl Statistics {
+    /// Counts a message of `topic` that goes to the group's dead-letter queue, if [`Statistics::group`] tracks the pair.
+    pub(crate) fn count_dead_letter(&self, topic: &str, group: &str) {
+        if let Some(tracked) = self.tables().groups.get_mut(&(topic.into(), group.into())) {
+            tracked.dead_letters += 1;
+        }
+    }
+
+    pub(crate) fn all_topics(&self) -> Vec<(Arc<str>, Arc<TopicCounters>)> {
+        self.tables().topics.iter().map(|(topic, tracked)| (Arc::clone(topic), Arc::clone(&tracked.counters))).collect()
+    }
+
+    pub(crate) fn all_groups(&self) -> Vec<GroupTotals> {
+        let tables = self.tables();
+        let totals = tables.groups.iter().map(|((topic, group), tracked)| GroupTotals {
+            topic: Arc::clone(topic),
+            group: Arc::clone(group),
+            counters: Arc::clone(&tracked.counters),
+            dead_letters: tracked.dead_letters,
+        });
+        totals.collect()
+    }
+}

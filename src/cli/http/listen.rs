@@ -1,0 +1,123 @@
+//! Accepts HTTP connections, and bounds their number, lifetime and memory.
+
+use std::convert::Infallible;
+use std::io;
+use std::pin::{pin, Pin};
+use std::sync::Arc;
+use std::task::{ready, Context, Poll};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use http_body_util::Full;
+use hyper::body::Bytes;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::guard::Peer;
+use super::reply::{Problem, Reply};
+use super::{routes, Purpose, Site};
+use crate::env::{Listener, Stream};
+
+/// Bytes of responses that clients have not read, over all connections.
+pub(super) const UNREAD_BYTES_MAX: usize = 64 << 20;
+/// Responses up to this size need no room, so health checks pass whatever others hold.
+const SMALL_BYTES: usize = 64 << 10;
+const CONNECTIONS_MAX: usize = 256;
+const HEAD_BYTES_MAX: usize = 64 << 10;
+/// How long a connection may idle, or take to send a request's head.
+const HEAD_LIMIT: Duration = Duration::from_secs(10);
+/// A connection takes no new request after this time, and is closed after twice this time.
+const LIFETIME: Duration = Duration::from_secs(60);
+const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
+
+pub(super) async fn accept(site: Arc<Site>, mut listener: Box<dyn Listener>, purpose: Purpose) {
+    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+        let Ok((stream, _)) = listener.accept().await else {
+            site.env.clock.sleep(PAUSE_AFTER_ERROR).await;
+            continue;
+        };
+        let site = Arc::clone(&site);
+        Handle::current().spawn(async move {
+            if let Err(error) = serve(site, stream, purpose).await {
+                tracing::debug!(%error, "an HTTP connection failed");
+            }
+            drop(place);
+        });
+    }
+}
+
+async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> anyhow::Result<()> {
+    let stream = site.entrance.admit(stream).await?;
+    let (peer, clock) =
+        (Peer { remote: stream.peer_addr()?, local: stream.local_addr()? }, Arc::clone(&site.env.clock));
+    let service = service_fn(move |request| {
+        let site = Arc::clone(&site);
+        async move { Ok::<_, Infallible>(with_room(&site, routes::respond(&site, purpose, peer, request).await)) }
+    });
+    let mut builder = http1::Builder::new();
+    // With `writev`, hyper keeps a body instead of a copy of it, so its room is held until it is written.
+    builder.timer(TokioTimer::new()).header_read_timeout(HEAD_LIMIT).max_buf_size(HEAD_BYTES_MAX).writev(true);
+    let mut connection = pin!(builder.half_close(true).serve_connection(TokioIo::new(Io(stream)), service));
+    for _ in 0..2 {
+        if let Either::Left((ended, _)) = select(connection.as_mut(), clock.sleep(LIFETIME)).await {
+            return Ok(ended?);
+        }
+        connection.as_mut().graceful_shutdown();
+    }
+    Ok(())
+}
+
+/// Counts a large body until it is written. One that is larger than all room goes out alone.
+fn with_room(site: &Site, reply: Reply) -> Response<Full<Bytes>> {
+    let len = reply.body().len();
+    let kib = if len <= SMALL_BYTES { 0 } else { len.min(UNREAD_BYTES_MAX) >> 10 };
+    match Arc::clone(&site.unread).try_acquire_many_owned(kib as u32) {
+        Ok(room) => reply.map(|bytes| Full::new(Bytes::from_owner(Counted { bytes, _room: room }))),
+        Err(_) => {
+            let busy = Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many responses are unread; try again later");
+            busy.into_reply().map(Full::from)
+        }
+    }
+}
+
+struct Counted {
+    bytes: Vec<u8>,
+    _room: OwnedSemaphorePermit,
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// A [`Stream`] for hyper.
+struct Io(Box<dyn Stream>);
+
+impl AsyncRead for Io {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let read = ready!(self.0.poll_read(cx, into.initialize_unfilled()))?;
+        into.advance(read);
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Io {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.0.poll_write(cx, bytes)
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.0.poll_shutdown(cx)
+    }
+}

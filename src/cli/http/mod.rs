@@ -1,0 +1,212 @@
+//! The HTTP port: metrics, health checks, the JSON API and the console. It has a thread of its own, so no page delays a send.
+
+mod api;
+mod guard;
+mod listen;
+mod login;
+mod openapi;
+mod operations;
+mod pages;
+mod probes;
+mod reply;
+mod routes;
+mod standalone;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock, Weak};
+
+use anyhow::{Context, Result};
+use clap::Args;
+use tokio::runtime::Handle;
+use tokio::sync::{oneshot, Semaphore};
+
+pub(super) use self::login::Protection;
+pub(super) use self::standalone::{run as run_console, ConsoleArgs};
+use super::console::{say, tell};
+use super::serve::{reachable, resolve, resolve_bind_address};
+use crate::actors::security::{self, with_tls_file, Security};
+use crate::client::ClientOptions;
+use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::config::security::SecurityConfig;
+use crate::env::{Env, Executor, Millis};
+use crate::frontend::Backend;
+use crate::net::tls::self_signed;
+use crate::net::Entrance;
+use crate::server::BrokerHandle;
+
+/// Where `up` and `console` listen unless told otherwise. RocketMQ's dashboard has this port.
+const DEFAULT_ADDRESS: &str = "127.0.0.1:8082";
+const HEADING: &str = "HTTP";
+
+/// The HTTP options of a server.
+#[derive(Clone, Debug, Default, Args)]
+pub(super) struct HttpArgs {
+    /// Serve the console, the API, /metrics, /healthz and /readyz at this address, or `off` (default: 127.0.0.1:8082 for `up`
+    /// and `console`, otherwise off)
+    #[arg(long, value_name = "HOST:PORT", help_heading = HEADING)]
+    http: Option<String>,
+    /// Without access control, accept changes from other machines too
+    #[arg(long, help_heading = HEADING)]
+    http_allow_changes: bool,
+    /// A host name, besides `localhost`, that requests over loopback may use, such as a reverse proxy's; repeatable
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
+    http_host: Vec<String>,
+}
+
+/// The server that the port belongs to.
+pub(super) struct Host {
+    pub security: SecurityConfig,
+    /// The folder of its self-signed certificate.
+    pub folder: PathBuf,
+    /// The names for that certificate.
+    pub names: Vec<String>,
+    pub protection: Protection,
+    /// Where `metricsExporterType` wants a port.
+    pub exporter: Option<SocketAddr>,
+}
+
+impl Host {
+    pub(super) fn of_broker(settings: &BrokerSettings, address: SocketAddr) -> Result<Host> {
+        let BrokerSettings { config, extra, security, access } = settings;
+        Ok(Host {
+            security: security.clone(),
+            folder: config.store_path_root_dir.as_str().into(),
+            names: vec![config.broker_ip1.clone(), config.broker_ip2.clone(), extra.bind_address.clone()],
+            protection: Protection::of(access),
+            exporter: extra.exports_metrics().then(|| exporter_address(extra, address)).transpose()?,
+        })
+    }
+}
+
+fn exporter_address(extra: &ExtraConfig, broker: SocketAddr) -> Result<SocketAddr> {
+    match extra.metrics_prom_exporter_host.trim() {
+        "" => Ok(SocketAddr::new(broker.ip(), extra.metrics_prom_exporter_port)),
+        host => resolve_bind_address(host, extra.metrics_prom_exporter_port),
+    }
+}
+
+/// What a port serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Console,
+    /// Only metrics and health checks.
+    Exporter,
+}
+
+/// The servers of this process, once they have started.
+struct Servers {
+    /// The NameServers that the API asks.
+    nameservers: String,
+    has_nameserver: bool,
+    brokers: Vec<Weak<Backend>>,
+}
+
+/// What all requests share.
+struct Site {
+    env: Env,
+    args: HttpArgs,
+    entrance: Arc<Entrance>,
+    /// How the API connects to the cluster, without credentials.
+    client: ClientOptions,
+    logins: login::Logins,
+    servers: OnceLock<Servers>,
+    /// The runtime of the servers.
+    runtime: Handle,
+    started: Millis,
+    operations: Arc<Semaphore>,
+    scrapes: Arc<Semaphore>,
+    /// Room for responses that clients have not read, in KiB.
+    unread: Arc<Semaphore>,
+}
+
+/// The HTTP ports of this process. Dropping it closes them.
+#[derive(Default)]
+pub(super) struct Http {
+    running: Option<(Box<dyn Executor>, Arc<Site>)>,
+    /// The lines that name them.
+    lines: Vec<String>,
+}
+
+impl Http {
+    /// Listens at once, so that health checks are answered while a store recovers. With `by_default` it tries the default
+    /// address if `args` names none.
+    pub(super) async fn start(env: &Env, args: HttpArgs, by_default: bool, host: Host) -> Result<Http> {
+        let console =
+            args.http.as_deref().or(by_default.then_some(DEFAULT_ADDRESS)).filter(|address| *address != "off");
+        let ports = [(Purpose::Console, console.map(resolve).transpose()?), (Purpose::Exporter, host.exporter)];
+        let ports: Vec<_> = ports.into_iter().filter_map(|(purpose, address)| Some((purpose, address?))).collect();
+        if ports.is_empty() {
+            return Ok(Http::default());
+        }
+        let thread = env.net.start_thread("http".to_owned())?.context("HTTP needs a thread")?;
+        let (env, runtime, (started, outcome)) = (env.clone(), Handle::current(), oneshot::channel());
+        thread.spawn(Box::pin(async move {
+            let _ = started.send(open(env, runtime, args, host, ports).await);
+        }));
+        let (site, lines) = outcome.await??;
+        Ok(Http { running: Some((thread, site)), lines })
+    }
+
+    /// Serves these servers from now on, and prints the ports' addresses.
+    pub(super) fn announce(&self, nameservers: String, has_nameserver: bool, brokers: &[BrokerHandle]) {
+        if let Some((_, site)) = &self.running {
+            let brokers = brokers.iter().map(BrokerHandle::watched).collect();
+            site.servers.get_or_init(|| Servers { nameservers, has_nameserver, brokers });
+        }
+        self.lines.iter().for_each(|line| say!("{line}"));
+    }
+}
+
+/// Runs on the HTTP thread, which then owns the sockets.
+async fn open(
+    env: Env,
+    runtime: Handle,
+    args: HttpArgs,
+    Host { security, folder, mut names, protection, .. }: Host,
+    ports: Vec<(Purpose, SocketAddr)>,
+) -> Result<(Arc<Site>, Vec<String>)> {
+    let mut listeners = Vec::new();
+    for (purpose, address) in ports {
+        names.push(address.ip().to_string());
+        match env.net.listen(address).await {
+            Ok(listener) => listeners.push((purpose, listener)),
+            Err(error) if purpose == Purpose::Console && args.http.is_none() => {
+                tell!("warning: no console: cannot listen on {address}: {error}; choose an address with --http");
+            }
+            Err(error) => return Err(error).with_context(|| format!("cannot listen on {address}")),
+        }
+    }
+    let security = with_tls_file(&env, &security)?;
+    let place = security::Site { folder: &folder, names, member_cas: "" };
+    let entrance = Security::open(&env, &security, place).await?.entrance;
+    let is_enforcing = security.mode() == "enforcing";
+    let own = match security.server_cert_path.as_str() {
+        "" => Some(self_signed::files_in(&folder).certificate).filter(|file| env.disk.exists(file)),
+        path => Some(path.into()),
+    };
+    let tls = (security.client_tls || is_enforcing).then(|| security::client_options(&security, own));
+    let site = Arc::new(Site {
+        client: protection.client().unwrap_or(ClientOptions { credentials: None, tls }),
+        logins: login::Logins::new(protection),
+        servers: OnceLock::new(),
+        started: env.clock.now(),
+        operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
+        scrapes: Arc::new(Semaphore::new(1)),
+        unread: Arc::new(Semaphore::new(listen::UNREAD_BYTES_MAX >> 10)),
+        env,
+        args,
+        entrance,
+        runtime,
+    });
+    let mut lines = Vec::new();
+    for (purpose, listener) in listeners {
+        let url = format!("{}://{}", if is_enforcing { "https" } else { "http" }, reachable(listener.local_addr()?));
+        lines.push(match purpose {
+            Purpose::Console => format!("console     {url}"),
+            Purpose::Exporter => format!("metrics     {url}/metrics"),
+        });
+        Handle::current().spawn(listen::accept(Arc::clone(&site), listener, purpose));
+    }
+    Ok((site, lines))
+}

@@ -1,0 +1,125 @@
+//! Metrics by topic, group and client.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::report::{Name, Report};
+use crate::broker::clients::Connection;
+use crate::frontend::Backend;
+use crate::ops::admin::progress::{progress_of, Wanted};
+use crate::proto::body::ConsumeType;
+use crate::proto::message::{names, system};
+use crate::proto::remoting::version;
+
+const MESSAGES_IN: Name = ("rocketmq_messages_in_total", "Messages stored.");
+const BYTES_IN: Name = ("rocketmq_throughput_in_total", "Bytes of the stored records.");
+const MESSAGES_OUT: Name = ("rocketmq_messages_out_total", "Messages that consumers pulled.");
+const BYTES_OUT: Name = ("rocketmq_throughput_out_total", "Bytes of the pulled records.");
+const DEAD_LETTERS: Name = ("rocketmq_send_to_dlq_messages_total", "Messages sent back to the dead-letter queue.");
+const LAG: Name = ("rocketmq_consumer_lag_messages", "Messages that the group has not committed.");
+const LAG_AGE: Name = ("rocketmq_consumer_lag_latency", "Age of the oldest uncommitted message, in ms.");
+const IN_FLIGHT: Name = ("rocketmq_consumer_inflight_messages", "Messages pulled and not committed.");
+const READY: Name = ("rocketmq_consumer_ready_messages", "Messages not pulled yet.");
+const READY_AGE: Name = ("rocketmq_consumer_queueing_latency", "Age of the oldest message not pulled yet, in ms.");
+const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");
+const CONSUMERS: Name = ("rocketmq_consumer_connections", "Connections of the group's members.");
+
+pub(super) fn add(report: &mut Report, backend: &Backend) {
+    traffic(report, backend);
+    lag(report, backend);
+    connections(report, backend);
+}
+
+fn flag(value: bool) -> &'static str {
+    if value {
+        "true"
+    } else {
+        "false"
+    }
+}
+
+/// As in RocketMQ, retries and dead letters are no traffic.
+fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
+    let statistics = &node.statistics;
+    let is_traffic = |topic: &str| !names::is_retry_topic(topic) && !names::is_dlq_topic(topic);
+    for (topic, counters) in statistics.all_topics().iter().filter(|(topic, _)| is_traffic(topic)) {
+        let view = tables.topic_directory.get(topic);
+        let kind = view.as_ref().and_then(|view| view.config().attributes.get("message.type"));
+        let kind = kind.map_or_else(|| "normal".to_owned(), |kind| kind.to_lowercase());
+        let labels = [("topic", &**topic), ("message_type", &kind), ("is_system", flag(statistics.is_system(topic)))];
+        report.counter(MESSAGES_IN, &labels, counters.puts.sum() as f64);
+        report.counter(BYTES_IN, &labels, counters.put_bytes.sum() as f64);
+    }
+    for totals in statistics.all_groups().iter().filter(|totals| is_traffic(&totals.topic)) {
+        let is_system = statistics.is_system(&totals.topic) || system::is_system_group(&totals.group);
+        let labels = [("topic", &*totals.topic), ("consumer_group", &totals.group), ("is_system", flag(is_system))];
+        report.counter(MESSAGES_OUT, &labels, totals.counters.gets.sum() as f64);
+        report.counter(BYTES_OUT, &labels, totals.counters.get_bytes.sum() as f64);
+        report.counter(DEAD_LETTERS, &labels, totals.dead_letters as f64);
+    }
+}
+
+/// Only masters report lag, so that a sum over brokers counts it once.
+fn lag(report: &mut Report, Backend { node, log, tables, .. }: &Backend) {
+    if node.role.is_slave() {
+        return;
+    }
+    let groups: Vec<Arc<str>> = tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
+    for group in groups {
+        for progress in progress_of(tables, &group, Wanted::All) {
+            let (topic, lag) = (progress.topic(), progress.lag(&log.store, node.wall()));
+            let labels = [
+                ("consumer_group", &*group),
+                ("topic", topic),
+                ("is_retry", flag(names::is_retry_topic(topic))),
+                ("is_system", flag(node.statistics.is_system(topic) || system::is_system_group(&group))),
+            ];
+            for (name, value) in [
+                (LAG, lag.in_flight + lag.ready),
+                (LAG_AGE, lag.age_ms),
+                (IN_FLIGHT, lag.in_flight),
+                (READY, lag.ready),
+                (READY_AGE, lag.ready_age_ms),
+            ] {
+                report.gauge(name, &labels, value as f64);
+            }
+        }
+    }
+}
+
+fn connections(report: &mut Report, backend: &Backend) {
+    let (mut producers, mut consumers) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
+    let kind = |connection: Connection| (connection.language.name(), version::name(connection.version));
+    let clients = backend.tables.clients();
+    for producer in clients.producers.iter().flat_map(|(_, members)| members) {
+        *producers.entry(kind(producer.connection)).or_default() += 1;
+    }
+    for (group, info) in clients.consumers.names().filter_map(|group| Some((group, clients.consumers.info(group)?))) {
+        let mode = if info.consume_type == ConsumeType::Passively { "push" } else { "pull" };
+        for member in info.members {
+            *consumers.entry((Arc::clone(group), mode, kind(member.connection))).or_default() += 1;
+        }
+    }
+    drop(clients);
+
+    let shown = |(language, version): (&str, String)| {
+        (language.to_lowercase(), version.trim_start_matches('V').replace('_', ".").to_lowercase())
+    };
+    for (kind, count) in producers {
+        let (language, version) = shown(kind);
+        let labels = [("language", &*language), ("version", &version), ("protocol_type", "remoting")];
+        report.gauge(PRODUCERS, &labels, f64::from(count));
+    }
+    for ((group, mode, kind), count) in consumers {
+        let (language, version) = shown(kind);
+        let labels = [
+            ("consumer_group", &*group),
+            ("language", &language),
+            ("version", &version),
+            ("consume_mode", mode),
+            ("protocol_type", "remoting"),
+            ("is_system", flag(system::is_system_group(&group))),
+        ];
+        report.gauge(CONSUMERS, &labels, f64::from(count));
+    }
+}

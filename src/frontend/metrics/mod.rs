@@ -1,0 +1,22 @@
+//! Metrics in Prometheus's text format. They are computed when asked for, from what the broker counts anyway.
+
+mod broker;
+mod clients;
+mod report;
+
+pub(crate) use self::report::Report;
+use super::Backend;
+
+/// Adds the series of one broker. It may read the disk, and holds no table's lock meanwhile.
+pub(crate) fn add_broker(report: &mut Report, backend: &Backend) {
+    let config = &backend.node.settings().config;
+    report.set_common_labels(&[
+        ("cluster", &config.broker_cluster_name),
+        ("node_type", "broker"),
+        ("node_id", &config.broker_name),
+        ("broker_id", &backend.node.role.broker_id().to_string()),
+    ]);
+    clients::add(report, backend);
+    broker::add(report, backend);
+    report.set_common_labels(&[]);
+}

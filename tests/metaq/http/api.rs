@@ -1,0 +1,73 @@
+//! The JSON API.
+
+use serde_json::{json, Value};
+
+use super::{Port, Up, ANY};
+use crate::cli::process::Process;
+
+#[test]
+fn a_topic_is_created_used_and_deleted() {
+    let up = Up::start(&[]);
+    let port = &up.port;
+    port.data("POST", "/topics", r#"{"topic":"Orders","queues":2}"#);
+    let body = "--file=/x <b>\u{1b}\n";
+    let sent = port.data("POST", "/topics/Orders/messages", &json!({ "body": body, "key": ["k1"] }).to_string());
+    assert_eq!(sent.as_array().unwrap().len(), 1);
+    for query in ["", "?last=5", "?from=begin&max=3"] {
+        assert_eq!(port.data("GET", &format!("/topics/Orders/messages{query}"), "")[0]["body"], body);
+    }
+    super::eventually(|| port.get("/api/v1/messages?topic=Orders&key=k1").body.contains("--file"));
+    port.data("POST", "/groups", r#"{"group":"billing"}"#);
+    port.data("POST", "/groups/billing/reset", r#"{"topic":"Orders","to":"begin"}"#);
+    assert!(port.data("GET", "/groups/billing/lag", "").to_string().contains(r#""lag":1"#));
+
+    assert!(port.data("DELETE", "/topics/Orders?dryRun=true", "").to_string().contains("broker-a"));
+    assert_eq!(port.data("GET", "/topics", "")[0]["topic"], "Orders");
+    port.data("DELETE", "/topics/Orders", "");
+    assert_eq!(port.data("GET", "/topics", ""), json!([]));
+}
+
+#[test]
+fn bad_requests_get_their_status_and_a_reason() {
+    let up = Up::start(&[]);
+    up.run("topic create T");
+    for (request, body, status, says) in [
+        ("GET /topics/Nothing", "", 404, "not found"),
+        ("GET /topics/%FF%00", "", 404, "not found"),
+        ("GET /nothing", "", 404, "no such operation"),
+        ("PUT /topics", "", 405, "GET, POST"),
+        ("POST /topics", "[", 400, "not a JSON object"),
+        ("POST /topics", "{}", 400, "`topic` is missing"),
+        ("POST /topics", r#"{"topic":"U","queues":"many"}"#, 400, "many"),
+        ("POST /topics", r#"{"topic":{}}"#, 400, "no string"),
+        ("POST /topics", r#"{"topic":"T","queues":1}"#, 409, "exists"),
+        ("POST /topics/T/messages", r#"{"body":[]}"#, 400, "`body` is missing"),
+        ("POST /topics/T/messages", r#"{"body":"x","file":"x"}"#, 400, "unknown parameter `file`"),
+        ("GET /topics?namesrv=127.0.0.1:1", "", 400, "unknown parameter"),
+        ("GET /topics/T/messages?follow=true", "", 400, "unknown parameter"),
+        ("GET /topics/T/messages?last=1001", "", 400, "at most 1000"),
+    ] {
+        let response = up.port.ask(&request.replacen(' ', " /api/v1", 1), &[], body);
+        assert!(response.status == status && response.body.contains(says), "{request} {body}: {response:?}");
+    }
+}
+
+#[test]
+fn every_described_list_responds() {
+    let up = Up::start(&[]);
+    let document: Value = serde_json::from_str(&up.port.get("/api/v1/openapi.json").body).unwrap();
+    let paths = document["paths"].as_object().unwrap();
+    let lists = paths.iter().filter(|(path, _)| !path.contains('{') && !["/session", "/messages"].contains(&&***path));
+    assert_eq!(lists.map(|(path, _)| assert!(up.port.data("GET", path, "").is_array(), "{path}")).count(), 9);
+}
+
+#[test]
+fn the_console_alone_shows_a_dead_cluster_as_an_error() {
+    let up = Up::start(&[]);
+    let mut console = Process::start(&["console", "-n", &up.nameserver, "--http", ANY]);
+    let port = Port::of(&mut console, "console ");
+    assert_eq!(port.data("GET", "/brokers", "")[0]["broker"], "broker-a");
+    assert!(port.get("/").body.contains("/assets/"));
+    drop(up);
+    assert_eq!(["/api/v1/topics", "/api/v1/groups"].map(|path| port.get(path).status), [502, 502]);
+}

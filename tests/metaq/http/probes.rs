@@ -1,0 +1,87 @@
+//! Metrics against known counts, health checks, and which port serves what.
+
+use std::net::TcpListener;
+
+use tempfile::TempDir;
+
+use super::{eventually, Port, Up, ANY};
+use crate::cli::process::{run, Process};
+
+/// The sum of a metric's series that have these labels.
+fn sum(text: &str, name: &str, labels: &[&str]) -> f64 {
+    let is_wanted =
+        |series: &str| series.split('{').next() == Some(name) && labels.iter().all(|it| series.contains(it));
+    let lines = text.lines().filter_map(|line| line.rsplit_once(' ')).filter(|(series, _)| is_wanted(series));
+    lines.map(|(_, value)| value.parse::<f64>().unwrap()).reduce(|a, b| a + b).unwrap_or(f64::NAN)
+}
+
+#[test]
+fn metrics_have_the_known_counts() {
+    let up = Up::start(&["--slaves", "1", "--set", "flushDiskType=SYNC_FLUSH"]);
+    up.run("topic create Orders -q 1");
+    up.run(&format!("send Orders a b c d {} --compress none", "e".repeat(2000)));
+    up.run("tail Orders -g billing --from begin");
+    up.run("send Orders f g");
+    up.run("send Later h --delay 3h");
+    let (orders, billing, master) = (r#"topic="Orders""#, r#"consumer_group="billing""#, r#"broker_id="0""#);
+    eventually(|| sum(&up.port.get("/metrics").body, "rocketmq_timing_messages", &[]) == 1.0);
+    let text = up.port.get("/metrics").body;
+    for (name, labels, expected) in [
+        ("rocketmq_messages_in_total", &[orders, r#"node_id="broker-a""#, r#"is_system="false""#][..], 7.0),
+        ("rocketmq_messages_out_total", &[orders, billing], 5.0),
+        ("rocketmq_consumer_lag_messages", &[orders, billing], 2.0),
+        ("rocketmq_consumer_ready_messages", &[orders, billing], 2.0),
+        ("rocketmq_consumer_inflight_messages", &[orders, billing], 0.0),
+        ("rocketmq_send_to_dlq_messages_total", &[orders, billing], 0.0),
+        ("rocketmq_message_size_bucket", &[master, r#"le="1024""#], 7.0),
+        ("rocketmq_message_size_count", &[master], 8.0),
+        ("rocketmq_rpc_latency_count", &[master, "send_message"], 8.0),
+        ("rocketmq_half_messages", &[], 0.0),
+        ("metaq_slaves_in_sync", &[], 1.0),
+        ("metaq_registered_brokers", &[], 2.0),
+        ("metaq_ready", &[], 1.0),
+    ] {
+        assert_eq!(sum(&text, name, labels), expected, "{name}\n{text}");
+    }
+    assert_eq!(sum(&text, "rocketmq_message_size_sum", &[]), sum(&text, "rocketmq_throughput_in_total", &[]));
+    assert!(sum(&text, "rocketmq_consumer_lag_latency", &[orders, billing]) > 0.0);
+    assert!(sum(&text, "metaq_fsync_seconds_count", &[master]) >= 8.0);
+    assert!(sum(&text, "process_resident_memory_bytes", &[]) > 1e6);
+}
+
+#[test]
+fn a_broker_that_refuses_sends_is_alive_and_not_ready() {
+    let up = Up::start(&[]);
+    let statuses = || ["/healthz", "/readyz"].map(|path| up.port.get(path).status);
+    assert_eq!(statuses(), [200, 200]);
+    up.port.data(
+        "PATCH",
+        "/brokers/broker-a/settings",
+        r#"{"settings":["startAcceptSendRequestTimeStamp=9999999999999"]}"#,
+    );
+    assert_eq!(statuses(), [200, 503]);
+    let health = up.port.data("GET", "/health", "");
+    assert_eq!(health[1]["what"], up.port.get("/readyz").body.trim());
+}
+
+#[test]
+fn apaches_exporter_setting_serves_no_console() {
+    let mut up = Up::start(&["--set", "metricsExporterType=PROM", "--set", "metricsPromExporterPort=0"]);
+    let exporter = Port::of(&mut up.process, "metrics ");
+    let paths = ["/metrics", "/healthz", "/readyz", "/", "/api/v1/topics"];
+    assert_eq!(paths.map(|path| exporter.get(path).status), [200, 200, 200, 404, 404]);
+    assert!(run(&["broker", "-p", "--set", "metricsExporterType=OTLP_GRPC"]).says("DISABLE or PROM"));
+}
+
+#[test]
+fn a_chosen_port_that_is_taken_stops_the_start() {
+    let (data, taken) = (TempDir::new().unwrap(), TcpListener::bind(ANY).unwrap());
+    let (data, address) = (data.path().to_str().unwrap(), taken.local_addr().unwrap().to_string());
+    let up = ["up", "--data", data, "--nameserver", ANY, "--broker", ANY, "--set", "mappedFileSizeCommitLog=8388608"];
+    let refused = run(&[&up[..], &["--http", &address]].concat());
+    assert!(refused.code == Some(1) && refused.says(&address), "{refused:?}");
+    let mut without = Process::start(&up);
+    without.line("ready");
+    without.signal(libc::SIGTERM);
+    assert!(!without.ended().says("console"));
+}
