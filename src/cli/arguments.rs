@@ -3,60 +3,113 @@
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory, Error, Parser};
+use clap::{Arg, ArgAction, Args, Command, CommandFactory, Error, FromArgMatches};
 
-use super::Cli;
+use super::connect::ClusterArgs;
+use super::console::choose_log_format;
+use super::show::ListArgs;
+use super::{mqadmin, Cli};
+
+/// Stands for every command in [`OTHER_WORDS`].
+const ANY: &str = "*";
 
 /// Words of Kafka's and other tools: the command they follow (empty: none), the word, and what to type instead.
-const OTHER_WORDS: [(&str, &str, &str); 7] = [
+const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
     ("", "consume", "read messages with `metaq tail TOPIC`; add `--group GROUP` to consume as a group"),
     ("", "version", "print the version with `metaq --version`"),
+    ("", "consumer-groups", "consumer groups are under `metaq group`"),
+    (
+        "",
+        "configs",
+        "show settings with `metaq cluster config BROKER`, and change them with `metaq cluster config set`",
+    ),
+    ("", "config", "show settings with `metaq cluster config BROKER`, and change them with `metaq cluster config set`"),
+    (ANY, "--bootstrap-server", "clients find brokers through NameServers: use `-n HOST:PORT`"),
     ("topic", "describe", "show a topic with `metaq topic show TOPIC`"),
+    ("topic", "alter", "change a topic with `metaq topic update TOPIC`"),
+    ("topic", "add-partitions", "partitions are called queues in RocketMQ: use `metaq topic update TOPIC --queues N`"),
+    ("topic", "produce", "send messages with `metaq send TOPIC [BODY]...`"),
+    ("topic", "consume", "read messages with `metaq tail TOPIC`"),
     ("topic", "--partitions", "partitions are called queues in RocketMQ: use `--queues N`"),
+    ("topic", "--replication-factor", "brokers are replicated, not topics: each slave copies all topics of its master"),
+    ("topic", "--topic", "the topic is an argument, as in `metaq topic show TOPIC`"),
+    ("send", "--topic", "the topic is an argument: `metaq send TOPIC [BODY]...`"),
+    ("send", "--partition", "partitions are called queues in RocketMQ: use `--queue QUEUE`"),
+    ("send", "--header", "headers are called properties in RocketMQ: use `--property NAME=VALUE`"),
+    ("tail", "--topic", "the topic is an argument: `metaq tail TOPIC`"),
+    ("tail", "--partition", "partitions are called queues in RocketMQ: use `--queue QUEUE`"),
+    ("tail", "--from-beginning", "start at the first message with `--from begin`"),
+    ("tail", "--offset", "start at an offset with `--from OFFSET`"),
+    ("tail", "--max-messages", "stop after N messages with `--max N`"),
     ("group", "describe", "show a group with `metaq group show GROUP`, and its lag with `metaq group lag GROUP`"),
+    ("group", "reset-offsets", "move a group's offsets with `metaq group reset GROUP TOPIC --to PLACE`"),
+    ("group", "seek", "move a group's offsets with `metaq group reset GROUP TOPIC --to PLACE`"),
     ("cluster", "describe", "show the brokers with `metaq cluster list`"),
+    ("broker", "list", "show the brokers with `metaq cluster list`"),
 ];
 
-/// Parses `words`, of which the first is the program's name.
+/// Parses `words`, of which the first is the program's name. A server's `--log-format` counts from here on.
 pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
-    let mut words: Vec<OsString> = words.into_iter().collect();
-    move_nameservers_behind_command(&mut words);
-    Cli::try_parse_from(&words).map_err(|error| with_our_word(error, &words))
+    let (mut root, mut words) = (Cli::command(), words.into_iter().collect::<Vec<OsString>>());
+    move_options_behind_command(&root, &mut words);
+    let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_our_word(error, &words))?;
+    choose_log_format(&matches);
+    Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
 }
 
-/// Turns `metaq -n ADDR topic list` into `metaq topic list -n ADDR`. A global option would not do: the commands differ in
-/// its default, and some do not take it.
-fn move_nameservers_behind_command(words: &mut [OsString]) {
-    let option_len = match words.get(1).and_then(|word| word.to_str()) {
-        Some("-n" | "--namesrv") => 2,
-        Some(word) if word.starts_with("-n") || word.starts_with("--namesrv=") => 1,
-        _ => return,
+/// Turns `metaq -n ADDR topic --json list` into `metaq topic list -n ADDR --json`. Global options would not do: the commands
+/// differ in their defaults, and some do not take them.
+fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
+    let mut shared = ListArgs::augment_args(ClusterArgs::augment_args(Command::new("shared")));
+    shared = shared.arg(Arg::new("log_format").long("log-format").action(ArgAction::Set));
+    let (mut command, mut path_end, mut at) = (Some(root), 1, 1);
+    while let (Some(parent), Some(word)) = (command.filter(|command| command.has_subcommands()), words.get(at)) {
+        if !word.as_encoded_bytes().starts_with(b"-") {
+            // An unknown word ends the path but belongs to it, so that the error is about that word.
+            command = parent.find_subcommand(word);
+            words[path_end..=at].rotate_right(1);
+            (path_end, at) = (path_end + 1, at + 1);
+            continue;
+        }
+        let word = word.to_string_lossy();
+        let stays = !parent.is_args_conflicts_with_subcommands_set() && option_len(parent, &word).is_some();
+        // `-b` has other meanings under `mqadmin`.
+        match option_len(&shared, &word).filter(|_| !stays && !word.starts_with("-b")) {
+            Some(len) => at += len,
+            None => return,
+        }
+    }
+}
+
+/// The number of words of the option of `command` that begins with `word`, if it has one.
+fn option_len(command: &Command, word: &str) -> Option<usize> {
+    let (option, has_value) = match word.strip_prefix("--") {
+        Some(long) => {
+            let name = long.split('=').next();
+            (command.get_arguments().find(|option| option.get_long() == name)?, long.contains('='))
+        }
+        None => {
+            let short = word.chars().nth(1)?;
+            (command.get_arguments().find(|option| option.get_short() == Some(short))?, word.len() > 2)
+        }
     };
-    let root = Cli::command();
-    let (mut command, mut path_len) = (Some(&root), 0);
-    // An unknown word ends the path but belongs to it, so that the error is about that word.
-    for word in words.iter().skip(1 + option_len).take_while(|word| !word.as_encoded_bytes().starts_with(b"-")) {
-        let Some(parent) = command.filter(|command| command.has_subcommands()) else { break };
-        (command, path_len) = (parent.find_subcommand(word), path_len + 1);
-    }
-    if path_len > 0 {
-        words[1..=option_len + path_len].rotate_left(option_len);
-    }
+    Some(1 + usize::from(option.get_action().takes_values() && !has_value))
 }
 
-/// Replaces clap's guess from the spelling if the unknown word is one of [`OTHER_WORDS`].
+/// Replaces clap's guess from the spelling if the unknown word is one of [`OTHER_WORDS`], or a command of Apache's `mqadmin`.
 fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
     let unknown = error.get(ContextKind::InvalidSubcommand).or(error.get(ContextKind::InvalidArg));
     let (Some(ContextValue::String(unknown)), Some(first)) = (unknown, words.get(1)) else { return error };
     let known = OTHER_WORDS.iter().find(|(command, word, _)| {
         let expected_first = if command.is_empty() { word } else { command };
-        word == unknown && first == expected_first
+        word == unknown && (first == expected_first || *command == ANY)
     });
-    if let Some((_, _, tip)) = known {
+    let missing = || mqadmin::why_missing(unknown).filter(|_| first == "mqadmin");
+    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![(*tip).into()]));
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error
 }
@@ -79,6 +132,10 @@ mod tests {
             ("metaq -n a:1 group describe billing", "`metaq group show"),
             ("metaq topic create Orders --partitions 4", "`--queues N`"),
             ("metaq topic update Orders --partitions=4", "`--queues N`"),
+            ("metaq topic list --bootstrap-server a:1", "`-n HOST:PORT`"),
+            ("metaq tail Orders --from-beginning", "`--from begin`"),
+            ("metaq broker list", "`metaq cluster list`"),
+            ("metaq mqadmin -n a:1 electMaster -a b:2", "`metaq broker promote`"),
         ] {
             let error = parsed(line).unwrap_err();
             assert!(error.to_string().contains(tip), "{line}: {error}");
@@ -88,12 +145,17 @@ mod tests {
     }
 
     #[test]
-    fn op_16_nameservers_can_precede_the_command() {
+    fn op_16_shared_options_can_precede_the_command() {
         for (before, behind) in [
             ("metaq -n a:1 topic list", "metaq topic list -n a:1"),
             ("metaq --namesrv=a:1 send topic -- -n", "metaq send -n a:1 topic -- -n"),
             ("metaq --namesrv a:1 broker promote b", "metaq broker promote b -n a:1"),
             ("metaq -na:1 mqadmin topicList", "metaq mqadmin topicList -n a:1"),
+            ("metaq --user u --tls --tls-ca=c topic --json list", "metaq topic list --user u --tls --tls-ca c --json"),
+            ("metaq --context topic cluster config b", "metaq cluster config b --context topic"),
+            ("metaq cluster config -n a:1 set b k=v", "metaq cluster config set b k=v -n a:1"),
+            ("metaq broker -n a:1 drain b", "metaq broker drain b -n a:1"),
+            ("metaq --log-format text -n a:1 broker -p", "metaq broker -p -n a:1"),
         ] {
             assert_eq!(parsed(before).unwrap(), parsed(behind).unwrap());
         }

@@ -1,10 +1,13 @@
-//! `metaq broker promote`: a slave becomes the master.
+//! The subcommands of `metaq broker`, and `promote` itself: a slave becomes the master.
 
 use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use super::cluster::clean::{clean, CleanArgs};
+use super::cluster::drain::{drain, undrain, DrainArgs};
+use super::cluster::inspect::{lag, producers, BrokerLagArgs, InspectArgs};
 use super::cluster::size;
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::tell;
@@ -22,6 +25,19 @@ pub enum BrokerCommand {
     /// Without --id, the slave with the newest log is promoted. The other slaves follow it automatically. Restart the
     /// old master as a slave (`metaq broker --broker-id ID`).
     Promote(PromoteArgs),
+    /// Stop routing sends to a broker, while consumers finish its messages
+    ///
+    /// This clears the write bit of the master's brokerPermission. The broker saves it, so it lasts across restarts, until
+    /// `metaq broker undrain`.
+    Drain(DrainArgs),
+    /// Route sends to a drained broker again
+    Undrain(DrainArgs),
+    /// Show the lag of all groups on a broker
+    Lag(BrokerLagArgs),
+    /// List the producers that are connected to a broker
+    Producers(InspectArgs),
+    /// Delete expired or unused files now
+    Clean(CleanArgs),
 }
 
 /// Arguments of `metaq broker promote`.
@@ -43,10 +59,16 @@ pub struct PromoteArgs {
     pub list: ListArgs,
 }
 
-/// Runs `metaq broker promote`.
+/// Runs a subcommand of `metaq broker`.
 pub fn run(command: BrokerCommand) -> Result<ExitCode> {
-    let BrokerCommand::Promote(args) = command;
-    run_on(&args.cluster.clone(), |cluster| promote(cluster, args))
+    match command {
+        BrokerCommand::Promote(args) => run_on(&args.cluster.clone(), |cluster| promote(cluster, args)),
+        BrokerCommand::Drain(args) => run_on(&args.cluster.clone(), |cluster| drain(cluster, args)),
+        BrokerCommand::Undrain(args) => run_on(&args.cluster.clone(), |cluster| undrain(cluster, args)),
+        BrokerCommand::Lag(args) => run_on(&args.of.cluster.clone(), |cluster| lag(cluster, args)),
+        BrokerCommand::Producers(args) => run_on(&args.cluster.clone(), |cluster| producers(cluster, args)),
+        BrokerCommand::Clean(args) => run_on(&args.cluster.clone(), |cluster| clean(cluster, args)),
+    }
 }
 
 /// How many slaves are asked to become the master, if another one turns out to have more of the log each time.

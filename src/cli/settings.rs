@@ -1,5 +1,6 @@
 //! Builds a server's settings from its files, its flags and the environment.
 
+mod environment;
 mod given;
 mod layers;
 mod places;
@@ -27,29 +28,33 @@ const STORE: &str = "storePathRootDir";
 
 /// The settings of `metaq broker`.
 pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
-    let sets = Layers::sets(&args.set)?;
+    let (sets, mut variables) = (Layers::sets(&args.set)?, environment::of_broker()?);
     let mut layers = Layers::default();
     if let Some(path) = &args.config {
         layers.file(path)?;
     }
-    let root = match (sets.last(STORE), &args.data, layers.last(STORE)) {
+    let root = match (sets.last(STORE), &args.data, variables.last(STORE).or(layers.last(STORE))) {
         (Some(root), ..) | (None, None, Some(root)) => PathBuf::from(root),
         (None, Some(data), _) => data.clone(),
         (None, None, None) => places::default_store()?,
     };
     let mut settings = in_store(BrokerConfig::default(), &root);
     if args.config.is_none() {
-        layers.saved(&saved_path(&settings, &sets))?;
+        layers.saved(&saved_path(&settings, &sets, &variables))?;
     }
     layers.overrides(&Overrides::of_broker(&real::env().disk, &root))?;
     if let Some(path) = &args.config {
         settings.config.broker_config_path = path.display().to_string();
         layers.remove("brokerConfigPath");
     }
-    // Only the `-c` file can name the store, and `--data` wins over it.
+    // Of the files only the `-c` file can name the store, and `--data` wins over it.
     if args.config.is_none() || args.data.is_some() {
         layers.remove(STORE);
     }
+    if args.data.is_some() {
+        variables.remove(STORE);
+    }
+    layers.extend(variables);
     if let Some(nameservers) = &args.nameservers {
         layers.flag("-n", "namesrvAddr", nameservers);
     }
@@ -72,14 +77,21 @@ pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
     Ok(settings)
 }
 
-/// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, and `--set`.
+/// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
 pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
-    let sets = Layers::sets(sets)?;
+    let (sets, mut variables) = (Layers::sets(sets)?, environment::of_broker()?);
+    for (key, flag) in [(STORE, "--data"), ("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
+        if variables.last(key).is_some() {
+            tell!("warning: `up` takes `{key}` from {flag}, not from the environment");
+            variables.remove(key);
+        }
+    }
     let mut settings = in_store(defaults, sets.last(STORE).map_or(data, Path::new));
     let mut layers = Layers::default();
-    layers.saved(&saved_path(&settings, &sets))?;
+    layers.saved(&saved_path(&settings, &sets, &variables))?;
     layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;
     layers.remove(STORE);
+    layers.extend(variables);
     layers.extend(sets);
     default_acl_file(&mut layers, None);
     layers.apply(|key, value| settings.set(key, value))?;
@@ -119,8 +131,8 @@ fn in_store(config: BrokerConfig, root: &Path) -> BrokerSettings {
 }
 
 /// Where requests saved their changes while a broker without `-c` last ran on this store.
-fn saved_path(settings: &BrokerSettings, sets: &Layers) -> PathBuf {
-    match sets.last("brokerConfigPath") {
+fn saved_path(settings: &BrokerSettings, sets: &Layers, variables: &Layers) -> PathBuf {
+    match sets.last("brokerConfigPath").or(variables.last("brokerConfigPath")) {
         None | Some("") => settings.config.settings_path(),
         Some(path) => PathBuf::from(path),
     }
@@ -128,7 +140,9 @@ fn saved_path(settings: &BrokerSettings, sets: &Layers) -> PathBuf {
 
 /// The settings of `metaq nameserver`, with absolute paths, and its data folder.
 pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSettings, SecurityConfig, PathBuf)> {
-    let sets = Layers::sets(&args.set)?;
+    // No flag but `--set` names a key here, so the environment can go with it.
+    let mut sets = environment::of_nameserver()?;
+    sets.extend(Layers::sets(&args.set)?);
     let mut settings = NameServerSettings::default();
     let mut layers = Layers::default();
     if let Some(path) = &args.config {

@@ -26,8 +26,10 @@ pub(super) struct UserArgs {
 
 #[derive(Debug, Subcommand)]
 enum UserCommand {
-    /// List the users
+    /// List the users, or one
     List {
+        /// User name
+        name: Option<String>,
         #[command(flatten)]
         list: ListArgs,
         #[command(flatten)]
@@ -120,8 +122,12 @@ impl NewSecret {
 pub(super) fn run(args: UserArgs) -> Result<ExitCode> {
     let none = UserInfo::default();
     match args.command {
-        UserCommand::List { list, cluster } => run_on(&cluster, async |cluster| {
-            cluster.screen.list(&listing(&cluster, None).await?, &list)?;
+        UserCommand::List { name, list, cluster } => run_on(&cluster, async |cluster| {
+            let users = listing(&cluster, name.as_deref()).await?;
+            if let Some(name) = name.as_ref().filter(|_| users.rows.is_empty()) {
+                return Err(not_found(&cluster, name).into());
+            }
+            cluster.screen.list(&users, &list)?;
             Ok(ExitCode::SUCCESS)
         }),
         UserCommand::Create { user, is_super, secret } => run_on(&user.cluster, async |cluster| {

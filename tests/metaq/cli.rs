@@ -17,6 +17,7 @@ mod group;
 mod kept;
 mod letters;
 mod looking;
+mod operating;
 pub mod process;
 mod promoting;
 mod rolling;

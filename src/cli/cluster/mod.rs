@@ -1,8 +1,14 @@
 //! `metaq cluster`: brokers, whether they are well, and what they do.
 
+pub(super) mod clean;
 mod config;
+pub(super) mod drain;
 mod forget;
 mod health;
+mod import;
+pub(super) mod inspect;
+mod kv;
+pub(super) mod target;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
@@ -10,10 +16,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
-use self::config::{config, ConfigArgs};
+use self::config::ConfigArgs;
 use self::forget::{forget, ForgetArgs};
 pub(super) use self::health::own_failure;
 use self::health::{health, HealthArgs};
+use self::import::{import, ImportArgs};
+use self::kv::KvArgs;
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;
 use super::show::{span, Cell, ListArgs, Listing};
@@ -37,6 +45,8 @@ enum ClusterCommand {
     /// Show each broker's throughput, log size and disk usage
     Stats(BrokersArgs),
     Forget(ForgetArgs),
+    Import(ImportArgs),
+    Kv(KvArgs),
 }
 
 /// Arguments of `metaq cluster list` and `stats`.
@@ -53,9 +63,11 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     match args.command {
         ClusterCommand::List(args) => run_on(&args.cluster.clone(), |cluster| list(cluster, args)),
         ClusterCommand::Health(args) => run_on(&args.cluster.awaited(args.watch), |cluster| health(cluster, args)),
-        ClusterCommand::Config(args) => run_on(&args.cluster.clone(), |cluster| config(cluster, args)),
+        ClusterCommand::Config(args) => config::run(args),
         ClusterCommand::Stats(args) => run_on(&args.cluster.clone(), |cluster| stats(cluster, args)),
         ClusterCommand::Forget(args) => run_on(&args.cluster.clone(), |cluster| forget(cluster, args)),
+        ClusterCommand::Import(args) => run_on(&args.cluster.clone(), |cluster| import(cluster, args)),
+        ClusterCommand::Kv(args) => kv::run(args),
     }
 }
 

@@ -1,7 +1,10 @@
 //! `metaq mqadmin`: RocketMQ's names and short options for what both tools have. Each is put into our own words and run
 //! as those, so there is one implementation of everything, and the hint teaches its name.
 
+mod access;
+mod missing;
 mod options;
+mod servers;
 mod words;
 
 use std::process::ExitCode;
@@ -9,7 +12,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use self::access::AccessCommand;
+pub use self::missing::why_missing;
 use self::options::*;
+use self::servers::ServerCommand;
 use self::words::{quoted, Words};
 use super::connect::{run as run_on, ClusterArgs};
 use super::console::tell;
@@ -20,8 +26,8 @@ use super::show::TIME_DIGITS_MIN;
 ///
 /// Like `mqadmin`, it never asks for confirmation. `-c` selects the cluster and
 /// `-b` the broker. If the NameServers know several clusters, a command that
-/// changes topics or groups needs one of the two. A numeric time is milliseconds
-/// since 1970.
+/// changes topics, groups, users or settings needs one of the two. A numeric time
+/// is milliseconds since 1970.
 ///
 ///   metaq mqadmin topicList -n 127.0.0.1:9876
 ///   metaq mqadmin updateTopic -c DefaultCluster -t Orders -r 8 -w 8
@@ -99,6 +105,10 @@ enum Mqadmin {
     PrintMsgByQueue(PrintMsgByQueue),
     /// Runs `tail --queue --from --max`
     ConsumeMessage(ConsumeMessage),
+    #[command(flatten)]
+    Server(ServerCommand),
+    #[command(flatten)]
+    Access(AccessCommand),
 }
 
 /// Our own words for a command of Apache's.
@@ -106,12 +116,20 @@ enum Mqadmin {
 /// # Errors
 /// A usage error for what cannot be said so.
 pub fn translate(args: MqadminArgs) -> Result<Vec<String>> {
+    let mut environment = "";
+    if let Mqadmin::Access(command) = &args.command {
+        if let Some(secret) = command.secret() {
+            // Our commands take no secret as an argument. The process has no other thread yet.
+            std::env::set_var("METAQ_NEW_SECRET", secret);
+            environment = "METAQ_NEW_SECRET=… ";
+        }
+    }
     if args.command.lacks_cluster() {
         refuse_several_clusters(args.nameservers.clone())?;
     }
     let ignored = args.command.ignored();
     let words = words(args.command)?.option("-n", args.nameservers).finish();
-    tell!("hint: here this is `metaq {}`", quoted(&words));
+    tell!("hint: here this is `{environment}metaq {}`", quoted(&words));
     for option in ignored {
         tell!("note: {option} has no effect here");
     }
@@ -121,13 +139,14 @@ pub fn translate(args: MqadminArgs) -> Result<Vec<String>> {
 impl Mqadmin {
     /// Whether RocketMQ's tool would change nothing, because neither `-c` nor `-b` says where.
     fn lacks_cluster(&self) -> bool {
+        let is_open = |brokers: &Brokers| brokers.cluster.is_none() && brokers.broker.is_none();
         match self {
             Mqadmin::UpdateTopic(UpdateTopic { brokers, .. })
             | Mqadmin::UpdateTopicPerm(UpdateTopic { brokers, .. })
             | Mqadmin::UpdateSubGroup(UpdateSubGroup { brokers, .. })
-            | Mqadmin::DeleteSubGroup(DeleteSubGroup { brokers, .. }) => {
-                brokers.cluster.is_none() && brokers.broker.is_none()
-            }
+            | Mqadmin::DeleteSubGroup(DeleteSubGroup { brokers, .. }) => is_open(brokers),
+            Mqadmin::Server(command) => command.changed_brokers().is_some_and(is_open),
+            Mqadmin::Access(command) => command.changed_brokers().is_some_and(is_open),
             Mqadmin::DeleteTopic(args) => args.cluster.is_none(),
             _ => false,
         }
@@ -156,6 +175,8 @@ impl Mqadmin {
                 vec![("-b", args.begin.is_some()), ("-e", args.end.is_some()), ("-c", args.max.is_some())]
             }
             Mqadmin::ConsumeMessage(args) => vec![("-g", args.group.is_some())],
+            Mqadmin::Server(command) => command.ignored(),
+            Mqadmin::Access(command) => command.ignored(),
             _ => Vec::new(),
         };
         options.into_iter().filter_map(|(option, is_given)| is_given.then_some(option)).collect()
@@ -272,6 +293,8 @@ fn words(command: Mqadmin) -> Result<Words> {
             let to = args.end.filter(|end| end != "0").map(time);
             words.option("--to", to).option("--max", args.max.or(Some(128)))
         }
+        Mqadmin::Server(command) => command.words(),
+        Mqadmin::Access(command) => command.words(),
     })
 }
 

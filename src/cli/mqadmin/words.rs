@@ -19,6 +19,11 @@ impl Words {
         self
     }
 
+    /// RocketMQ's tool trims every value.
+    pub fn trimmed_name(self, name: &str) -> Words {
+        self.name(name.trim().to_owned())
+    }
+
     pub fn flag(mut self, flag: &str, is_set: bool) -> Words {
         self.options.extend(is_set.then(|| flag.to_owned()));
         self

@@ -27,7 +27,7 @@ struct Entry {
 enum Origin {
     File { path: PathBuf, line: usize },
     Set,
-    Flag(&'static str),
+    Flag(String),
 }
 
 impl Entry {
@@ -99,8 +99,12 @@ impl Layers {
     }
 
     /// Adds the value that a flag or an environment variable gives a key.
-    pub(super) fn flag(&mut self, flag: &'static str, key: &str, value: &str) {
-        self.entries.push(Entry { key: key.to_owned(), value: value.to_owned(), origin: Origin::Flag(flag) });
+    pub(super) fn flag(&mut self, flag: &str, key: &str, value: &str) {
+        self.entries.push(Entry {
+            key: key.to_owned(),
+            value: value.to_owned(),
+            origin: Origin::Flag(flag.to_owned()),
+        });
     }
 
     /// Adds layers that win over these.

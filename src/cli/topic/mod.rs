@@ -42,6 +42,8 @@ enum TopicCommand {
     Order(OrderTopic),
     /// Show message counts and throughput per topic
     Stats(StatsTopic),
+    /// List the clusters and brokers that have a topic
+    Brokers(TopicBrokers),
 }
 
 /// Arguments of `metaq topic list`.
@@ -67,6 +69,16 @@ pub struct ShowTopic {
     pub json: JsonArg,
 }
 
+#[derive(Debug, Args)]
+struct TopicBrokers {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    /// Topic name
+    topic: String,
+    #[command(flatten)]
+    list: ListArgs,
+}
+
 /// Arguments of `metaq topic stats`.
 #[derive(Debug, Args)]
 pub struct StatsTopic {
@@ -88,7 +100,18 @@ pub fn run(args: TopicArgs) -> Result<ExitCode> {
         TopicCommand::Delete(args) => run_on(&args.cluster.clone(), |cluster| delete(cluster, args)),
         TopicCommand::Order(args) => run_on(&args.cluster.clone(), |cluster| order(cluster, args)),
         TopicCommand::Stats(args) => run_on(&args.cluster.clone(), |cluster| stats(cluster, args)),
+        TopicCommand::Brokers(args) => run_on(&args.cluster.clone(), |cluster| brokers(cluster, args)),
     }
+}
+
+/// `metaq topic brokers`
+async fn brokers(cluster: Cluster, args: TopicBrokers) -> Result<ExitCode> {
+    let brokers = cluster.route(&args.topic).await?.broker_datas;
+    let names: BTreeSet<_> = brokers.into_iter().map(|broker| (broker.cluster, broker.broker_name)).collect();
+    let mut listing = Listing::new(&[("cluster", "CLUSTER"), ("broker", "BROKER")], "no broker has it");
+    names.into_iter().for_each(|(of, broker)| listing.push(vec![Cell::text(of), Cell::text(broker)]));
+    cluster.screen.list(&listing, &args.list)?;
+    Ok(ExitCode::SUCCESS)
 }
 
 /// `metaq topic list`

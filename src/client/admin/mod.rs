@@ -8,6 +8,7 @@ mod messages;
 mod nameservers;
 mod offsets;
 mod order;
+mod servers;
 mod statistics;
 mod topics;
 mod transactions;

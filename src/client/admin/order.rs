@@ -78,7 +78,7 @@ impl Admin {
         self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
     }
 
-    async fn tell_nameservers(&self, command: Command) -> Result<(), Error> {
+    pub(super) async fn tell_nameservers(&self, command: Command) -> Result<(), Error> {
         for address in self.client.nameservers.addresses() {
             self.tell(address, command.clone()).await?;
         }

@@ -19,7 +19,7 @@ pub fn metaq(args: &[&str]) -> Command {
     }
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
-    for name in ["CONFIG", "CONTEXT", "USER", "SECRET", "SECRET_FILE", "NEW_SECRET", "TLS_CA"] {
+    for name in ["CONFIG", "CONTEXT", "USER", "SECRET", "SECRET_FILE", "NEW_SECRET", "TLS_CA", "LOG_FORMAT"] {
         command.env_remove(format!("METAQ_{name}"));
     }
     command.env_remove("XDG_CONFIG_HOME").env_remove("ROCKETMQ_HOME");

@@ -1,6 +1,7 @@
 //! A server of its own for tools, and what a tool said.
 
 use std::io::Write;
+use std::path::Path;
 use std::process::Stdio;
 
 use serde_json::Value;
@@ -13,7 +14,7 @@ use super::{text, up_args};
 pub struct Server {
     _process: Process,
     nameserver: String,
-    _directory: TempDir,
+    _directory: Option<TempDir>,
 }
 
 /// A tool that ran to its end.
@@ -31,10 +32,20 @@ impl Server {
 
     pub fn with(more: &[&str]) -> Server {
         let directory = TempDir::new().unwrap();
-        let mut process = Process::start(&[&up_args(directory.path())[..], more].concat());
+        let server = Server::of(&[&up_args(directory.path())[..], more].concat());
+        Server { _directory: Some(directory), ..server }
+    }
+
+    /// On data that outlives it.
+    pub fn in_directory(data: &Path) -> Server {
+        Server::of(&up_args(data))
+    }
+
+    fn of(args: &[&str]) -> Server {
+        let mut process = Process::start(args);
         let nameserver = process.line("nameserver ");
         process.line("ready");
-        Server { _process: process, nameserver: nameserver.replace("0.0.0.0", "127.0.0.1"), _directory: directory }
+        Server { _process: process, nameserver: nameserver.replace("0.0.0.0", "127.0.0.1"), _directory: None }
     }
 
     pub fn nameserver(&self) -> &str {

@@ -1,0 +1,37 @@
+//! The commands of RocketMQ's tool that have no equivalent, and why.
+
+/// Names, separated by spaces, and what to say of them.
+const MISSING: &[(&str, &str)] = &[
+    ("updateStaticTopic remappingStaticTopic", "metaq has no static topics"),
+    ("setConsumeMode exportPopRecord", "metaq has no POP consumption: every group pulls"),
+    (
+        "getSyncStateSet getControllerMetaData getControllerConfig updateControllerConfig electMaster cleanBrokerMetadata \
+         getBrokerEpoch",
+        "metaq has no controller: `metaq cluster list` shows the replicas, and `metaq broker promote` makes a new master",
+    ),
+    ("addBroker removeBroker", "metaq has no broker container: start each broker with `metaq broker`"),
+    ("checkRocksdbCqWriteProgress exportMetadataInRocksDB rocksDBConfigToJson", "metaq has no RocksDB store"),
+    ("dumpCompactionLog", "metaq has no compacted topics"),
+    (
+        "getColdDataFlowCtrInfo updateColdDataFlowCtrGroupConfig removeColdDataFlowCtrGroupConfig \
+         setCommitLogReadAheadMode resetMasterFlushOffset",
+        "metaq's brokers do not serve its request",
+    ),
+    ("sendMsgStatus checkMsgSendRT clusterRT", "measure sends with `metaq bench produce`"),
+    ("startMonitoring", "watch with `metaq cluster health --watch` and `metaq group lag GROUP --watch`"),
+    ("allocateMQ", "`metaq group lag GROUP` shows which client has which queue"),
+    ("exportMetadata", "use `metaq topic list --json` and `metaq group list --json`"),
+    ("exportConfigs", "use `metaq cluster config BROKER --json` and `metaq cluster config nameserver --json`"),
+    ("exportMetrics", "use `metaq cluster stats --json`"),
+    ("copyUser copyAcl", "repeat `metaq user create` and `metaq acl grant` with `--broker NAME`"),
+    (
+        "updateAclConfig deleteAclConfig updateGlobalWhiteAddr clusterAclConfigVersion getAclConfig",
+        "it belongs to ACL 1.0: edit plain_acl.yml, or use `metaq user` and `metaq acl`",
+    ),
+];
+
+/// What to tell somebody who typed this command of RocketMQ's tool; `None` for any other word.
+pub fn why_missing(name: &str) -> Option<String> {
+    let (_, why) = MISSING.iter().find(|(names, _)| names.split(' ').any(|listed| listed == name))?;
+    Some(format!("RocketMQ's `{name}` is not available here; {why}"))
+}

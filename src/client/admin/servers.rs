@@ -1,0 +1,109 @@
+//! Requests to one server process: its settings, its upkeep, and a look inside.
+
+use serde::Deserialize;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::proto::body::{ConsumeStatsList, KvTable, ProducerTableInfo};
+use crate::proto::remoting::requests::{
+    AddWritePermOfBroker, DeleteKvConfig, GetBrokerConsumeStats, GetKvListByNamespace, PutKvConfig, QueryConsumeQueue,
+    WipeWritePermOfBroker,
+};
+use crate::proto::remoting::{request, response, Command};
+
+/// One entry of a consume queue.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct QueueEntry {
+    /// Whether the filter of the group that was asked about selects it.
+    pub eval: bool,
+    pub physic_offset: i64,
+    pub physic_size: i32,
+    pub tags_code: i64,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct QueueEntries {
+    /// Why the group's filter was not tried.
+    pub filter_data: Option<String>,
+    pub queue_data: Vec<QueueEntry>,
+}
+
+impl Admin {
+    pub(crate) fn nameservers(&self) -> &[String] {
+        self.client.nameservers.addresses()
+    }
+
+    /// The settings of a NameServer, as `key=value` lines.
+    pub(crate) async fn nameserver_settings(&self, address: &str) -> Result<String, Error> {
+        let answer = self.ask(address, Command::request(request::GET_NAMESRV_CONFIG)).await?;
+        Ok(String::from_utf8_lossy(&answer.body).into_owned())
+    }
+
+    /// Sends a change of this `code` with a body. Returns the server's remark, which may be empty.
+    pub(crate) async fn change_with(&self, address: &str, code: i32, body: Vec<u8>) -> Result<String, Error> {
+        Ok(self.change(address, Command::request(code).with_body(body)).await?.remark.unwrap_or_default())
+    }
+
+    /// [`Admin::change_with`] at every master. Returns their number.
+    pub(crate) async fn change_masters_with(&self, code: i32, body: Vec<u8>) -> Result<usize, Error> {
+        let masters = self.masters().await?;
+        for master in &masters {
+            self.change_with(master, code, body.clone()).await?;
+        }
+        Ok(masters.len())
+    }
+
+    /// Makes all queues of a broker read-only, or readable and writable, in the memory of every NameServer.
+    pub(crate) async fn set_routes_writable(&self, broker: &str, writable: bool) -> Result<(), Error> {
+        let broker_name = broker.into();
+        let command = if writable {
+            Command::request(request::ADD_WRITE_PERM_OF_BROKER).with_ext(&AddWritePermOfBroker { broker_name })
+        } else {
+            Command::request(request::WIPE_WRITE_PERM_OF_BROKER).with_ext(&WipeWritePermOfBroker { broker_name })
+        };
+        self.tell_nameservers(command).await
+    }
+
+    /// The pairs of one namespace of the NameServers' KV config.
+    pub(crate) async fn kv_pairs(&self, namespace: &str) -> Result<Vec<(String, String)>, Error> {
+        let header = GetKvListByNamespace { namespace: namespace.into() };
+        match self.client.ask_nameservers(Command::request(request::GET_KVLIST_BY_NAMESPACE).with_ext(&header)).await {
+            Ok(answer) => Ok(read_body::<KvTable>(&answer)?.table.into_iter().collect()),
+            Err(error) if error.code() == Some(response::QUERY_NOT_FOUND) => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(crate) async fn put_kv(&self, namespace: &str, key: &str, value: &str) -> Result<(), Error> {
+        let header = PutKvConfig { namespace: Some(namespace.into()), key: Some(key.into()), value: value.into() };
+        self.tell_nameservers(Command::request(request::PUT_KV_CONFIG).with_ext(&header)).await
+    }
+
+    pub(crate) async fn delete_kv(&self, namespace: &str, key: &str) -> Result<(), Error> {
+        let header = DeleteKvConfig { namespace: namespace.into(), key: key.into() };
+        self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
+    }
+
+    /// The offsets of all groups at one broker.
+    pub(crate) async fn broker_progress(&self, address: &str, is_order: bool) -> Result<ConsumeStatsList, Error> {
+        let command = Command::request(request::GET_BROKER_CONSUME_STATS).with_ext(&GetBrokerConsumeStats { is_order });
+        // With many groups it takes as long as a change.
+        read_body(&self.change(address, command).await?)
+    }
+
+    /// The producers that are connected to one broker.
+    pub(crate) async fn broker_producers(&self, address: &str) -> Result<ProducerTableInfo, Error> {
+        read_body(&self.ask(address, Command::request(request::GET_ALL_PRODUCER_INFO)).await?)
+    }
+
+    pub(crate) async fn queue_entries(
+        &self,
+        address: &str,
+        query: &QueryConsumeQueue<'_>,
+    ) -> Result<QueueEntries, Error> {
+        read_body(&self.ask(address, Command::request(request::QUERY_CONSUME_QUEUE).with_ext(query)).await?)
+    }
+}
