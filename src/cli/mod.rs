@@ -80,6 +80,7 @@ const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("META
 /// NAMESRV_ADDR=127.0.0.1:9876
 #[derive(Debug, Parser)]
 #[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
+#[command(mut_subcommands = console::with_log_format)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
