@@ -1,0 +1,82 @@
+// A message's body as text, JSON or hex.
+
+import { button, fill, h, switcher } from "./dom.js";
+import { bytes, cut } from "./format.js";
+
+/** @typedef {string | {base64: string}} Body Bytes that are not UTF-8 come as base64. */
+
+const TEXT_MAX = 128 * 1024;
+const HEX_MAX = 16 * 1024;
+const PREVIEW_MAX = 200;
+/** Deeper JSON is not indented further, which bounds the text. */
+const INDENT_MAX = 32;
+
+/** @param {Body} body */
+const bytesOf = (body) =>
+  typeof body === "string" ? new TextEncoder().encode(body) : Uint8Array.from(atob(body.base64), (c) => c.charCodeAt(0));
+
+/** @param {Body} body */
+export const preview = (body) => (typeof body === "string" ? cut(body, PREVIEW_MAX) : `binary, ${bytes(atob(body.base64).length)}`);
+
+/** @param {string} text */
+function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Indents and colours JSON token by token; parsing it would round 64-bit numbers.
+ * @param {string} text */
+function indented(text) {
+  const tokens = text.match(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g) ?? [];
+  const out = new DocumentFragment();
+  let depth = 0;
+  const newLine = () => `\n${"  ".repeat(Math.min(depth, INDENT_MAX))}`;
+  tokens.forEach((token, at) => {
+    const [opens, closes] = [/^[{[]$/.test(token), /^[}\]]$/.test(token)];
+    depth += Number(opens) - Number(closes);
+    if (opens || token === ",") out.append(token + newLine());
+    else if (closes) out.append(newLine() + token);
+    else if (token === ":") out.append(": ");
+    else out.append(h("span", tokens[at + 1] === ":" ? "key" : token.startsWith('"') ? "string" : "literal", token));
+  });
+  return out;
+}
+
+/** @param {Uint8Array} data */
+function hex(data) {
+  const lines = [];
+  for (let at = 0; at < data.length; at += 16) {
+    const row = [...data.subarray(at, at + 16)];
+    const digits = row.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
+    const letters = row.map((byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : ".")).join("");
+    lines.push(`${at.toString(16).padStart(6, "0")}  ${digits.padEnd(47)}  ${letters}`);
+  }
+  return lines.join("\n");
+}
+
+/** @param {Uint8Array<ArrayBuffer>} data @param {string} name */
+function download(data, name) {
+  const href = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
+  h("a", { href, download: `${name}.bin` }).click();
+  URL.revokeObjectURL(href);
+}
+
+/** @param {Body} body @param {string} name of a downloaded file */
+export function bodyViewer(body, name) {
+  const data = bytesOf(body);
+  const text = typeof body === "string" ? body : new TextDecoder().decode(data);
+  const hasJson = text.length <= TEXT_MAX && isJson(text);
+  const [output, size] = [h("pre", { tabIndex: 0 }), h("span", "muted grow")];
+  const first = hasJson ? "JSON" : typeof body === "string" ? "Text" : "Hex";
+  const forms = switcher(hasJson ? ["Text", "JSON", "Hex"] : ["Text", "Hex"], first, (form) => {
+    const isCut = form === "Hex" ? data.length > HEX_MAX : text.length > TEXT_MAX;
+    output.className = form.toLowerCase();
+    size.textContent = bytes(data.length) + (isCut ? "; only the beginning is shown" : "");
+    fill(output, form === "JSON" ? indented(text) : form === "Hex" ? hex(data.subarray(0, HEX_MAX)) : text.slice(0, TEXT_MAX));
+  });
+  return h("div", "", h("div", "toolbar", forms, size, button("Download", () => download(data, name))), output);
+}

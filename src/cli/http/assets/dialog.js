@@ -1,0 +1,103 @@
+// Forms, confirmations and reports of what was changed.
+
+import { call, warnings } from "./api.js";
+import { button, byId, failure, fill, h, warning } from "./dom.js";
+import { Table } from "./table.js";
+
+/** @import {Params} from "./api.js" */
+/** @import {Child} from "./dom.js" */
+/** @import {Column} from "./table.js" */
+
+const TOAST_MS = 6000;
+const TOASTS_MAX = 3;
+const DRY_RUN = "dry run: nothing was changed; this would ";
+
+/** Reports a result. A warning stays until it is dismissed.
+ * @param {string} text */
+export function toast(text, isWarning = false) {
+  const dismiss = Object.assign(button("×", () => element.remove(), "plain"), { ariaLabel: "Dismiss" });
+  const element = h("div", `notice ${isWarning ? "warn" : "good"}`, h("div", "", text), dismiss);
+  fill(byId("toasts"), ...[...byId("toasts").children, element].slice(-TOASTS_MAX));
+  if (!isWarning) setTimeout(() => element.remove(), TOAST_MS);
+}
+
+/** Runs an operation that changes something, and reports its notes.
+ * @param {string} method @param {string} route @param {Params} [params] */
+export async function change(method, route, params) {
+  const { data, notes } = await call(method, route, params);
+  const warned = warnings(notes);
+  const results = notes.filter((note) => !note.startsWith("hint:") && !warned.includes(note));
+  if (results.length) toast(results.join("\n"));
+  if (warned.length) toast(warned.join("\n"), true);
+  return data;
+}
+
+/** Opens a modal dialog, which leaves the document when it closes.
+ * @param {string} title @param {Child} content */
+export function modal(title, content, className = "") {
+  const close = Object.assign(button("×", () => dialog.close(), "plain"), { ariaLabel: "Close" });
+  const head = h("header", "", h("h2", "", title), close);
+  const dialog = h("dialog", { className, ariaLabel: title }, head, content);
+  dialog.addEventListener("close", () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+export function closeDialogs() {
+  for (const dialog of [...document.querySelectorAll("dialog")].reverse()) dialog.close();
+}
+
+/** A form that runs `submit` once at a time and shows its error.
+ * @param {Child[]} content @param {Child[]} buttons @param {() => Promise<unknown>} submit */
+export function form(content, buttons, submit) {
+  const status = h("div", "status");
+  const element = h("form", "stack", ...content, status, h("div", "actions", ...buttons));
+  element.onsubmit = async (event) => {
+    event.preventDefault();
+    if (element.ariaBusy) return;
+    element.ariaBusy = "true";
+    fill(status);
+    await submit().catch((error) => (element.isConnected ? fill(status, failure(error)) : toast(error.message, true)));
+    element.ariaBusy = null;
+  };
+  return element;
+}
+
+/** Opens a form in a dialog. It closes when `submit` succeeds, unless that returns false.
+ * @param {string} title @param {Child[]} content @param {string} verb @param {() => Promise<unknown>} submit */
+export function ask(title, content, verb, submit, isDestructive = false) {
+  const cancel = button("Cancel", () => dialog.close());
+  const confirm = h("button", isDestructive ? "primary danger" : "primary", verb);
+  const element = form(content, [cancel, confirm], async () => {
+    if ((await submit()) !== false) dialog.close();
+  });
+  const dialog = modal(title, element, isDestructive ? "plan" : "");
+  const first = /** @type {HTMLElement | null} */ (element.querySelector("input, select, textarea"));
+  (isDestructive ? cancel : (first ?? confirm)).focus();
+  return dialog;
+}
+
+/** Shows the dry run of a destructive operation, and runs the operation if the user confirms.
+ * @param {string} verb @param {[method: string, route: string, params?: Params]} operation
+ * @param {Column<any>[]} columns of the plan @param {() => unknown} done */
+export async function confirmPlan(verb, [method, route, params], columns, done) {
+  const page = location.hash;
+  try {
+    const { data, notes } = await call(method, route, { ...params, dryRun: true });
+    if (location.hash !== page) return;
+    const what = notes.find((note) => note.startsWith(DRY_RUN))?.slice(DRY_RUN.length);
+    if (!what && !data?.length) {
+      modal(verb, h("p", "", notes[0] ?? "There is nothing to change."));
+      return;
+    }
+    const plan = data?.length > 0 && h("div", "card", new Table(columns, { empty: "" }).show(data));
+    ask(`${verb}?`, [what && h("p", "", `This will ${what}.`), ...warnings(notes).map(warning), plan], verb, async () => {
+      await change(method, route, params);
+      closeDialogs();
+      done();
+    }, true);
+  } catch (error) {
+    modal(verb, failure(error));
+  }
+}

@@ -1,0 +1,100 @@
+// Elements. Strings only ever become text nodes, so no value from a broker is parsed as markup.
+
+import { ApiError, session } from "./api.js";
+
+/** @typedef {Node | string | null | undefined | false} Child */
+
+/** @param {Child[]} children */
+const present = (children) => /** @type {(Node | string)[]} */ (children.filter(Boolean));
+
+/**
+ * @template {keyof HTMLElementTagNameMap} K
+ * @param {K} tag @param {string | Partial<HTMLElementTagNameMap[K]>} props a class name, or properties
+ * @param {Child[]} children
+ */
+export function h(tag, props = "", ...children) {
+  const element = document.createElement(tag);
+  if (props) Object.assign(element, typeof props === "string" ? { className: props } : props);
+  element.append(...present(children));
+  return element;
+}
+
+/** Replaces an element's children. If the focus was inside, it goes to the control at the same position.
+ * @param {Element} parent @param {Child[]} children */
+export function fill(parent, ...children) {
+  const controls = () => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll("a, button")]);
+  const focused = controls().findIndex((control) => control === document.activeElement);
+  parent.replaceChildren(...present(children));
+  controls()[focused]?.focus({ preventScroll: true });
+}
+
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} route @param {Child} text */
+export const link = (route, text) => h("a", { href: `#${route}` }, text);
+
+/** @param {string} text @param {() => unknown} onclick */
+export const button = (text, onclick, className = "") => h("button", { type: "button", className, onclick }, text);
+
+/** A button that changes the cluster; it is disabled in a read-only session.
+ * @param {string} text @param {() => unknown} onclick */
+export function action(text, onclick, className = "") {
+  const title = session.mayChange ? "" : "The console is read-only from this host";
+  return Object.assign(button(text, onclick, className), { disabled: !session.mayChange, title });
+}
+
+/** @param {string} text @param {"" | "good" | "warn" | "bad"} tone */
+export const badge = (text, tone = "") => h("span", `badge ${tone}`, text);
+
+/** @param {string | null} text */
+export const mono = (text) => text && h("code", "", text);
+
+/** @param {string} title @param {Child[]} children */
+export const card = (title, ...children) => h("section", "card", title && h("h2", "", title), ...children);
+
+/** @param {string} title @param {Child} value @param {Child} [detail] */
+export const tile = (title, value, detail) =>
+  h("div", "tile", h("span", "", title), h("strong", "", value), h("small", "", detail));
+
+/** @param {[string, Child][]} pairs */
+export const facts = (pairs) =>
+  h("dl", "", ...pairs.flatMap(([name, value]) => [h("dt", "", name), h("dd", "", value || "–")]));
+
+/** @param {string} text */
+export const warning = (text) => h("p", "notice warn", text);
+
+/** @param {unknown} error @param {() => unknown} [retry] */
+export function failure(error, retry) {
+  const hints = error instanceof ApiError ? error.hints : [];
+  const message = h("strong", "", error instanceof Error ? error.message : String(error));
+  const text = h("div", "", message, ...hints.map((hint) => h("p", "", hint)));
+  return h("div", { className: "notice bad", role: "alert" }, text, retry && button("Retry", retry));
+}
+
+/** @param {string} label @param {HTMLElement} control @param {string} [help] */
+export function field(label, control, help) {
+  control.ariaLabel = label;
+  const isBox = control instanceof HTMLInputElement && control.type === "checkbox";
+  return h("label", isBox ? "check" : "field", h("span", "", label), control, help && h("small", "", help));
+}
+
+/** @param {Partial<HTMLInputElement>} props */
+export const input = (props = {}) => h("input", { autocomplete: "off", spellcheck: false, ...props });
+
+/** @param {[value: string, text: string][]} options @param {string | null} [chosen] */
+export const select = (options, chosen) =>
+  h("select", "", ...options.map(([value, text]) => h("option", { value, selected: value === chosen }, text)));
+
+/** Buttons of which one is pressed. Calls `choose` at once with the first choice.
+ * @param {string[]} names @param {string} first @param {(name: string) => void} choose */
+export function switcher(names, first, choose) {
+  /** @param {string} name */
+  const press = (name) => {
+    for (const each of buttons) each.ariaPressed = String(each.textContent === name);
+    choose(name);
+  };
+  const buttons = names.map((name) => button(name, () => press(name)));
+  press(first);
+  return h("div", { className: "switcher", role: "group" }, ...buttons);
+}

@@ -1,0 +1,34 @@
+// Numbers and times as text. Times are in the browser's time zone.
+
+const WHOLE = new Intl.NumberFormat("en-US", { maximumFractionDigits: 1 });
+const SHORT = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
+
+/** @param {number | null | undefined} value */
+export const number = (value) => (typeof value === "number" ? WHOLE.format(value) : "–");
+
+/** @param {number} value */
+export const short = (value) => SHORT.format(value);
+
+/** @template T @param {T[]} rows @param {(row: T) => number | null} value */
+export const sum = (rows, value) => rows.reduce((total, row) => total + (value(row) ?? 0), 0);
+
+/** @param {number} size */
+export function bytes(size) {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(size, 1)) / 10));
+  return `${number(size / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+/** The value of a `datetime-local` input.
+ * @param {number} millis */
+export const localTime = (millis) =>
+  new Date(millis - new Date(millis).getTimezoneOffset() * 60_000).toJSON()?.slice(0, 19) ?? String(millis);
+
+/** @param {number | null} millis */
+export const time = (millis) => (millis ? localTime(millis).replace("T", " ") : "–");
+
+/** The value of a `datetime-local` input as the API takes it, independent of the server's time zone.
+ * @param {string | null} local */
+export const instant = (local) => (local ? `@${new Date(local).getTime()}ms` : "");
+
+/** @param {string} text @param {number} length */
+export const cut = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text);

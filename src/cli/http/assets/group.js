@@ -1,0 +1,129 @@
+// One consumer group: its lag and members, and the forms that change it.
+
+import { path } from "./api.js";
+import { Chart } from "./chart.js";
+import { ask, change, confirmPlan } from "./dialog.js";
+import { action, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
+import { instant, localTime, number, sum } from "./format.js";
+import { Table } from "./table.js";
+import { go, heading, POLL_MS } from "./view.js";
+
+/** @import {Column} from "./table.js" */
+/** @import {View} from "./view.js" */
+/** @typedef {{topic: string, broker: string, queue: number, end: number, committed: number, lag: number,
+ *   behindMs: number | null, behind: string | null, expired: number}} QueueLag */
+/** @typedef {{id: string, address: string, language: string, version: string}} Member */
+/** @typedef {{topic: string, tags: string, kind: string}} Subscription */
+/** @typedef {{perSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
+ *   retriesMax: number | null, retryQueues: number | null, members: Member[], subscriptions: Subscription[],
+ *   differing: {id: string, subscriptions: string[]}[]}} Details */
+
+const HOUR_MS = 3_600_000;
+
+/** @type {Column<any>} */
+const QUEUE = { title: "Queue", cell: ({ broker, queue }) => `${broker}/${queue}` };
+
+/** @param {number} retriesNow @param {boolean} consumeNow */
+export function groupFields(retriesNow, consumeNow) {
+  const retries = input({ type: "number", min: "0", required: true, value: String(retriesNow) });
+  const consume = input({ type: "checkbox", checked: consumeNow });
+  return {
+    fields: [field("Retries", retries, "Redeliveries before a message becomes a dead letter."), field("May consume", consume)],
+    values: () => ({ retries: retries.valueAsNumber, consume: String(consume.checked) }),
+  };
+}
+
+/** @param {string} group @param {Details} now @param {() => void} done */
+function edit(group, now, done) {
+  const { fields, values } = groupFields(now.retriesMax ?? 16, now.consumeEnabled ?? true);
+  ask(`Change ${group}`, fields, "Save", () => change("PATCH", path`/groups/${group}`, values()).then(done));
+}
+
+/** @param {string} group @param {string[]} topics @param {() => void} done */
+function reset(group, topics, done) {
+  const topic = input({ required: true, value: topics.find((name) => !name.startsWith("%RETRY%")) ?? "" });
+  const known = h("datalist", { id: "group-topics" }, ...topics.map((value) => h("option", { value })));
+  topic.setAttribute("list", known.id);
+  const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip everything)"], ["offset", "An offset"]]);
+  const at = input({ type: "datetime-local", step: "1", required: true, value: localTime(Date.now() - HOUR_MS) });
+  const offset = input({ type: "number", min: "0", required: true });
+  const [queue, rewindOnly] = [input({ placeholder: "All queues" }), input({ type: "checkbox" })];
+  const argument = h("div", "status", field("Time", at));
+  place.onchange = () => fill(argument, place.value === "time" && field("Time", at), place.value === "offset" && field("Offset", offset));
+  ask(`Reset ${group}`, [
+    field("Topic", topic), known, field("Reset to", place), argument,
+    field("Queue", queue, "BROKER/NUMBER, or NUMBER on every broker"), field("Never skip messages", rewindOnly),
+  ], "Preview", async () => {
+    const to = { time: instant(at.value), offset: `offset:${offset.value}` }[place.value] ?? place.value;
+    const params = { topic: topic.value, to, queue: queue.value, rewindOnly: rewindOnly.checked };
+    await confirmPlan("Reset offsets", ["POST", path`/groups/${group}/reset`, params], [
+      QUEUE,
+      { title: "End", key: "end", kind: "number wide" },
+      { title: "Current", key: "now", kind: "number" },
+      { title: "New", key: "then", kind: "number" },
+      { title: "Effect", cell: ({ again }) => again !== 0 && `${again > 0 ? "replays" : "skips"} ${number(Math.abs(again))}` },
+    ], done);
+    return false;
+  });
+}
+
+/** @param {string} group */
+const remove = (group) => confirmPlan("Delete group", ["DELETE", path`/groups/${group}`], [
+  { title: "Topic", key: "topic", kind: "wrap" },
+  QUEUE,
+  { title: "Committed", key: "committed", kind: "number" },
+  { title: "Lag", key: "lag", kind: "number" },
+], () => go("/groups"));
+
+/** @param {View} view @param {URLSearchParams} _ @param {string} group */
+export function groupPage(view, _, group) {
+  /** @type {Details} */
+  let details;
+  const [tiles, settings, chart] = [h("div", "tiles"), h("div"), new Chart("Lag")];
+  const topicLink = (/** @type {{topic: string}} */ { topic }) => link(path`/topics/${topic}`, topic);
+  /** @type {Table<QueueLag>} */
+  const queues = new Table([
+    { title: "Topic", key: "topic", kind: "wrap", cell: topicLink },
+    QUEUE,
+    { title: "Committed", key: "committed", kind: "number wide" },
+    { title: "End", key: "end", kind: "number wide" },
+    { title: "Expired", key: "expired", kind: "number wide" },
+    { title: "Behind", key: "behindMs", kind: "number wide", cell: (row) => row.behind },
+    { title: "Lag", key: "lag", kind: "number" },
+  ], { empty: "The group has consumed nothing yet." });
+  /** @type {Table<Member>} */
+  const members = new Table([
+    { title: "Client", key: "id", kind: "wrap", cell: ({ id }) => mono(id) },
+    { title: "Address", key: "address", kind: "wide", cell: ({ address }) => mono(address) },
+    { title: "Language", key: "language" },
+    { title: "Version", key: "version", kind: "wide" },
+    { title: "Subscriptions", kind: "wrap", cell: ({ id }) => (details.differing.find((member) => member.id === id)?.subscriptions ??
+      details.subscriptions.filter(({ topic }) => topic !== `%RETRY%${group}`).map(({ topic, tags }) => `${topic} ${tags}`)).join(", ") },
+  ], { empty: "No consumer is connected." });
+  const actions = h("div", { className: "actions", hidden: true },
+    action("Change", () => edit(group, details, view.refresh)),
+    action("Delete", () => remove(group), "danger"),
+    action("Reset offsets", () => reset(group, details.topics, view.refresh), "primary"));
+  const columns = h("div", "columns", card("Lag over time", chart.element), card("Settings", settings));
+  return [
+    heading(group, ["/groups", "Groups"], actions),
+    view.panel([tiles, columns, card("Members", members.element), card("Lag per queue", queues.element)], async (get) => {
+      details = await get(path`/groups/${group}`);
+      const lags = /** @type {QueueLag[]} */ (await get(path`/groups/${group}/lag`));
+      const lag = sum(lags, (row) => row.lag);
+      const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
+      actions.hidden = false;
+      fill(tiles, tile("Lag", number(lag)), tile("Behind", slowest?.behind ?? "–"),
+        tile("Messages per second", number(details.perSecond)), tile("Members", number(details.members.length)));
+      fill(settings, facts([
+        ["Model", details.model],
+        ["May consume", details.consumeEnabled !== null && (details.consumeEnabled ? "yes" : "no")],
+        ["Retries", number(details.retriesMax)],
+        ["Retry queues", number(details.retryQueues)],
+      ]));
+      chart.add(lag);
+      members.show(details.members);
+      queues.show(lags);
+    }, POLL_MS),
+  ];
+}

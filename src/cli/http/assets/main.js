@@ -1,0 +1,108 @@
+// Starts the console: session, theme, keys, and the page that the URL's hash names.
+
+import { ApiError, call, session } from "./api.js";
+import { deadLettersPage, groupDeadLettersPage } from "./dead-letters.js";
+import { closeDialogs, toast } from "./dialog.js";
+import { byId, failure, fill, h } from "./dom.js";
+import { groupPage } from "./group.js";
+import { groupsPage } from "./groups.js";
+import { loginPage } from "./login.js";
+import { messagePage } from "./message.js";
+import { messagesPage } from "./messages.js";
+import { overviewPage } from "./overview.js";
+import { settingsPage } from "./settings.js";
+import { topicPage } from "./topic.js";
+import { topicsPage } from "./topics.js";
+import { transactionsPage } from "./transactions.js";
+import { userPage, usersPage } from "./users.js";
+import { heading, View } from "./view.js";
+
+/** @import {Child} from "./dom.js" */
+/** @typedef {(view: View, params: URLSearchParams, name: string) => Child[]} Page */
+
+/** For each section, the page of `#/SECTION` and that of `#/SECTION/NAME`. @type {Record<string, Page[]>} */
+const PAGES = {
+  "": [overviewPage],
+  topics: [topicsPage, topicPage],
+  groups: [groupsPage, groupPage],
+  messages: [messagesPage, messagePage],
+  "dead-letters": [deadLettersPage, groupDeadLettersPage],
+  transactions: [transactionsPage],
+  settings: [settingsPage],
+  users: [usersPage, userPage],
+};
+
+const main = /** @type {HTMLElement} */ (document.querySelector("main"));
+let view = new View();
+
+/** @type {Page} */
+const missingPage = () => [heading("Page not found", ["/", "Overview"])];
+
+/** @param {string} text */
+function decoded(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+function render() {
+  view.close();
+  view = new View();
+  closeDialogs();
+  const isLoggedOut = session.loginRequired && !session.user;
+  document.body.classList.toggle("logged-out", isLoggedOut);
+  byId("who").textContent = isLoggedOut ? "" : (session.user ?? (session.mayChange ? "" : "Read-only"));
+  byId("logout").hidden = !session.user;
+  const [, section = "", name = "", params] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
+  for (const item of document.querySelectorAll("nav a")) {
+    item.ariaCurrent = item.getAttribute("href") === `#/${section}` ? "page" : null;
+  }
+  const page = PAGES[section]?.[name ? 1 : 0] ?? missingPage;
+  main.replaceChildren();
+  fill(main, ...(isLoggedOut ? loginPage(start) : page(view, new URLSearchParams(params), decoded(name))));
+  (isLoggedOut ? main.querySelector("input") : main)?.focus();
+  scrollTo(0, 0);
+}
+
+function showLogin() {
+  if (session.loginRequired && !session.user) return;
+  Object.assign(session, { user: null, loginRequired: true });
+  render();
+}
+
+async function start() {
+  try {
+    Object.assign(session, (await call("GET", "/session")).data);
+    render();
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) showLogin();
+    else fill(main, h("h1", "", "metaq"), failure(error, start));
+  }
+}
+
+/** @param {string | null} chosen `light` or `dark`; otherwise the system's */
+function setTheme(chosen) {
+  const isDark = chosen ? chosen === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  document.documentElement.dataset.theme = chosen ?? "";
+  byId("theme").textContent = isDark ? "Light" : "Dark";
+  byId("theme").ariaLabel = isDark ? "Light theme" : "Dark theme";
+  byId("theme").onclick = () => {
+    localStorage.setItem("theme", isDark ? "light" : "dark");
+    setTheme(localStorage.getItem("theme"));
+  };
+}
+
+byId("skip").onclick = () => main.focus();
+byId("logout").onclick = () => call("DELETE", "/session").then(() => location.reload(), (error) => toast(error.message, true));
+addEventListener("hashchange", render);
+addEventListener("unauthorized", showLogin);
+addEventListener("keydown", (event) => {
+  const search = main.querySelector("input[type=search]");
+  if (event.key !== "/" || !(search instanceof HTMLElement) || document.activeElement?.matches("input, textarea")) return;
+  event.preventDefault();
+  search.focus();
+});
+setTheme(localStorage.getItem("theme"));
+start();

@@ -1,0 +1,111 @@
+// One message: its body, properties, consumers and trace, as a page or in a drawer.
+
+import { ApiError, path } from "./api.js";
+import { bodyViewer, preview } from "./body.js";
+import { modal } from "./dialog.js";
+import { badge, button, card, facts, fill, h, link, mono } from "./dom.js";
+import { cut, number, time } from "./format.js";
+import { Table } from "./table.js";
+import { offsetsOf } from "./topic.js";
+import { heading, View } from "./view.js";
+
+/** @import {Body} from "./body.js" */
+/** @import {Column} from "./table.js" */
+/** @typedef {{topic: string, offset: number, id: string, offsetId: string, tag: string | null, keys: string[],
+ *   born: number, stored: number, producer: string, retries: number, body: Body}} Common */
+/** @typedef {Common & {broker: string, queue: number}} Message A row of a list. */
+/** @typedef {Common & {storedIn: string, queue: string, properties: {name: string, value: string}[]}} Details */
+
+/** @param {View} view @param {Details} message */
+function consumersPanel(view, message) {
+  /** @type {Table<Awaited<ReturnType<typeof offsetsOf>>[number]>} */
+  const table = new Table([
+    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "State", kind: "wrap", cell: ({ queues, problem }) => {
+      const row = queues?.find(({ broker, queue }) => `${broker}/${queue}` === message.queue);
+      return problem ?? (row && row.committed > message.offset ? badge("consumed", "good") : badge("not consumed yet", "warn"));
+    } },
+  ], { empty: "No group consumes this topic." });
+  const note = h("p", "muted foot", "By committed offsets: a group also passes messages that it filters out, skips or retries.");
+  return view.panel([table.element, note], async (get) => {
+    const { groups } = await get(path`/topics/${message.storedIn}`);
+    note.hidden = !groups.length;
+    table.show(await offsetsOf(get, message.storedIn, groups));
+  });
+}
+
+/** @param {View} view @param {string} id */
+function tracePanel(view, id) {
+  const place = h("div");
+  /** @type {Table<Record<string, any>>} */
+  const table = new Table([
+    { title: "Time", key: "at", kind: "time" },
+    { title: "Event", key: "what" },
+    { title: "Group", key: "group", kind: "wrap" },
+    { title: "Client", key: "client", kind: "wrap wide" },
+    { title: "ms", key: "tookMs", kind: "number wide" },
+    { title: "Result", key: "result" },
+  ], { empty: "No trace." });
+  return view.panel([place], async (get) => {
+    try {
+      fill(place, table.show(await get(path`/messages/${id}/trace`)));
+    } catch (error) {
+      // Most messages have no trace, which the API reports as a refusal.
+      if (!(error instanceof ApiError) || ![404, 409].includes(error.status)) throw error;
+      fill(place, h("p", "empty", "No trace. Traces need traceTopicEnable=true on a broker, and clients with tracing enabled."));
+    }
+  });
+}
+
+/** The cards that show a message's content.
+ * @param {Details} message */
+export const contentCards = (message) => [
+  card("Body", bodyViewer(message.body, message.id)),
+  card("Details", facts([
+    ["Topic", link(path`/topics/${message.topic}`, message.topic)],
+    ["Stored in", `${message.storedIn}, queue ${message.queue}, offset ${message.offset}`],
+    ["Id", mono(message.id)],
+    ["Offset id", link(path`/messages/${message.offsetId}?topic=${message.storedIn}`, mono(message.offsetId))],
+    ["Tag", message.tag],
+    ["Keys", message.keys.join(" ")],
+    ["Sent", `${time(message.born)} from ${message.producer}`],
+    ["Stored", time(message.stored)],
+    ["Retries", number(message.retries)],
+  ])),
+  card("Properties", facts(message.properties.map(({ name, value }) => [name, mono(value)]))),
+];
+
+/** @param {View} view @param {string} id @param {string | null} topic */
+function messagePanel(view, id, topic) {
+  const place = h("div", "stack");
+  return view.panel([place], async (get) => {
+    const message = /** @type {Details} */ (await get(path`/messages/${id}`, { topic }));
+    fill(place, ...contentCards(message), card("Consumers", consumersPanel(view, message)), card("Trace", tracePanel(view, message.id)));
+  });
+}
+
+/** @param {string} title @param {(view: View) => HTMLElement} content */
+export function drawer(title, content) {
+  const view = new View();
+  const dialog = modal(title, content(view), "drawer");
+  dialog.addEventListener("close", () => view.close());
+  dialog.onmousedown = (event) => {
+    if (event.clientX < dialog.getBoundingClientRect().left) dialog.close();
+  };
+}
+
+/** The columns of a list of messages. The body opens the message.
+ * @param {string} topic where they are stored @returns {Column<Message>[]} */
+export const messageColumns = (topic) => [
+  { title: "Stored", key: "stored", kind: "time" },
+  { title: "Queue", kind: "wide", cell: ({ broker, queue }) => `${broker}/${queue}` },
+  { title: "Offset", key: "offset", kind: "number wide" },
+  { title: "Tag", key: "tag", kind: "wide", cell: ({ tag }) => tag && badge(cut(tag, 16)) },
+  { title: "Keys", key: "keys", kind: "wide", cell: ({ keys }) => cut(keys.join(" "), 24) },
+  { title: "Body", key: "body", kind: "clip", cell: ({ body, offsetId }) =>
+    button(preview(body).trim() || "(blank)", () => drawer("Message", (view) => messagePanel(view, offsetId, topic)), "open") },
+];
+
+/** @param {View} view @param {URLSearchParams} params @param {string} id */
+export const messagePage = (view, params, id) =>
+  [heading("Message", ["/messages", "Messages"]), messagePanel(view, id, params.get("topic"))];

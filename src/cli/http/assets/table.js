@@ -1,0 +1,106 @@
+// Tables that sort, search and page in the browser. Only one page of rows is in the document.
+
+import { button, fill, h, input } from "./dom.js";
+import { number, time } from "./format.js";
+
+/** @import {Child} from "./dom.js" */
+/**
+ * @template T
+ * @typedef {object} Column
+ * @property {string} title
+ * @property {keyof T} [key] the value to sort and search by, and to show if there is no `cell`
+ * @property {(row: T) => Child} [cell]
+ * @property {string} [kind] classes: `number`, `time`, `clip` (one line), `wrap`, `wide` (not on narrow screens)
+ */
+
+const PAGE_ROWS = 25;
+const ORDER = new Intl.Collator("en", { numeric: true });
+
+/** @template T @param {Column<T>} column @param {T} row @returns {Child} */
+function cell({ key, cell: custom, kind = "" }, row) {
+  if (custom) return custom(row);
+  const value = key && row[key];
+  if (typeof value === "number") return kind.includes("time") ? time(value) : number(value);
+  if (typeof value === "boolean") return value ? "yes" : "no";
+  return Array.isArray(value) ? value.join(", ") : String(value ?? "");
+}
+
+/** @param {unknown} a @param {unknown} b */
+const compare = (a, b) =>
+  typeof a === "number" || typeof b === "number" ? Number(a) - Number(b) : ORDER.compare(String(a ?? ""), String(b ?? ""));
+
+/** @template T */
+export class Table {
+  /** @type {T[]} */
+  #rows = [];
+  /** @type {keyof T | undefined} */
+  #sortKey;
+  #direction = 1;
+  #page = 0;
+  #columns;
+  #empty;
+  #search = input({ type: "search", oninput: () => this.#turn(0) });
+  #body = h("tbody");
+  #nothing = h("p", "empty");
+  #range = h("span");
+  #previous = button("Previous", () => this.#turn(this.#page - 1));
+  #next = button("Next", () => this.#turn(this.#page + 1));
+  #pager = h("div", "pager", this.#range, this.#previous, this.#next);
+  #table;
+
+  /** @param {Column<T>[]} columns @param {{empty: string, search?: string, tools?: Child[]}} options */
+  constructor(columns, { empty, search, tools = [] }) {
+    this.#columns = columns;
+    this.#empty = empty;
+    this.#search.placeholder = this.#search.ariaLabel = search ?? "";
+    const head = h("thead", "", h("tr", "", ...columns.map((column) => this.#head(column))));
+    this.#table = h("div", "scroll", h("table", "", head, this.#body));
+    const bar = search && h("div", "toolbar", this.#search, ...tools);
+    this.element = h("div", "", bar, this.#table, this.#nothing, this.#pager);
+  }
+
+  /** @param {T[]} rows */
+  show(rows) {
+    const key = this.#sortKey;
+    this.#rows = key ? rows.toSorted((a, b) => this.#direction * compare(a[key], b[key])) : rows;
+    this.#turn(this.#page);
+    return this.element;
+  }
+
+  /** @param {Column<T>} column */
+  #head({ title, key, kind = "" }) {
+    const sort = () => {
+      this.#direction = this.#sortKey === key ? -this.#direction : /number|time/.test(kind) ? -1 : 1;
+      this.#sortKey = key;
+      this.#page = 0;
+      for (const other of this.#table.querySelectorAll("th")) other.ariaSort = null;
+      head.ariaSort = this.#direction > 0 ? "ascending" : "descending";
+      this.show(this.#rows);
+    };
+    const head = h("th", { className: kind, scope: "col" }, key ? button(title, sort) : title);
+    return head;
+  }
+
+  /** @param {number} page */
+  #turn(page) {
+    const wanted = this.#search.value.trim().toLowerCase();
+    /** @param {T} row */
+    const matches = (row) => this.#columns.some(({ key, kind = "" }) =>
+      key && !/number|time/.test(kind) && String(row[key] ?? "").toLowerCase().includes(wanted));
+    const found = wanted ? this.#rows.filter(matches) : this.#rows;
+    this.#page = Math.max(0, Math.min(page, Math.ceil(found.length / PAGE_ROWS) - 1));
+    const first = this.#page * PAGE_ROWS;
+    const rows = found.slice(first, first + PAGE_ROWS).map((row) =>
+      h("tr", "", ...this.#columns.map((column) => h("td", column.kind, cell(column, row) || (column.title && "–")))));
+    // A poll that changes nothing keeps the reader's selection.
+    const old = this.#body.children;
+    if (rows.length !== old.length || rows.some((row, at) => !row.isEqualNode(old[at]))) fill(this.#body, ...rows);
+    this.#table.hidden = !found.length;
+    this.#nothing.hidden = found.length > 0;
+    this.#nothing.textContent = this.#rows.length ? "Nothing matches the search." : this.#empty;
+    this.#pager.hidden = found.length <= PAGE_ROWS;
+    this.#range.textContent = `${number(first + 1)}–${number(first + rows.length)} of ${number(found.length)}`;
+    this.#previous.disabled = first === 0;
+    this.#next.disabled = first + PAGE_ROWS >= found.length;
+  }
+}

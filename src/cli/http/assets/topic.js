@@ -1,0 +1,134 @@
+// One topic: its queues and consumers, and the forms that change it.
+
+import { path } from "./api.js";
+import { ask, change, confirmPlan, toast } from "./dialog.js";
+import { action, button, card, field, fill, h, input, link, select, tile } from "./dom.js";
+import { number, sum, time } from "./format.js";
+import { Table } from "./table.js";
+import { go, heading, SLOW_POLL_MS } from "./view.js";
+
+/** @import {QueueLag} from "./group.js" */
+/** @import {Get, View} from "./view.js" */
+/** @typedef {{broker: string, queue: number, begin: number, end: number, messages: number, newest: number | null}} Queue */
+/** @typedef {{broker: string, read: number, write: number, perm: string}} Share */
+/** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[]}} Details */
+
+/** @type {[string, string][]} */
+export const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
+/** Each group's offsets cost a request; further groups are listed without them. */
+const GROUPS_MAX = 25;
+
+/** @param {HTMLTextAreaElement} area */
+const lines = (area) => area.value.split("\n").filter((line) => line.trim());
+
+/** @param {number} queuesNow @param {string} permNow */
+export function topicFields(queuesNow, permNow) {
+  const queues = input({ type: "number", min: "1", required: true, value: String(queuesNow) });
+  const [perm, attributes] = [select(PERMISSIONS, permNow), h("textarea", { rows: 2 })];
+  return {
+    fields: [
+      field("Queues per broker", queues, "One member of a group reads a queue at a time."),
+      field("Permission", perm),
+      field("Attributes", attributes, "One key=value a line, such as deduplication.window=600000"),
+    ],
+    values: () => ({ queues: queues.valueAsNumber, perm: perm.value, attribute: lines(attributes) }),
+  };
+}
+
+/** @param {string} topic @param {Share} now @param {() => void} done */
+function edit(topic, now, done) {
+  const { fields, values } = topicFields(now.write, now.perm);
+  const note = h("p", "muted", "A removed queue stays readable while it holds unconsumed messages.");
+  ask(`Change ${topic}`, [...fields, note], "Save", async () => {
+    // Brokers may differ; a value that was left alone stays as it is on each.
+    const { queues, perm, attribute } = values();
+    await change("PATCH", path`/topics/${topic}`, { queues: queues !== now.write && queues, perm: perm !== now.perm && perm, attribute });
+    done();
+  });
+}
+
+/** @param {string} topic @param {() => void} done */
+export function send(topic, done) {
+  const [body, properties] = [h("textarea", { rows: 6, required: true, spellcheck: false }), h("textarea", { rows: 2 })];
+  const [tag, keys, delay] = [input(), input(), input({ placeholder: "10s, 5m, 2h" })];
+  ask(`Send to ${topic}`, [
+    field("Body", body),
+    h("div", "row", field("Tag", tag), field("Keys", keys, "Separated by spaces"), field("Delay", delay)),
+    field("Properties", properties, "One name=value a line"),
+  ], "Send", async () => {
+    const key = keys.value.split(" ").filter(Boolean);
+    const message = { body: body.value, tag: tag.value, key, property: lines(properties), delay: delay.value };
+    const [sent] = await change("POST", path`/topics/${topic}/messages`, message);
+    toast(`sent ${sent.id} to ${sent.broker}/${sent.queue}`);
+    done();
+  });
+}
+
+/** @param {string} topic */
+const remove = (topic) => confirmPlan("Delete topic", ["DELETE", path`/topics/${topic}`], [
+  { title: "Broker", key: "broker" },
+  { title: "Queues", key: "queues", kind: "number" },
+  { title: "Messages", key: "messages", kind: "number" },
+], () => go("/topics"));
+
+/** The offsets of groups in a topic. A group whose offsets are unknown has a `problem` instead.
+ * @param {Get} get @param {string} topic @param {string[]} groups */
+export async function offsetsOf(get, topic, groups) {
+  /** @type {{group: string, queues?: QueueLag[], problem?: string}[]} */
+  const all = [];
+  for (const group of groups.slice(0, GROUPS_MAX)) {
+    const known = (/** @type {QueueLag[]} */ queues) => ({ group, queues });
+    all.push(await get(path`/groups/${group}/lag`, { topic }).then(known, (error) => ({ group, problem: error.message })));
+  }
+  return all.concat(groups.slice(GROUPS_MAX).map((group) => ({ group, problem: "see the group's page" })));
+}
+
+/** @param {View} view @param {URLSearchParams} _ @param {string} topic */
+export function topicPage(view, _, topic) {
+  /** @type {Share} */
+  let share;
+  const tiles = h("div", "tiles");
+  const editButton = Object.assign(action("Change", () => edit(topic, share, view.refresh)), { hidden: true });
+  /** @type {Table<Queue>} */
+  const queues = new Table([
+    { title: "Broker", key: "broker" },
+    { title: "Queue", key: "queue", kind: "number", cell: ({ broker, queue }) =>
+      link(path`/messages?topic=${topic}&queue=${`${broker}/${queue}`}`, String(queue)) },
+    { title: "Begin", key: "begin", kind: "number wide" },
+    { title: "End", key: "end", kind: "number wide" },
+    { title: "Messages", key: "messages", kind: "number" },
+    { title: "Newest", key: "newest", kind: "time wide" },
+  ], { empty: "The topic has no queues." });
+  /** @type {Table<Share>} */
+  const brokers = new Table([
+    { title: "Broker", key: "broker" },
+    { title: "Read", key: "read", kind: "number" },
+    { title: "Write", key: "write", kind: "number" },
+    { title: "Permission", key: "perm" },
+  ], { empty: "No broker has the topic." });
+  /** @type {Table<{group: string, lag?: number, problem?: string}>} */
+  const consumers = new Table([
+    { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
+    { title: "Lag", key: "lag", kind: "number wrap", cell: (row) => row.problem ?? number(row.lag) },
+  ], { empty: "No group consumes this topic." });
+  const columns = h("div", "columns", card("Consumers", consumers.element), card("Queues per broker", brokers.element));
+  return [
+    heading(topic, ["/topics", "Topics"],
+      button("Browse messages", () => go(path`/messages?topic=${topic}`)),
+      editButton,
+      action("Delete", () => remove(topic), "danger"),
+      action("Send message", () => send(topic, view.refresh), "primary")),
+    view.panel([tiles, columns, card("Queues", queues.element)], async (get) => {
+      const details = /** @type {Details} */ (await get(path`/topics/${topic}`));
+      const offsets = await offsetsOf(get, topic, details.groups);
+      const newest = time(details.queues.reduce((most, queue) => Math.max(most, queue.newest ?? 0), 0)).split(" ");
+      [share] = details.brokers;
+      editButton.hidden = !share;
+      fill(tiles, tile("Messages", number(details.messages)), tile("Queues", number(details.queues.length)),
+        tile("Groups", number(details.groups.length)), tile("Newest message", newest.at(-1), newest.at(-2)));
+      queues.show(details.queues);
+      brokers.show(details.brokers);
+      consumers.show(offsets.map((row) => ({ ...row, lag: row.queues && sum(row.queues, (queue) => queue.lag) })));
+    }, SLOW_POLL_MS),
+  ];
+}

@@ -1,0 +1,49 @@
+// The list of topics.
+
+import { path } from "./api.js";
+import { ask, change } from "./dialog.js";
+import { action, badge, card, field, h, input, link } from "./dom.js";
+import { Table } from "./table.js";
+import { PERMISSIONS, topicFields } from "./topic.js";
+import { go, heading } from "./view.js";
+
+/** @import {View} from "./view.js" */
+/** @typedef {{topic: string, kind: string, brokers: number, queues: number, perm: string}} Topic */
+/** @typedef {{topic: string, messages: number, inPerSecond: number, newest: number | null}} Traffic */
+
+/** Counting messages costs requests for each topic, so the list has no counts beyond this many topics. */
+const COUNTED_MAX = 200;
+
+function create() {
+  const name = input({ required: true });
+  const { fields, values } = topicFields(8, "rw");
+  ask("Create topic", [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
+    await change("POST", "/topics", { topic: name.value, ...values() });
+    go(path`/topics/${name.value}`);
+  });
+}
+
+/** @param {View} view */
+export function topicsPage(view) {
+  const all = input({ type: "checkbox", onchange: view.refresh });
+  /** @type {Table<Topic & Partial<Traffic>>} */
+  const table = new Table([
+    { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic, kind }) =>
+      h("span", "", link(path`/topics/${topic}`, topic), " ", kind !== "normal" && badge(kind)) },
+    { title: "Permission", kind: "wide", cell: ({ perm }) => PERMISSIONS.find(([value]) => value === perm)?.[1] ?? perm },
+    { title: "Brokers", key: "brokers", kind: "number wide" },
+    { title: "Queues", key: "queues", kind: "number" },
+    { title: "Messages", key: "messages", kind: "number counted" },
+    { title: "In/s", key: "inPerSecond", kind: "number wide counted" },
+    { title: "Newest", key: "newest", kind: "time wide counted" },
+  ], { empty: "No topics yet. Create one to send messages to it.", search: "Search topics", tools: [field("System topics", all)] });
+  return [heading("Topics", null, action("Create topic", create, "primary")), card("", view.panel([table.element], async (get) => {
+    const topics = /** @type {Topic[]} */ (await get("/topics", { all: all.checked }));
+    const isCounted = topics.filter(({ kind }) => kind === "normal").length <= COUNTED_MAX;
+    // The list is of use without counts, as when the user may not read every topic or one broker is down.
+    const traffic = /** @type {Traffic[] | null} */ (isCounted ? await get("/stats/topics").catch(() => null) : null);
+    const byName = new Map(traffic?.map((row) => [row.topic, row]));
+    table.element.classList.toggle("uncounted", !traffic);
+    table.show(topics.map((row) => ({ ...row, ...byName.get(row.topic) })));
+  }))];
+}

@@ -1,0 +1,89 @@
+// Users, and the rights of one.
+
+import { path, session } from "./api.js";
+import { ask, change, confirmPlan, modal } from "./dialog.js";
+import { action, badge, card, field, h, input, link, mono, warning } from "./dom.js";
+import { Table } from "./table.js";
+import { go, heading } from "./view.js";
+
+/** @import {View} from "./view.js" */
+/** @typedef {{user: string, type: string, enabled: boolean, rotating: boolean, brokers: string[]}} User */
+/** @typedef {{resource: string, decision: string, actions: string[], from: string[], brokers: string[]}} Right */
+
+const ACTIONS = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List", "All"];
+
+/** @param {() => void} done */
+function create(done) {
+  const [name, isSuper] = [input({ required: true }), input({ type: "checkbox" })];
+  const dialog = ask("Create user", [field("Name", name), field("Super user, with all rights", isSuper)], "Create", async () => {
+    const value = await change("POST", "/users", { name: name.value, super: isSuper.checked });
+    const secret = input({ value, readOnly: true });
+    dialog.close();
+    modal(`Secret of ${name.value}`, field("Secret", secret, "Copy it now. It is not shown again."));
+    secret.focus();
+    secret.select();
+    done();
+  });
+}
+
+/** @param {string} user @param {() => void} done */
+function grant(user, done) {
+  const [resources, deny] = [input({ required: true, placeholder: "Topic:Orders Group:billing" }), input({ type: "checkbox" })];
+  const boxes = ACTIONS.map((value) => input({ type: "checkbox", value }));
+  ask(`Grant to ${user}`, [
+    field("Resources", resources, "Topic:NAME, Group:NAME, Cluster:NAME or *, separated by spaces. A name may end in *."),
+    h("fieldset", "", h("legend", "", "Actions"), ...boxes.map((box) => field(box.value, box))),
+    field("Deny these actions instead", deny),
+  ], "Grant", async () => {
+    const actions = boxes.filter((box) => box.checked).map((box) => box.value).join(",");
+    if (!actions) throw new Error("choose at least one action");
+    await change("POST", path`/users/${user}/grant`, { actions, resource: resources.value.trim().split(/\s+/), deny: deny.checked });
+    done();
+  });
+}
+
+/** @param {string} user @param {Right} right @param {() => void} done */
+function revoke(user, { resource, decision, actions }, done) {
+  const effect = `This will remove the entry "${decision} ${actions.join(", ")}" of ${user} for ${resource}.`;
+  const params = { actions: actions.join(","), resource: [resource], deny: decision === "Deny" };
+  ask("Revoke?", [h("p", "", effect)], "Revoke", () => change("POST", path`/users/${user}/revoke`, params).then(done), true);
+}
+
+/** @param {View} view */
+export function usersPage(view) {
+  /** @type {Table<User>} */
+  const table = new Table([
+    { title: "User", key: "user", kind: "wrap", cell: ({ user }) => link(path`/users/${user}`, user) },
+    { title: "Type", key: "type", cell: ({ type }) => badge(type) },
+    { title: "State", cell: ({ enabled, rotating }) =>
+      (enabled ? badge(rotating ? "rotating its secret" : "enabled", "good") : badge("disabled", "bad")) },
+    { title: "Brokers", key: "brokers", kind: "wrap wide" },
+  ], { empty: "No users.", search: "Search users" });
+  return [
+    heading("Users", null, action("Create user", () => create(view.refresh), "primary")),
+    !session.loginRequired && !session.user && warning("Access control is off: users and rights have no effect until it is enabled."),
+    card("", view.panel([table.element], async (get) => table.show(await get("/users")))),
+  ];
+}
+
+/** @param {View} view @param {URLSearchParams} _ @param {string} user */
+export function userPage(view, _, user) {
+  const remove = () => confirmPlan("Delete user", ["DELETE", path`/users/${user}`], [
+    { title: "User", key: "user", kind: "wrap" },
+    { title: "Type", key: "type" },
+    { title: "Brokers", key: "brokers", kind: "wrap" },
+  ], () => go("/users"));
+  /** @type {Table<Right>} */
+  const table = new Table([
+    { title: "Resource", key: "resource", kind: "wrap", cell: ({ resource }) => mono(resource) },
+    { title: "Decision", key: "decision", cell: ({ decision }) => badge(decision, decision === "Deny" ? "bad" : "good") },
+    { title: "Actions", key: "actions", kind: "wrap" },
+    { title: "From", kind: "wrap wide", cell: ({ from }) => from.join(", ") || "anywhere" },
+    { title: "Brokers", key: "brokers", kind: "wrap wide" },
+    { title: "", kind: "buttons", cell: (right) => action("Revoke", () => revoke(user, right, view.refresh), "danger") },
+  ], { empty: "No entries. Without any, a normal user may do nothing; a super user needs none." });
+  return [
+    heading(user, ["/users", "Users"], action("Delete", remove, "danger"), action("Grant", () => grant(user, view.refresh), "primary")),
+    card("Rights", view.panel([table.element], async (get) => table.show(await get(path`/users/${user}/rights`)))),
+  ];
+}
