@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 
 pub(super) use self::escape::{bounded_line, data_line, escaped, quoted};
-pub(super) use self::log::start_logging;
+pub(super) use self::log::{choose_log_format, start_logging, talk_line, with_log_format};
 
 /// The first such reason. Global, as standard output is.
 static UNWRITTEN: OnceLock<io::Error> = OnceLock::new();
@@ -40,10 +40,10 @@ pub(super) fn write_data(line: &[u8]) -> bool {
     })
 }
 
-/// Writes a line to standard error as it is.
-pub(super) fn write_talk(line: &str) {
-    if !super::hosted::take_note(line) {
-        let _ = writeln!(io::stderr(), "{line}");
+/// Writes a line to standard error, escaped and bounded.
+pub(super) fn write_talk(text: &str) {
+    if !super::hosted::take_note(&bounded_line(text)) {
+        let _ = writeln!(io::stderr(), "{}", talk_line(text));
     }
 }
 
@@ -58,8 +58,7 @@ macro_rules! say {
 /// Prints a line of talk: errors, hints, warnings.
 macro_rules! tell {
     ($($text:tt)*) => {{
-        let line = $crate::cli::console::bounded_line(&std::fmt::format(format_args!($($text)*)));
-        $crate::cli::console::write_talk(&line);
+        $crate::cli::console::write_talk(&std::fmt::format(format_args!($($text)*)));
     }};
 }
 

@@ -108,7 +108,7 @@ enum Command {
         #[command(flatten)]
         http: HttpArgs,
     },
-    /// Start a broker, or promote a slave
+    /// Start a broker, or administer one: promote, drain, undrain, lag, producers, clean
     Broker {
         #[command(flatten)]
         args: BrokerArgs,
@@ -118,7 +118,7 @@ enum Command {
     Console(http::ConsoleArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
-    /// Topics: list, show, create, update, delete, order, stats
+    /// Topics: list, show, create, update, delete, order, stats, brokers
     Topic(topic::TopicArgs),
     /// Consumer groups: list, show, lag, create, update, producers, reset, clone, delete
     Group(group::GroupArgs),
@@ -128,9 +128,9 @@ enum Command {
     Dlq(dlq::DlqArgs),
     /// Unresolved transactions: list, show, commit, rollback
     Txn(txn::TxnArgs),
-    /// Offsets: search
+    /// Offsets: search, entries
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, health, config, stats, forget
+    /// Brokers and NameServers: list, health, config, stats, forget, import, kv
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),
