@@ -1,0 +1,195 @@
+# Each alert fires for its cause, and stays silent before it and for healthy neighbours.
+rule_files:
+  - alerts.yml
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="metaq",instance="a"}', values: 1 0x5 1x5}
+      - {series: 'up{job="metaq",instance="b"}', values: 1x12}
+      - {series: 'up{job="other",instance="c"}', values: 0x12}
+    alert_rule_test:
+      - {alertname: MetaqDown, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqDown, eval_time: 8m, exp_alerts: []}
+      - alertname: MetaqDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: metaq, instance: a}
+            exp_annotations:
+              summary: a does not respond to scrapes
+              description: Run `metaq cluster health`, and read the log of the server.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_ready{cluster="c",node_id="broker-a",instance="a"}', values: 1 0x5 1x5}
+      - {series: 'metaq_ready{cluster="c",node_id="broker-b",instance="b"}', values: 1x12}
+    alert_rule_test:
+      - {alertname: MetaqNotReady, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqNotReady, eval_time: 8m, exp_alerts: []}
+      - alertname: MetaqNotReady
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a, instance: a}
+            exp_annotations:
+              summary: a fails its health check
+              description: "`metaq cluster health` gives the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="metaq",instance="a"}', values: 0 60 120 180x40}
+    alert_rule_test:
+      - {alertname: MetaqRestarting, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqRestarting, eval_time: 40m, exp_alerts: []}
+      - alertname: MetaqRestarting
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: metaq, instance: a}
+            exp_annotations:
+              summary: a keeps restarting
+              description: Read the log of the server, and look for out-of-memory kills.
+
+  - interval: 1m
+    input_series:
+      - {series: 'rocketmq_broker_permission{cluster="c",node_id="broker-a",instance="a",job="metaq"}', values: 4x70}
+      - {series: 'rocketmq_broker_permission{cluster="c",node_id="broker-b",instance="b",job="metaq"}', values: 6x70}
+    alert_rule_test:
+      - {alertname: MetaqLeftDrained, eval_time: 59m, exp_alerts: []}
+      - alertname: MetaqLeftDrained
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a, job: metaq}
+            exp_annotations:
+              summary: broker-a has taken no sends for an hour
+              description: If its maintenance is over, run `metaq broker undrain`.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_slaves_in_sync{cluster="c",node_id="broker-a",instance="a"}', values: 2 1x10}
+      - {series: 'metaq_slaves_known{cluster="c",node_id="broker-a",instance="a"}', values: 2x11}
+      - {series: 'metaq_slaves_in_sync{cluster="c",node_id="broker-b",instance="b"}', values: 0x11}
+      - {series: 'metaq_slaves_known{cluster="c",node_id="broker-b",instance="b"}', values: 0x11}
+    alert_rule_test:
+      - {alertname: MetaqSlaveOutOfSync, eval_time: 5m, exp_alerts: []}
+      - alertname: MetaqSlaveOutOfSync
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a}
+            exp_annotations:
+              summary: broker-a has a slave that is missing or behind
+              description: "`metaq cluster list` shows which. Promoting that slave would lose messages."
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-a",instance="a"}', values: 0.8x20}
+      - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-b",instance="b"}', values: 0.75x20}
+    alert_rule_test:
+      - {alertname: MetaqDiskFilling, eval_time: 14m, exp_alerts: []}
+      - alertname: MetaqDiskFilling
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a}
+            exp_annotations:
+              summary: The disk of a is 80% full
+              description: Add space, or lower fileReservedTime.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-a",instance="a"}', values: 0.84x5}
+      - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-b",instance="b"}', values: 0.8x5}
+    alert_rule_test:
+      - {alertname: MetaqDiskAlmostFull, eval_time: 1m, exp_alerts: []}
+      - alertname: MetaqDiskAlmostFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a, instance: a}
+            exp_annotations:
+              summary: The disk of a is 84% full
+              description: By default, the broker deletes unexpired messages above 85% and refuses sends above 90%.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-a",instance="a",le="0.1"}', values: 0+90x20}
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-a",instance="a",le="1"}', values: 0+100x20}
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-a",instance="a",le="+Inf"}', values: 0+100x20}
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-b",instance="b",le="0.1"}', values: 0+100x20}
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-b",instance="b",le="1"}', values: 0+100x20}
+      - {series: 'metaq_fsync_seconds_bucket{cluster="c",node_id="broker-b",instance="b",le="+Inf"}', values: 0+100x20}
+    alert_rule_test:
+      - {alertname: MetaqSlowFsync, eval_time: 9m, exp_alerts: []}
+      - alertname: MetaqSlowFsync
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a}
+            exp_annotations:
+              summary: fsync is slow at a
+              description: Check the device, and what else writes to it.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_budget_used{cluster="c",node_id="broker-a",instance="a",budget="topics"}', values: 95x10}
+      - {series: 'metaq_budget_limit{cluster="c",node_id="broker-a",instance="a",budget="topics"}', values: 100x10}
+      - {series: 'metaq_budget_used{cluster="c",node_id="broker-a",instance="a",budget="groups"}', values: 90x10}
+      - {series: 'metaq_budget_limit{cluster="c",node_id="broker-a",instance="a",budget="groups"}', values: 100x10}
+    alert_rule_test:
+      - {alertname: MetaqBudgetAlmostUsed, eval_time: 4m, exp_alerts: []}
+      - alertname: MetaqBudgetAlmostUsed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a, budget: topics}
+            exp_annotations:
+              summary: a uses 95% of its budget topics
+              description: Find the client that uses it, or raise its setting (docs/limits.md).
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_budget_refusals_total{cluster="c",node_id="broker-a",instance="a",budget="topics"}', values: 0 0 0 7x15}
+    alert_rule_test:
+      - {alertname: MetaqBudgetRefusals, eval_time: 2m, exp_alerts: []}
+      - {alertname: MetaqBudgetRefusals, eval_time: 12m, exp_alerts: []}
+      - alertname: MetaqBudgetRefusals
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, instance: a, budget: topics}
+            exp_annotations:
+              summary: "a refuses work: its budget topics is used up"
+              description: Find the client that uses it, or raise its setting (docs/limits.md).
+
+  - interval: 1m
+    input_series:
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="billing",topic="Orders",is_retry="false"}', values: 400000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-b",instance="b",consumer_group="billing",topic="Orders",is_retry="false"}', values: 500000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="false"}', values: 299000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="true"}', values: 900000x10}
+    alert_rule_test:
+      - {alertname: MetaqConsumerBehind, eval_time: 4m, exp_alerts: []}
+      - alertname: MetaqConsumerBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing, topic: Orders}
+            exp_annotations:
+              summary: Group billing is over 5 minutes behind in Orders
+              description: "`metaq group show` lists its members, and `metaq group lag` its queues."
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="a"}', values: 1x60}
+      - {series: 'rocketmq_send_to_dlq_messages_total{cluster="c",node_id="broker-a",instance="a",consumer_group="billing",topic="Orders"}', values: _x15 1x19 2x20}
+      - {series: 'rocketmq_send_to_dlq_messages_total{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders"}', values: 5x60}
+    alert_rule_test:
+      - {alertname: MetaqDeadLetters, eval_time: 5m, exp_alerts: []}
+      - {alertname: MetaqDeadLetters, eval_time: 30m, exp_alerts: []}
+      - {alertname: MetaqDeadLetters, eval_time: 50m, exp_alerts: []}
+      - alertname: MetaqDeadLetters
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing}
+            exp_annotations:
+              summary: Group billing has new dead letters
+              description: Read them with `metaq dlq show`, and redeliver them with `metaq dlq redrive`.
+      - alertname: MetaqDeadLetters
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing}
+            exp_annotations:
+              summary: Group billing has new dead letters
+              description: Read them with `metaq dlq show`, and redeliver them with `metaq dlq redrive`.

@@ -1,0 +1,111 @@
+# Alerts for metaq. After a change, run `promtool test rules alerts.test.yml`.
+groups:
+  - name: metaq-servers
+    rules:
+      - alert: MetaqDown
+        expr: up{job="metaq"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes"
+          description: Run `metaq cluster health`, and read the log of the server.
+
+      - alert: MetaqNotReady
+        expr: metaq_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} fails its health check"
+          description: "`metaq cluster health` gives the reason."
+
+      - alert: MetaqRestarting
+        expr: changes(process_start_time_seconds{job="metaq"}[30m]) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting"
+          description: Read the log of the server, and look for out-of-memory kills.
+
+      # 2 is the bit for writing.
+      - alert: MetaqLeftDrained
+        expr: rocketmq_broker_permission{job="metaq"} % 4 < 2
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} has taken no sends for an hour"
+          description: If its maintenance is over, run `metaq broker undrain`.
+
+      - alert: MetaqSlaveOutOfSync
+        expr: metaq_slaves_in_sync < metaq_slaves_known
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} has a slave that is missing or behind"
+          description: "`metaq cluster list` shows which. Promoting that slave would lose messages."
+
+  - name: metaq-resources
+    rules:
+      - alert: MetaqDiskFilling
+        expr: metaq_disk_used_ratio > 0.75
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full
+          description: Add space, or lower fileReservedTime.
+
+      # Forced cleaning holds a disk just below 85%, so a threshold of 0.85 would stay silent while messages are deleted.
+      - alert: MetaqDiskAlmostFull
+        expr: metaq_disk_used_ratio > 0.83
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full
+          description: By default, the broker deletes unexpired messages above 85% and refuses sends above 90%.
+
+      - alert: MetaqSlowFsync
+        expr: histogram_quantile(0.99, rate(metaq_fsync_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: fsync is slow at {{ $labels.instance }}
+          description: Check the device, and what else writes to it.
+
+      - alert: MetaqBudgetAlmostUsed
+        expr: metaq_budget_used / (metaq_budget_limit > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its budget {{ $labels.budget }}"
+          description: Find the client that uses it, or raise its setting (docs/limits.md).
+
+      - alert: MetaqBudgetRefusals
+        expr: increase(metaq_budget_refusals_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses work: its budget {{ $labels.budget }} is used up"
+          description: Find the client that uses it, or raise its setting (docs/limits.md).
+
+  - name: metaq-consumers
+    rules:
+      # The metric is in milliseconds.
+      - alert: MetaqConsumerBehind
+        expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false"}) > 300000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.consumer_group }} is over 5 minutes behind in {{ $labels.topic }}
+          description: "`metaq group show` lists its members, and `metaq group lag` its queues."
+
+      # A group's series begins with its first dead letter, which increase() does not see. The second term does.
+      - alert: MetaqDeadLetters
+        expr: |
+          sum by (cluster, consumer_group) (
+            increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
+            or (
+              (rocketmq_send_to_dlq_messages_total > 0 unless rocketmq_send_to_dlq_messages_total offset 10m)
+              and on (instance) up offset 10m == 1
+            )
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.consumer_group }} has new dead letters
+          description: Read them with `metaq dlq show`, and redeliver them with `metaq dlq redrive`.
