@@ -95,7 +95,7 @@ fn connections(report: &mut Report, backend: &Backend) {
         *producers.entry(kind(producer.connection)).or_default() += 1;
     }
     for (group, info) in clients.consumers.names().filter_map(|group| Some((group, clients.consumers.info(group)?))) {
-        let mode = if info.consume_type == ConsumeType::Passively { "push" } else { "pull" };
+        let mode = if info.consume_type == ConsumeType::ConsumePassively { "push" } else { "pull" };
         for member in info.members {
             *consumers.entry((Arc::clone(group), mode, kind(member.connection))).or_default() += 1;
         }
