@@ -5,14 +5,14 @@ metadata:
   name: metaq-nameserver
 spec:
   clusterIP: None
-  # A NameServer is ready only once a broker has registered, and brokers find it by this name.
+  # Brokers find a new NameServer by its name without waiting for its readiness probe.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: metaq
     app.kubernetes.io/component: nameserver
   ports:
     - {name: remoting, port: 9876}
-    - {name: metrics, port: 5557}
+    - {name: metrics, port: 8082}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -65,10 +65,15 @@ spec:
       containers:
         - name: nameserver
           image: metaq
-          args: [nameserver, -c, /etc/metaq/namesrv.conf, --data, /var/lib/metaq/nameserver]
+          args:
+            - nameserver
+            - --config=/etc/metaq/namesrv.conf
+            - --data=/var/lib/metaq/nameserver
+            # Serves /metrics and the probes, and also the console and the API.
+            - --http=0.0.0.0:8082
           ports:
             - {name: remoting, containerPort: 9876}
-            - {name: metrics, containerPort: 5557}
+            - {name: metrics, containerPort: 8082}
           startupProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 2

@@ -156,10 +156,11 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="billing",topic="Orders",is_retry="false"}', values: 400000x10}
-      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-b",instance="b",consumer_group="billing",topic="Orders",is_retry="false"}', values: 500000x10}
-      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="false"}', values: 299000x10}
-      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="true"}', values: 900000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="billing",topic="Orders",is_retry="false",is_system="false"}', values: 400000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-b",instance="b",consumer_group="billing",topic="Orders",is_retry="false",is_system="false"}', values: 500000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="false",is_system="false"}', values: 299000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="mail",topic="Orders",is_retry="true",is_system="false"}', values: 900000x10}
+      - {series: 'rocketmq_consumer_lag_latency{cluster="c",node_id="broker-a",instance="a",consumer_group="CID_RMQ_SYS_TRANS",topic="RMQ_SYS_TRANS_HALF_TOPIC",is_retry="false",is_system="true"}', values: 900000x10}
     alert_rule_test:
       - {alertname: MetaqConsumerBehind, eval_time: 4m, exp_alerts: []}
       - alertname: MetaqConsumerBehind

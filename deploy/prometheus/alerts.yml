@@ -86,16 +86,16 @@ groups:
 
   - name: metaq-consumers
     rules:
-      # The metric is in milliseconds.
+      # The metric is in milliseconds. The broker's own groups are left out: an open transaction counts as their lag.
       - alert: MetaqConsumerBehind
-        expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false"}) > 300000
+        expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false",is_system="false"}) > 300000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Group {{ $labels.consumer_group }} is over 5 minutes behind in {{ $labels.topic }}
           description: "`metaq group show` lists its members, and `metaq group lag` its queues."
 
-      # A group's series begins with its first dead letter, which increase() does not see. The second term does.
+      # A group's series can begin with its first dead letter, which increase() does not see. The second term does.
       - alert: MetaqDeadLetters
         expr: |
           sum by (cluster, consumer_group) (

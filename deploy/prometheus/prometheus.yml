@@ -1,4 +1,5 @@
-# Scrapes `metaq up` on this machine. For a cluster, list each broker and NameServer: port 5557 with metricsExporterType=PROM.
+# Scrapes `metaq up` on this machine. For a cluster, list each broker (port 5557 with metricsExporterType=PROM)
+# and each NameServer (the port of its --http).
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
