@@ -86,7 +86,7 @@ groups:
 
   - name: metaq-consumers
     rules:
-      # The metric is in milliseconds. The broker's own groups are left out: an open transaction counts as their lag.
+      # The metric is in milliseconds. Retry topics and the broker's own groups are left out.
       - alert: MetaqConsumerBehind
         expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency{is_retry="false",is_system="false"}) > 300000
         for: 5m
