@@ -1,0 +1,5 @@
+// Runs all tests in one process, so that they share a browser.
+
+import "./pages.mjs";
+import "./large.mjs";
+import "./login.mjs";

@@ -1,0 +1,80 @@
+// Real metaq processes on free ports, and the command line to prepare and check them.
+
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+const ANY_PORT = "127.0.0.1:0";
+const START_MS = 30_000;
+const HEART_BEAT = 34;
+
+const scratch = mkdtempSync(join(tmpdir(), "metaq-console-"));
+/** Without the developer's contexts and credentials. */
+const env = { PATH: process.env.PATH, HOME: scratch, TZ: "UTC" };
+const running = new Set();
+
+process.on("exit", () => {
+  for (const child of running) child.kill("SIGKILL");
+  rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+
+export const newDirectory = () => mkdtempSync(join(scratch, "data-"));
+
+/** Starts a server and waits until it is ready.
+ * @param {string[]} args */
+export async function serve(...args) {
+  const child = spawn(process.env.METAQ, [...args, "--http", ANY_PORT], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const exited = once(child, "exit");
+  running.add(child);
+  let [output, log] = ["", ""];
+  child.stderr.on("data", (text) => (log = (log + text).slice(-4000)));
+  const stop = async () => {
+    child.kill("SIGKILL");
+    await exited;
+    running.delete(child);
+  };
+  const timer = setTimeout(stop, START_MS);
+  await new Promise((resolve, reject) => {
+    child.stdout.on("data", (text) => /^ready/m.test((output += text)) && resolve());
+    exited.then(() => reject(new Error(`metaq ${args[0]} did not become ready:\n${output}${log}`)), reject);
+  }).finally(() => clearTimeout(timer));
+  const announced = (name) => new RegExp(`^${name} +([^\\s,;]+)`, "m").exec(output)?.[1];
+  return { url: announced("console"), nameserver: announced("nameserver"), broker: announced("broker"), stop };
+}
+
+/** Starts `metaq up`.
+ * @param {{data?: string, flags?: string[], settings?: string[]}} options */
+export async function up({ data = newDirectory(), flags = [], settings = [] } = {}) {
+  const sets = ["mappedFileSizeCommitLog=16777216", ...settings].flatMap((setting) => ["--set", setting]);
+  const server = await serve("up", "--data", data, "--nameserver", ANY_PORT, "--broker", ANY_PORT, ...sets, ...flags);
+  const run = async (...args) => (await promisify(execFile)(process.env.METAQ, [...args, "-n", server.nameserver], { env })).stdout;
+  return { ...server, data, run, json: async (...args) => JSON.parse(await run(...args, "--json")) };
+}
+
+/** Joins a group with a client id and tags that no client library would allow. Returns the connection.
+ * @param {string} broker @param {{clientID: string, groupName: string, topic: string, subString: string}} member */
+export async function joinGroup(broker, { clientID, groupName, topic, subString }) {
+  const subscription = { topic, subString, tagsSet: [], codeSet: [], subVersion: 1, expressionType: "TAG" };
+  const consumer = {
+    groupName,
+    consumeType: "CONSUME_PASSIVELY",
+    messageModel: "CLUSTERING",
+    consumeFromWhere: "CONSUME_FROM_LAST_OFFSET",
+    subscriptionDataSet: [subscription],
+  };
+  const header = Buffer.from(JSON.stringify({ code: HEART_BEAT, language: "JAVA", version: 401, opaque: 1, flag: 0 }));
+  const body = Buffer.from(JSON.stringify({ clientID, producerDataSet: [], consumerDataSet: [consumer] }));
+  const lengths = Buffer.alloc(8);
+  lengths.writeUInt32BE(4 + header.length + body.length);
+  lengths.writeUInt32BE(header.length, 4);
+  const [host, port] = broker.split(":");
+  const socket = connect(Number(port), host);
+  socket.write(Buffer.concat([lengths, header, body]));
+  await once(socket, "data");
+  return socket;
+}
