@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 const ANY_PORT = "127.0.0.1:0";
+const SMALL_FILES = "mappedFileSizeCommitLog=16777216";
 const START_MS = 30_000;
 const HEART_BEAT = 34;
 
@@ -47,10 +48,15 @@ export async function serve(...args) {
   return { url: announced("console"), nameserver: announced("nameserver"), broker: announced("broker"), stop };
 }
 
+/** Starts a master of its own.
+ * @param {string} name @param {string} nameserver */
+export const master = (name, nameserver) => serve("broker", "-n", nameserver, "--data", newDirectory(), "--listen", ANY_PORT,
+  "--set", SMALL_FILES, "--set", `brokerName=${name}`);
+
 /** Starts `metaq up`.
  * @param {{data?: string, flags?: string[], settings?: string[]}} options */
 export async function up({ data = newDirectory(), flags = [], settings = [] } = {}) {
-  const sets = ["mappedFileSizeCommitLog=16777216", ...settings].flatMap((setting) => ["--set", setting]);
+  const sets = [SMALL_FILES, ...settings].flatMap((setting) => ["--set", setting]);
   const server = await serve("up", "--data", data, "--nameserver", ANY_PORT, "--broker", ANY_PORT, ...sets, ...flags);
   const run = async (...args) => (await promisify(execFile)(process.env.METAQ, [...args, "-n", server.nameserver], { env })).stdout;
   return { ...server, data, run, json: async (...args) => JSON.parse(await run(...args, "--json")) };

@@ -12,10 +12,14 @@ const TOAST_MS = 6000;
 const TOASTS_MAX = 3;
 const DRY_RUN = "dry run: nothing was changed; this would ";
 
+/** @param {string} ariaLabel @param {() => void} onclick @returns {HTMLElement} */
+const cross = (ariaLabel, onclick) => Object.assign(button("×", onclick, "plain"), { ariaLabel });
+
 /** Reports a result. A warning stays until it is dismissed.
  * @param {string} text */
 export function toast(text, isWarning = false) {
-  const dismiss = Object.assign(button("×", () => element.remove(), "plain"), { ariaLabel: "Dismiss" });
+  /** @type {HTMLElement} */
+  const dismiss = cross("Dismiss", () => element.remove());
   const element = h("div", `notice ${isWarning ? "warn" : "good"}`, h("div", "", text), dismiss);
   fill(byId("toasts"), ...[...byId("toasts").children, element].slice(-TOASTS_MAX));
   if (!isWarning) setTimeout(() => element.remove(), TOAST_MS);
@@ -33,9 +37,10 @@ export async function change(method, route, params) {
 }
 
 /** Opens a modal dialog, which leaves the document when it closes.
- * @param {string} title @param {Child} content */
+ * @param {string} title @param {Child} content @returns {HTMLDialogElement} */
 export function modal(title, content, className = "") {
-  const close = Object.assign(button("×", () => dialog.close(), "plain"), { ariaLabel: "Close" });
+  /** @type {HTMLElement} */
+  const close = cross("Close", () => dialog.close());
   const head = h("header", "", h("h2", "", title), close);
   const dialog = h("dialog", { className, ariaLabel: title }, head, content);
   dialog.addEventListener("close", () => dialog.remove());

@@ -44,7 +44,7 @@ function reset(group, topics, done) {
   const topic = input({ required: true, value: topics.find((name) => !name.startsWith("%RETRY%")) ?? "" });
   const known = h("datalist", { id: "group-topics" }, ...topics.map((value) => h("option", { value })));
   topic.setAttribute("list", known.id);
-  const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip everything)"], ["offset", "An offset"]]);
+  const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip all)"], ["offset", "An offset"]]);
   const at = input({ type: "datetime-local", step: "1", required: true, value: localTime(Date.now() - HOUR_MS) });
   const offset = input({ type: "number", min: "0", required: true });
   const [queue, rewindOnly] = [input({ placeholder: "All queues" }), input({ type: "checkbox" })];
@@ -80,10 +80,9 @@ export function groupPage(view, _, group) {
   /** @type {Details} */
   let details;
   const [tiles, settings, chart] = [h("div", "tiles"), h("div"), new Chart("Lag")];
-  const topicLink = (/** @type {{topic: string}} */ { topic }) => link(path`/topics/${topic}`, topic);
   /** @type {Table<QueueLag>} */
   const queues = new Table([
-    { title: "Topic", key: "topic", kind: "wrap", cell: topicLink },
+    { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic }) => link(path`/topics/${topic}`, topic) },
     QUEUE,
     { title: "Committed", key: "committed", kind: "number wide" },
     { title: "End", key: "end", kind: "number wide" },

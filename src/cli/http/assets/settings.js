@@ -49,7 +49,8 @@ export function settingsPage(view, params) {
     if (!brokers.length) throw new Error("no broker is registered");
     const address = params.get("broker") ?? brokers[0].address;
     const choice = select(brokers.map((each) => [each.address, label(each)]));
-    fill(chooser, Object.assign(choice, { value: address, ariaLabel: "Broker", onchange: () => go(path`/settings?broker=${choice.value}`) }));
+    choice.onchange = () => go(path`/settings?broker=${choice.value}`);
+    fill(chooser, Object.assign(choice, { value: address, ariaLabel: "Broker" }));
     const found = brokers.find((each) => each.address === address);
     if (!found) throw new Error(`no broker is registered at ${address}`);
     broker = found;

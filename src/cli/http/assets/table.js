@@ -37,6 +37,7 @@ export class Table {
   #sortKey;
   #direction = 1;
   #page = 0;
+  #shownData = "";
   #columns;
   #empty;
   #search = input({ type: "search", oninput: () => this.#turn(0) });
@@ -90,11 +91,13 @@ export class Table {
     const found = wanted ? this.#rows.filter(matches) : this.#rows;
     this.#page = Math.max(0, Math.min(page, Math.ceil(found.length / PAGE_ROWS) - 1));
     const first = this.#page * PAGE_ROWS;
-    const rows = found.slice(first, first + PAGE_ROWS).map((row) =>
+    const shown = found.slice(first, first + PAGE_ROWS);
+    const rows = shown.map((row) =>
       h("tr", "", ...this.#columns.map((column) => h("td", column.kind, cell(column, row) || (column.title && "–")))));
-    // A poll that changes nothing keeps the reader's selection.
-    const old = this.#body.children;
-    if (rows.length !== old.length || rows.some((row, at) => !row.isEqualNode(old[at]))) fill(this.#body, ...rows);
+    // A poll that changes nothing keeps the reader's selection. Rows that look alike can stand for different things.
+    const [old, data] = [this.#body.children, JSON.stringify(shown)];
+    if (data !== this.#shownData || rows.some((row, at) => !row.isEqualNode(old[at]))) fill(this.#body, ...rows);
+    this.#shownData = data;
     this.#table.hidden = !found.length;
     this.#nothing.hidden = found.length > 0;
     this.#nothing.textContent = this.#rows.length ? "Nothing matches the search." : this.#empty;
