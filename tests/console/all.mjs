@@ -2,4 +2,5 @@
 
 import "./pages.mjs";
 import "./large.mjs";
+import "./outage.mjs";
 import "./login.mjs";

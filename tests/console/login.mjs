@@ -57,6 +57,9 @@ describe("with access control", () => {
     await tab.hasRows(1);
 
     await logInAs({ User: name, Secret: secret });
+    await tab.click("Overview");
+    await tab.sees("Health unknown");
+    await tab.rows("broker-a", "master", "no access").waitFor();
     await tab.click("Topics");
     await tab.click("Create topic");
     const [refusal] = await Promise.all([
@@ -64,8 +67,10 @@ describe("with access control", () => {
       tab.submit({ Name: "Forbidden" }, "Create"),
     ]);
     assert.equal(refusal.status(), 403);
-    await tab.sees((await refusal.json()).error);
-    await tab.page.goBack();
+    await tab.sees((await refusal.json()).error.replaceAll("`", ""));
+    assert.equal(await tab.page.getByText("The cluster is not healthy").count(), 0);
+    await tab.open(`/users/${encodeURIComponent(name)}`);
+    await tab.isAt(name);
 
     await logInAs(admin);
     await tab.click("Delete");

@@ -36,7 +36,9 @@ describe("pages", () => {
 
   test("an empty cluster says that it is empty", async (tab) => {
     await tab.open("/");
-    await tab.sees("Healthy");
+    // A nearly full disk is a warning.
+    const isWell = (await metaq.json("cluster", "health")).every(({ state }) => state === "ok");
+    await tab.sees(isWell ? /^Healthy$/ : /^Warnings$/);
     const pages = {
       Topics: "No topics yet",
       Messages: "Choose a topic",
@@ -118,6 +120,8 @@ describe("pages", () => {
   test("a group is created, changed and deleted", async (tab) => {
     await tab.open("/groups");
     await tab.click("Create group");
+    await tab.submit({ Name: hostile("name") }, "Create");
+    await tab.top.getByRole("alert").waitFor();
     await tab.submit({ Name: "brief", Retries: "3" }, "Create");
     await tab.click("Change");
     await tab.field("May consume").uncheck();
@@ -129,7 +133,7 @@ describe("pages", () => {
     await tab.click("Delete group");
     await tab.isAt("Groups");
     assert.ok(!(await names("group")).includes("brief"));
-  }, { refused: /^404 GET .*\/brief/ });
+  }, { refused: /^40[09] POST \/api\/v1\/groups$|^404 GET .*\/brief/ });
 
   test("a message shows its body, properties, consumers and trace", async (tab) => {
     const body = `{"id":9007199254740993,${JSON.stringify(hostile("name"))}:[${JSON.stringify(hostile("text"))},{}]}`;
@@ -176,6 +180,11 @@ describe("pages", () => {
     await tab.submit({ Tags: "paid" }, "Search");
     await tab.hasRows(1);
     await tab.sees(/^second$/);
+    await tab.submit({ Tags: "", "SQL filter": hostile("sql") }, "Search");
+    await tab.top.getByRole("alert").waitFor();
+    await tab.submit({ "SQL filter": "", Queue: hostile("queue") }, "Search");
+    await tab.top.getByRole("alert").getByText(hostile("queue")).first().waitFor();
+    await tab.field("Queue").fill("");
     await tab.click("By key");
     await tab.submit({ Key: hostile("key") }, "Search");
     await tab.sees(/^first$/);
@@ -195,7 +204,7 @@ describe("pages", () => {
     await tab.submit({ "Message id": id }, "Search");
     await tab.isAt("Message");
     await tab.sees(/^first$/, id);
-  }, { refused: /^40[49] GET (.*\/trace|\/api\/v1\/messages)$/ });
+  }, { refused: /^40[049] GET .*\/(trace|messages)$/ });
 
   test("dead letters are filtered and redriven", async (tab) => {
     await consumed("Failing", "failing", "fine");
@@ -212,6 +221,8 @@ describe("pages", () => {
     assert.equal(await retried(), 0);
     await tab.click("Redrive");
     await tab.sees("sent 2 dead letters");
+    await tab.submit({ "Body contains": hostile("absent") }, "Filter");
+    await tab.sees("No dead letters match.");
     await tab.submit({ "Body contains": "other" }, "Filter");
     await tab.hasRows(1);
     await tab.click("Redrive");
@@ -267,6 +278,14 @@ describe("pages", () => {
       await tab.top.getByRole("alert").getByText(hostile(section)).first().waitFor();
     }
   }, { refused: /^40[049] GET / });
+
+  test("a visitor from another host reads, but cannot change", async (tab) => {
+    await tab.page.setExtraHTTPHeaders({ "X-Forwarded-For": "192.0.2.1" });
+    await tab.open("/topics/Found");
+    await tab.sees("Read-only");
+    await tab.hasTile("Queues", "1");
+    assert.deepEqual(await tab.page.locator("main header button:enabled").allTextContents(), ["Browse"]);
+  });
 
   test("the keyboard reaches a topic, and the theme is remembered", async (tab) => {
     const { page } = tab;

@@ -1,7 +1,7 @@
 // Forms, confirmations and reports of what was changed.
 
 import { call, warnings } from "./api.js";
-import { button, byId, failure, fill, h, warning } from "./dom.js";
+import { button, byId, failure, fill, h, prose, warning } from "./dom.js";
 import { Table } from "./table.js";
 
 /** @import {Params} from "./api.js" */
@@ -20,7 +20,7 @@ const cross = (ariaLabel, onclick) => Object.assign(button("×", onclick, "plain
 export function toast(text, isWarning = false) {
   /** @type {HTMLElement} */
   const dismiss = cross("Dismiss", () => element.remove());
-  const element = h("div", `notice ${isWarning ? "warn" : "good"}`, h("div", "", text), dismiss);
+  const element = h("div", `notice ${isWarning ? "warn" : "good"}`, h("div", "", ...prose(text)), dismiss);
   fill(byId("toasts"), ...[...byId("toasts").children, element].slice(-TOASTS_MAX));
   if (!isWarning) setTimeout(() => element.remove(), TOAST_MS);
 }

@@ -61,14 +61,18 @@ export const tile = (title, value, detail) =>
 export const facts = (pairs) =>
   h("dl", "", ...pairs.flatMap(([name, value]) => [h("dt", "", name), h("dd", "", value || "–")]));
 
+/** A server's sentence, with what it quotes in backticks as code.
+ * @param {string} text */
+export const prose = (text) => text.split(/`([^`]+)`/).map((part, at) => (at % 2 ? mono(part) : part));
+
 /** @param {string} text */
-export const warning = (text) => h("p", "notice warn", text);
+export const warning = (text) => h("div", "notice warn", h("p", "", ...prose(text)));
 
 /** @param {unknown} error @param {() => unknown} [retry] */
 export function failure(error, retry) {
   const hints = error instanceof ApiError ? error.hints : [];
-  const message = h("strong", "", error instanceof Error ? error.message : String(error));
-  const text = h("div", "", message, ...hints.map((hint) => h("p", "", hint)));
+  const message = h("strong", "", ...prose(error instanceof Error ? error.message : String(error)));
+  const text = h("div", "", message, ...hints.map((hint) => h("p", "", ...prose(hint))));
   return h("div", { className: "notice bad", role: "alert" }, text, retry && button("Retry", retry));
 }
 

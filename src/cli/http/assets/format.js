@@ -30,5 +30,9 @@ export const time = (millis) => (millis ? localTime(millis).replace("T", " ") : 
  * @param {string | null} local */
 export const instant = (local) => (local ? `@${new Date(local).getTime()}ms` : "");
 
+/** `5.3.3` for RocketMQ's `V5_3_3`.
+ * @param {string | null | undefined} name */
+export const version = (name) => name?.replace(/^V(\d+)_(\d+)_(\d+)/, "$1.$2.$3");
+
 /** @param {string} text @param {number} length */
 export const cut = (text, length) => (text.length > length ? `${text.slice(0, length)}…` : text);

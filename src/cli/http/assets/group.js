@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { Chart } from "./chart.js";
 import { ask, change, confirmPlan } from "./dialog.js";
 import { action, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
-import { instant, localTime, number, sum } from "./format.js";
+import { instant, localTime, number, sum, version } from "./format.js";
 import { Table } from "./table.js";
 import { go, heading, POLL_MS } from "./view.js";
 
@@ -95,9 +95,9 @@ export function groupPage(view, _, group) {
     { title: "Client", key: "id", kind: "wrap", cell: ({ id }) => mono(id) },
     { title: "Address", key: "address", kind: "wide", cell: ({ address }) => mono(address) },
     { title: "Language", key: "language" },
-    { title: "Version", key: "version", kind: "wide" },
+    { title: "Version", key: "version", kind: "wide", cell: (row) => version(row.version) },
     { title: "Subscriptions", kind: "wrap", cell: ({ id }) => (details.differing.find((member) => member.id === id)?.subscriptions ??
-      details.subscriptions.filter(({ topic }) => topic !== `%RETRY%${group}`).map(({ topic, tags }) => `${topic} ${tags}`)).join(", ") },
+      details.subscriptions.filter(({ topic }) => topic !== `%RETRY%${group}`).map(({ topic, tags }) => `${topic} (${tags})`)).join(", ") },
   ], { empty: "No consumer is connected." });
   const actions = h("div", { className: "actions", hidden: true },
     action("Change", () => edit(group, details, view.refresh)),

@@ -9,6 +9,7 @@ import { groupsPage } from "./groups.js";
 import { loginPage } from "./login.js";
 import { messagePage } from "./message.js";
 import { messagesPage } from "./messages.js";
+import { watchOutages } from "./outage.js";
 import { overviewPage } from "./overview.js";
 import { settingsPage } from "./settings.js";
 import { topicPage } from "./topic.js";
@@ -33,7 +34,10 @@ const PAGES = {
 };
 
 const main = /** @type {HTMLElement} */ (document.querySelector("main"));
+const outages = h("div", "status");
 let view = new View();
+/** Lasts as long as the login. */
+let watch = new View();
 
 /** @type {Page} */
 const missingPage = () => [heading("Page not found", ["/", "Overview"])];
@@ -60,8 +64,9 @@ function render() {
     item.ariaCurrent = item.getAttribute("href") === `#/${section}` ? "page" : null;
   }
   const page = PAGES[section]?.[name ? 1 : 0] ?? missingPage;
+  const [head, ...content] = isLoggedOut ? loginPage(start) : page(view, new URLSearchParams(params), decoded(name));
   main.replaceChildren();
-  fill(main, ...(isLoggedOut ? loginPage(start) : page(view, new URLSearchParams(params), decoded(name))));
+  fill(main, head, !isLoggedOut && page !== overviewPage && outages, ...content);
   (isLoggedOut ? main.querySelector("input") : main)?.focus();
   scrollTo(0, 0);
 }
@@ -69,6 +74,7 @@ function render() {
 function showLogin() {
   if (session.loginRequired && !session.user) return;
   Object.assign(session, { user: null, loginRequired: true });
+  watch.close();
   render();
 }
 
@@ -76,6 +82,9 @@ async function start() {
   try {
     Object.assign(session, (await call("GET", "/session")).data);
     render();
+    watch.close();
+    watch = new View();
+    if (session.user || !session.loginRequired) watchOutages(watch, outages);
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) showLogin();
     else fill(main, h("h1", "", "metaq"), failure(error, start));

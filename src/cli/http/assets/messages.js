@@ -51,7 +51,7 @@ function searchForm(params) {
   const fields = {
     Browse: [field("Start", start), ...filters],
     Follow: filters,
-    "By time": [...times, ...filters],
+    "By time": [...times, h("div", "break"), ...filters],
     "By key": [field("Key", text("key", { required: true })), ...times],
     "By id": [field("Message id", id)],
   };

@@ -2,8 +2,9 @@
 
 import { path } from "./api.js";
 import { Chart } from "./chart.js";
-import { badge, card, fill, h, link, mono, tile } from "./dom.js";
-import { bytes, number, sum } from "./format.js";
+import { badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
+import { bytes, number, sum, version } from "./format.js";
+import { isDenied, isOutage } from "./outage.js";
 import { Table } from "./table.js";
 import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 
@@ -14,8 +15,10 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
  *   slaves: number | null, lag: string | null, version: string | null, state: string}} Broker */
 /** @typedef {{broker: string, id: number, up: string, inPerSecond: number | null, outPerSecond: number | null,
  *   inToday: number | null, outToday: number | null, logBytes: number | null, diskRatio: number | null}} Stats */
+/** @typedef {Pick<Broker, "broker" | "address" | "state"> & Partial<Broker & Stats>} BrokerRow */
 
 const LAGGING_MAX = 5;
+const NO_ACCESS = "no access";
 
 /** Messages a second between two polls. The brokers' own rates are averages that trail by ten seconds.
  * @param {Stats[]} now @param {Stats[]} before @param {number} seconds @param {"in" | "out"} way */
@@ -33,7 +36,7 @@ function ratesPanel(view) {
   let before = { at: 0, stats: /** @type {Stats[]} */ ([]) };
   return view.panel([chart.element], async (get) => {
     const [stats, at] = [/** @type {Stats[]} */ (await get("/stats")), performance.now()];
-    if (stats.every((each) => each.inToday === null)) throw new Error("no broker answers");
+    if (stats.every((each) => each.inToday === null)) throw new Error("no broker reports its rates; see Health below");
     const seconds = (at - before.at) / 1000;
     chart.add(rate(stats, before.stats, seconds, "in"), rate(stats, before.stats, seconds, "out"));
     before = { at, stats };
@@ -55,72 +58,106 @@ function lagPanel(view) {
 const disk = (ratio) => typeof ratio === "number" &&
   h("span", "", h("meter", { value: ratio, high: 0.85, optimum: 0, ariaLabel: "Disk used" }), ` ${Math.round(ratio * 100)}%`);
 
-/** @param {View} view @param {(brokers: Broker[], stats: Stats[]) => void} report */
-function brokersPanel(view, report) {
-  /** @type {Table<Broker & Partial<Stats>>} */
-  const table = new Table([
+/** @returns {Table<BrokerRow>} */
+function brokersTable() {
+  return new Table([
     { title: "Broker", key: "broker", cell: (row) => link(path`/settings?broker=${row.address}`, row.broker) },
-    { title: "Role", key: "role", cell: (row) => badge(row.id ? `${row.role} ${row.id}` : row.role) },
-    { title: "State", key: "state", cell: (row) => badge(row.state, row.state === "up" ? "good" : "bad") },
+    { title: "Role", key: "role", cell: (row) => row.role && badge(row.id ? `${row.role} ${row.id}` : row.role) },
+    { title: "State", key: "state", cell: (row) => badge(row.state, row.state === "up" ? "good" : row.state === NO_ACCESS ? "" : "bad") },
     { title: "Cluster", key: "cluster", kind: "wide" },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
     { title: "In sync", kind: "wide", cell: (row) => row.slaves !== 0 && [row.inSync, row.lag].filter(Boolean).join(", lag ") },
     { title: "Uptime", kind: "wide", cell: (row) => row.state === "up" && row.up },
-    { title: "Version", key: "version", kind: "wide" },
+    { title: "Protocol", key: "version", kind: "wide", cell: (row) => version(row.version) },
     { title: "Disk", key: "diskRatio", kind: "number wide", cell: (row) => disk(row.diskRatio) },
   ], { empty: "" });
-  return view.panel([table.element], async (get) => {
-    /** @type {[Broker[], Stats[]]} */
-    const [brokers, stats] = await Promise.all([get("/brokers"), get("/stats")]).catch((error) => {
-      report([], []);
-      throw error;
-    });
-    report(brokers, stats);
-    if (!brokers.length) throw new Error("no broker is registered");
-    table.show(brokers.map((row) => ({ ...stats.find(({ broker, id }) => broker === row.broker && id === row.id), ...row })));
-  }, SLOW_POLL_MS);
 }
 
-/** @param {View} view @param {HTMLElement} verdict */
-function healthPanel(view, verdict) {
+/** @param {Check[]} checks */
+function verdictOf(checks) {
+  if (checks.some(isOutage)) return badge("Not healthy", "bad");
+  if (checks.some(isDenied)) return badge("Health unknown");
+  return checks.some(({ state }) => state === "warning") ? badge("Warnings", "warn") : badge("Healthy", "good");
+}
+
+/** @param {View} view @param {HTMLElement} verdict @param {(checks: Check[]) => void} report */
+function healthPanel(view, verdict, report) {
   const tone = (/** @type {string} */ state) => (state === "ok" ? "good" : state === "warning" ? "warn" : "bad");
   /** @type {Table<Check>} */
   const table = new Table([
-    { title: "State", key: "state", cell: (row) => badge(row.state.toLowerCase(), tone(row.state)) },
+    { title: "State", key: "state", cell: (row) => (isDenied(row) ? badge(NO_ACCESS) : badge(row.state.toLowerCase(), tone(row.state))) },
     { title: "Server", key: "name", cell: (row) => row.name ?? row.kind },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
-    { title: "Details", key: "what", kind: "wrap" },
+    { title: "Details", key: "what", kind: "wrap", cell: (row) => h("span", "", ...prose(row.what)) },
   ], { empty: "" });
   return view.panel([table.element], async (get) => {
     const checks = /** @type {Check[]} */ (await get("/health").catch((error) => {
       fill(verdict, badge("Health unknown", "bad"));
       throw error;
     }));
-    const has = (/** @type {string} */ state) => checks.some((check) => check.state === state);
-    fill(verdict, has("FAILED") ? badge("Not healthy", "bad") : has("warning") ? badge("Warnings", "warn") : badge("Healthy", "good"));
+    fill(verdict, verdictOf(checks));
     table.show(checks);
+    report(checks);
   }, SLOW_POLL_MS);
+}
+
+/** Adds what only the health checks know: brokers that have died and are no longer registered, and those that refuse the user.
+ * @param {BrokerRow[]} registered @param {Check[]} checks @returns {BrokerRow[]} */
+function withHealth(registered, checks) {
+  const denied = new Set(checks.filter(isDenied).map(({ address }) => address));
+  const lost = checks.filter((check) =>
+    check.kind === "broker" && isOutage(check) && registered.every(({ address }) => address !== check.address));
+  return [
+    ...registered.map((row) => (denied.has(row.address) ? { ...row, state: NO_ACCESS } : row)),
+    ...lost.map(({ name, address }) => ({ broker: name ?? address, address, state: "down" })),
+  ];
+}
+
+/** @param {BrokerRow[]} rows */
+function summary(rows) {
+  const up = rows.filter(({ state }) => state === "up");
+  const masters = up.filter(({ id }) => id === 0);
+  const isCounted = rows.length > 0 && rows.every(({ state }) => state !== NO_ACCESS);
+  const known = (/** @type {string} */ text) => (up.length ? text : "–");
+  return [
+    tile("Brokers up", isCounted ? `${up.length} of ${rows.length}` : "–"),
+    tile("Messages in today", known(number(sum(masters, (row) => row.inToday ?? 0)))),
+    tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0)))),
+    tile("Commit logs", known(bytes(sum(masters, (row) => row.logBytes ?? 0)))),
+  ];
 }
 
 /** @param {View} view */
 export function overviewPage(view) {
-  const [verdict, tiles] = [h("span", "verdict"), h("div", "tiles")];
-  /** @param {Broker[]} brokers @param {Stats[]} stats */
-  const summarize = (brokers, stats) => {
-    const masters = stats.filter(({ id }) => id === 0);
-    const known = (/** @type {string} */ text) => (brokers.length ? text : "–");
-    fill(tiles,
-      tile("Brokers up", known(`${brokers.filter(({ state }) => state === "up").length} of ${brokers.length}`)),
-      tile("Messages in today", known(number(sum(masters, (each) => each.inToday)))),
-      tile("Messages out today", known(number(sum(stats, (each) => each.outToday)))),
-      tile("Commit logs", known(bytes(sum(masters, (each) => each.logBytes)))));
+  const [verdict, tiles, table] = [h("span", "verdict"), h("div", "tiles", ...summary([])), brokersTable()];
+  /** @type {BrokerRow[] | null} */
+  let registered = null;
+  /** @type {Check[]} */
+  let checks = [];
+  const showBrokers = () => {
+    const rows = registered ? withHealth(registered, checks) : [];
+    table.show(rows);
+    fill(tiles, ...summary(rows));
   };
-  summarize([], []);
+  const brokersPanel = view.panel([table.element], async (get) => {
+    /** @type {[Broker[], Stats[]]} */
+    const [brokers, stats] = await Promise.all([get("/brokers"), get("/stats")]).catch((error) => {
+      registered = null;
+      showBrokers();
+      throw error;
+    });
+    registered = brokers.map((row) => ({ ...stats.find(({ broker, id }) => broker === row.broker && id === row.id), ...row }));
+    showBrokers();
+    if (!brokers.length) throw new Error("no broker is registered");
+  }, SLOW_POLL_MS);
   return [
     heading("Overview", null, verdict),
     tiles,
     h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
-    card("Brokers", brokersPanel(view, summarize)),
-    card("Health", healthPanel(view, verdict)),
+    card("Brokers", brokersPanel),
+    card("Health", healthPanel(view, verdict, (latest) => {
+      checks = latest;
+      showBrokers();
+    })),
   ];
 }

@@ -39,7 +39,7 @@ export function settingsPage(view, params) {
   const [chooser, drain] = [h("div"), h("div")];
   /** @type {Table<Setting>} */
   const table = new Table([
-    { title: "Key", key: "key", kind: "wrap" },
+    { title: "Key", key: "key", kind: "wrap half" },
     { title: "Value", key: "value", kind: "wrap", cell: ({ value }) => mono(value) },
     { title: "", kind: "buttons", cell: (row) =>
       Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: `Change ${row.key}` }) },

@@ -10,7 +10,7 @@ import { number, time } from "./format.js";
  * @property {string} title
  * @property {keyof T} [key] the value to sort and search by, and to show if there is no `cell`
  * @property {(row: T) => Child} [cell]
- * @property {string} [kind] classes: `number`, `time`, `clip` (one line), `wrap`, `wide` (not on narrow screens)
+ * @property {string} [kind] classes: `number`, `time`, `clip` (one line), `wrap`, `half`, `wide` (not on narrow screens)
  */
 
 const PAGE_ROWS = 25;

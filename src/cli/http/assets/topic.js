@@ -14,9 +14,12 @@ import { go, heading, SLOW_POLL_MS } from "./view.js";
 /** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[]}} Details */
 
 /** @type {[string, string][]} */
-export const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
+const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
 /** Each group's offsets cost a request; further groups are listed without them. */
 const GROUPS_MAX = 25;
+
+/** @param {string} perm */
+export const permission = (perm) => PERMISSIONS.find(([value]) => value === perm)?.[1] ?? perm;
 
 /** @param {HTMLTextAreaElement} area */
 const lines = (area) => area.value.split("\n").filter((line) => line.trim());
@@ -88,7 +91,11 @@ export function topicPage(view, _, topic) {
   /** @type {Share} */
   let share;
   const tiles = h("div", "tiles");
-  const editButton = Object.assign(action("Change", () => edit(topic, share, view.refresh)), { hidden: true });
+  const actions = h("div", { className: "actions", hidden: true },
+    button("Browse", () => go(path`/messages?topic=${topic}`)),
+    action("Change", () => edit(topic, share, view.refresh)),
+    action("Delete", () => remove(topic), "danger"),
+    action("Send message", () => send(topic, view.refresh), "primary"));
   /** @type {Table<Queue>} */
   const queues = new Table([
     { title: "Broker", key: "broker" },
@@ -104,7 +111,7 @@ export function topicPage(view, _, topic) {
     { title: "Broker", key: "broker" },
     { title: "Read", key: "read", kind: "number" },
     { title: "Write", key: "write", kind: "number" },
-    { title: "Permission", key: "perm" },
+    { title: "Permission", key: "perm", cell: ({ perm }) => permission(perm) },
   ], { empty: "No broker has the topic." });
   /** @type {Table<{group: string, lag?: number, problem?: string}>} */
   const consumers = new Table([
@@ -113,17 +120,13 @@ export function topicPage(view, _, topic) {
   ], { empty: "No group consumes this topic." });
   const columns = h("div", "columns", card("Consumers", consumers.element), card("Queues per broker", brokers.element));
   return [
-    heading(topic, ["/topics", "Topics"],
-      button("Browse messages", () => go(path`/messages?topic=${topic}`)),
-      editButton,
-      action("Delete", () => remove(topic), "danger"),
-      action("Send message", () => send(topic, view.refresh), "primary")),
+    heading(topic, ["/topics", "Topics"], actions),
     view.panel([tiles, columns, card("Queues", queues.element)], async (get) => {
       const details = /** @type {Details} */ (await get(path`/topics/${topic}`));
       const offsets = await offsetsOf(get, topic, details.groups);
       const newest = time(details.queues.reduce((most, queue) => Math.max(most, queue.newest ?? 0), 0)).split(" ");
       [share] = details.brokers;
-      editButton.hidden = !share;
+      actions.hidden = !share;
       fill(tiles, tile("Messages", number(details.messages)), tile("Queues", number(details.queues.length)),
         tile("Groups", number(details.groups.length)), tile("Newest message", newest.at(-1), newest.at(-2)));
       queues.show(details.queues);

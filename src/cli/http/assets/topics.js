@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, h, input, link } from "./dom.js";
 import { Table } from "./table.js";
-import { PERMISSIONS, topicFields } from "./topic.js";
+import { permission, topicFields } from "./topic.js";
 import { go, heading } from "./view.js";
 
 /** @import {View} from "./view.js" */
@@ -30,7 +30,7 @@ export function topicsPage(view) {
   const table = new Table([
     { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic, kind }) =>
       h("span", "", link(path`/topics/${topic}`, topic), " ", kind !== "normal" && badge(kind)) },
-    { title: "Permission", kind: "wide", cell: ({ perm }) => PERMISSIONS.find(([value]) => value === perm)?.[1] ?? perm },
+    { title: "Permission", kind: "wide", cell: ({ perm }) => permission(perm) },
     { title: "Brokers", key: "brokers", kind: "number wide" },
     { title: "Queues", key: "queues", kind: "number" },
     { title: "Messages", key: "messages", kind: "number counted" },

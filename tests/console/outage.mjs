@@ -1,0 +1,31 @@
+// One of two masters dies. The NameServer drops it, and the other answers every request.
+
+import assert from "node:assert/strict";
+import { after, before, describe } from "node:test";
+
+import { inTab } from "./browser.mjs";
+import { master, up } from "./server.mjs";
+
+describe("with a dead broker", () => {
+  let metaq, second;
+
+  before(async () => {
+    metaq = await up();
+    second = await master("broker-b", metaq.nameserver);
+  });
+  after(() => Promise.all([metaq?.stop(), second?.stop()]));
+
+  inTab("the overview lists it as down, and no list passes for complete", () => metaq, async (tab) => {
+    await tab.open("/");
+    await tab.hasTile("Brokers up", "2 of 2");
+    await second.stop();
+    await tab.page.reload();
+    await tab.hasTile("Brokers up", "1 of 2");
+    await tab.sees("Not healthy", /^down$/);
+    for (const page of ["Topics", "Groups", "Messages", "Dead letters", "Transactions", "Settings", "Users"]) {
+      await tab.click(page);
+      await tab.isAt(page);
+      assert.match(await tab.top.getByRole("alert").first().textContent(), /may be incomplete.*broker-b: master is down/, page);
+    }
+  }, { refused: /^50[24] GET / });
+});
