@@ -5,10 +5,12 @@
 use smallvec::{smallvec, SmallVec};
 
 use super::{Actions, Kind, Need};
+use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::{
     from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody,
     SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
 };
+use crate::proto::message::receipt::Origin;
 use crate::proto::message::{ids, properties, system};
 use crate::proto::remoting::{
     own_request::*, request::*, requests as header, response, ExtFields, FieldError, Response,
@@ -88,6 +90,21 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         CONSUMER_SEND_MSG_BACK => {
             let header::ConsumerSendMsgBack { group, offset, .. } = header::ConsumerSendMsgBack::decode(ext)?;
             smallvec![Need::group(group, subscribe), Need::Message { offset, actions: subscribe }]
+        }
+        POP_MESSAGE => named!(PopMessage: topic(topic, subscribe), group(consumer_group, subscribe)),
+        PEEK_MESSAGE | NOTIFICATION | POLLING_INFO => {
+            named!(PopQueue: topic(topic, subscribe), group(consumer_group, subscribe))
+        }
+        ACK_MESSAGE | CHANGE_MESSAGE_INVISIBLETIME => {
+            let header::AckMessage { consumer_group: group, topic, .. } = header::AckMessage::decode(ext)?;
+            smallvec![
+                Need::topic(Origin::consumed(&group, &topic).to_owned(), subscribe),
+                Need::group(group, subscribe)
+            ]
+        }
+        BATCH_ACK_MESSAGE => {
+            let acks = from_slice::<BatchAckBody>(body)?.acks.into_iter();
+            acks.flat_map(|ack| [Need::topic(ack.topic, subscribe), Need::group(ack.group, subscribe)]).collect()
         }
         QUERY_CONSUMER_OFFSET => named!(QueryConsumerOffset: topic(topic, read), group(consumer_group, read)),
         UPDATE_CONSUMER_OFFSET => {
@@ -235,8 +252,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | RESET_MASTER_FLUSH_OFFSET
         | QUERY_ASSIGNMENT
         | UPDATE_AND_CREATE_ACL_CONFIG..=GET_BROKER_CLUSTER_ACL_CONFIG
-        | POP_MESSAGE..=POP_ROLLBACK
-        | BATCH_ACK_MESSAGE => return Err(Unfit::NotServed),
+        | POP_ROLLBACK => return Err(Unfit::NotServed),
         _ => return Err(Unfit::Unlisted),
     })
 }

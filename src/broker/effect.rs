@@ -144,6 +144,22 @@ pub enum Report {
         /// Why.
         why: &'static str,
     },
+    /// Messages that POP consumers had not acknowledged have expired or are corrupt.
+    OpenMessagesLost {
+        /// The group.
+        group: Arc<str>,
+        /// The queue.
+        queue: super::QueueKey,
+        /// How many.
+        count: usize,
+    },
+    /// A message of a POP consumer stays open because its dead letter cannot be made.
+    NoDeadLetter {
+        /// The group.
+        group: Arc<str>,
+        /// Why.
+        why: String,
+    },
     /// A table is full, something was refused.
     TableFull {
         /// The setting that limits it.
@@ -168,6 +184,8 @@ impl Report {
             Report::TransactionGivenUp { id, .. } => ("transaction given up", Arc::clone(&id.group)),
             Report::NobodyToAsk { group } => ("nobody to ask", Arc::clone(group)),
             Report::HalfMessagesLost { .. } => ("half messages lost", "".into()),
+            Report::OpenMessagesLost { group, .. } => ("open messages lost", Arc::clone(group)),
+            Report::NoDeadLetter { group, .. } => ("no dead letter", Arc::clone(group)),
             Report::TableFull { setting, .. } => ("table full", (*setting).into()),
         }
     }
@@ -219,6 +237,14 @@ impl fmt::Display for Report {
             }
             Report::HalfMessagesLost { from, to, why } => {
                 write!(out, "half messages {} to {} are lost: {why}", from.0, to.0.saturating_sub(1))
+            }
+            Report::OpenMessagesLost { group, queue, count } => write!(
+                out,
+                "{count} unacknowledged messages of group {group} in {} queue {} are lost: expired or corrupt",
+                queue.topic, queue.queue_id
+            ),
+            Report::NoDeadLetter { group, why } => {
+                write!(out, "cannot store a dead letter of group {group}, retrying: {why}")
             }
             Report::TableFull { setting, limit } => write!(out, "request refused: limit reached, {setting} is {limit}"),
         }

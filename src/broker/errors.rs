@@ -132,6 +132,14 @@ pub enum BrokerError {
     #[error("offset[{offset}] is below this slave's minimum offset {min}, and the master is unavailable")]
     NotOnThisSlave { offset: i64, min: i64 },
 
+    // POP.
+    #[error("this broker is not the master: only the master serves POP consumers")]
+    PopOnSlave,
+    #[error("{what} is {value}, it must be {min} to {max}")]
+    PopParameter { what: &'static str, value: i64, min: i64, max: i64 },
+    #[error("too many requests are waiting for messages: parkedPullsMax is {limit}")]
+    PollingFull { limit: usize },
+
     // On a slave.
     #[error("this broker is a slave: {what} managed by its master, change them there")]
     ChangeOnSlave { what: &'static str },
@@ -242,6 +250,7 @@ impl BrokerError {
             | CommitOffset { .. }
             | QueueId { .. }
             | LockNameTooLong { .. }
+            | PopParameter { .. }
             | SystemTopic { .. } => code::INVALID_PARAMETER,
             TopicForbidden { .. }
             | BrokerNotWritable { .. }
@@ -283,7 +292,8 @@ impl BrokerError {
             | TransactionEndedBefore { .. }
             | TransactionImmune { .. }
             | RecallIllegal { .. } => code::ILLEGAL_OPERATION,
-            TransactionOnSlave | RecallOnSlave => code::SLAVE_NOT_AVAILABLE,
+            TransactionOnSlave | RecallOnSlave | PopOnSlave => code::SLAVE_NOT_AVAILABLE,
+            PollingFull { .. } => code::POLLING_FULL,
             ServiceNotAvailable { .. } | RecallTooEarly { .. } => code::SERVICE_NOT_AVAILABLE,
             Expression(_) => code::SUBSCRIPTION_PARSE_FAILED,
             GroupNotRegistered | SubscriptionMissing => code::SUBSCRIPTION_NOT_EXIST,

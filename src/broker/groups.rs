@@ -60,6 +60,11 @@ impl GroupView {
         self.config.retry_max_times
     }
 
+    /// In what percentage of receives a topic's queues are read by priority: its `priority.factor`.
+    pub(crate) fn priority_factor(&self) -> u64 {
+        self.config.attributes.get("priority.factor").and_then(|factor| factor.parse().ok()).unwrap_or(100)
+    }
+
     /// The broker id its members should pull from.
     pub fn broker_id(&self) -> i64 {
         self.config.broker_id

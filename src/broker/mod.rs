@@ -20,6 +20,7 @@ pub mod log_progress;
 pub mod metadata_sync;
 pub mod modules;
 pub mod offsets;
+pub(crate) mod pop;
 pub mod pull;
 pub mod role;
 pub mod send;

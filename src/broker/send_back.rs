@@ -86,21 +86,11 @@ pub fn plan(
     let asked = request.max_reconsume_times.filter(|_| request.client_version >= version::V3_4_9);
     let max = asked.unwrap_or(group.retry_max_times());
     let tried = record.reconsume_times();
-    let mut edits = vec![
-        Edit::SetIfAbsent(properties::RETRY_TOPIC, &origin),
-        Edit::SetIfAbsent(properties::ORIGIN_MESSAGE_ID, message_id),
-        // A delay level replaces them, and the dead letters know no delay.
-        Edit::Remove(properties::TIMER_DELIVER_MS),
-        Edit::Remove(properties::TIMER_DELAY_SEC),
-        Edit::Remove(properties::TIMER_DELAY_MS),
-    ];
     let reconsume_times = tried.saturating_add(1);
     if tried >= max || request.delay_level < 0 {
-        edits.push(Edit::Set(properties::DELAY, "0"));
-        let entry_code = EntryCode::Tag(properties::find(&text, properties::TAGS).map_or(0, hash::tags_code));
-        let (topic, properties) = (names::dlq_topic(request.group), properties::edited(&text, &edits));
-        return Ok(SendBackPlan { topic, queue_id: 0, properties, reconsume_times, entry_code });
+        return Ok(dead_letter(request.group, record, (&origin, message_id), reconsume_times));
     }
+    let mut edits = edits_of_copy(&origin, message_id);
     let level = match request.delay_level {
         0 => tried.saturating_add(3),
         asked => asked,
@@ -120,6 +110,31 @@ pub fn plan(
         reconsume_times,
         entry_code: EntryCode::DeliverAfter(rules.levels.delay_ms(level).unwrap_or(0)),
     })
+}
+
+/// The copy of a message of the topic `origin` for the group's dead letters.
+pub(crate) fn dead_letter(
+    group: &str,
+    record: &RecordView<'_>,
+    (origin, message_id): (&str, &str),
+    reconsume_times: i32,
+) -> SendBackPlan {
+    let (text, mut edits) = (record.properties(), edits_of_copy(origin, message_id));
+    edits.push(Edit::Set(properties::DELAY, "0"));
+    let entry_code = EntryCode::Tag(properties::find(&text, properties::TAGS).map_or(0, hash::tags_code));
+    let (topic, properties) = (names::dlq_topic(group), properties::edited(&text, &edits));
+    SendBackPlan { topic, queue_id: 0, properties, reconsume_times, entry_code }
+}
+
+fn edits_of_copy<'a>(origin: &'a str, message_id: &'a str) -> Vec<Edit<'a>> {
+    vec![
+        Edit::SetIfAbsent(properties::RETRY_TOPIC, origin),
+        Edit::SetIfAbsent(properties::ORIGIN_MESSAGE_ID, message_id),
+        // A delay level replaces them, and the dead letters know no delay.
+        Edit::Remove(properties::TIMER_DELIVER_MS),
+        Edit::Remove(properties::TIMER_DELAY_SEC),
+        Edit::Remove(properties::TIMER_DELAY_MS),
+    ]
 }
 
 #[cfg(test)]

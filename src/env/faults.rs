@@ -267,6 +267,20 @@ pub enum Canary {
     MessageOfAnyTopic,
     /// The replication port accepts any proof of the inner secret.
     ReplicationForAll,
+    /// An ack of a POP message is answered before the journal has it.
+    PopAckEarly,
+    /// So is an ack that repeats an earlier one.
+    PopRepeatedAckEarly,
+    /// Messages are handed out before the journal has their lease.
+    PopLeaseEarly,
+    /// A receipt handle acts on whichever delivery its offset has now.
+    PopHandleUnchecked,
+    /// A replay takes the messages of a lost lease for done.
+    PopGapNotOpened,
+    /// A replay takes a message for dead although a crash took its dead letter.
+    PopDeadLetterUnchecked,
+    /// Retention deletes segments that hold States of the POP journal.
+    RetentionTakesPopJournal,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

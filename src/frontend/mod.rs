@@ -15,6 +15,7 @@ use crate::actors::state::{Log, LongPolls, Node, Peers, Replication, Tables};
 use crate::env::ConnectionId;
 use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::status::Status;
+use crate::ops::pop::Popper;
 use crate::ops::pull::Reader;
 use crate::ops::send::Writer;
 
@@ -72,6 +73,12 @@ impl Backend {
     /// The parts that pulls use.
     pub(crate) fn reader(&self) -> Reader<'_> {
         Reader { node: &self.node, log: &self.log, tables: &self.tables, long_polls: &self.long_polls }
+    }
+
+    /// The parts that POP uses.
+    pub(crate) fn popper(&self) -> Popper<'_> {
+        let Backend { node, log, tables, replication, long_polls, .. } = self;
+        Popper { node, log, tables, replication, long_polls }
     }
 
     /// The parts that report on the broker as a whole.

@@ -8,6 +8,7 @@ pub(crate) mod admin;
 pub(crate) mod groups;
 pub(crate) mod messages;
 pub(crate) mod offsets;
+pub(crate) mod pop;
 pub(crate) mod pull;
 pub(crate) mod recall;
 pub(crate) mod resets;

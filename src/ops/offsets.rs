@@ -68,7 +68,9 @@ pub(crate) fn commit(
         false => log.queue(topic, queue_id).map(|queue| queue.stored_end().0 as i64),
     };
     check(tables, group, topic, (queue_id, max), offset)?;
-    let (client, holder) = tables.committer(group, &QueueKey::new(topic, queue_id), connection);
+    let queue = QueueKey::new(topic, queue_id);
+    let (client, holder) = tables.committer(group, &queue, connection);
+    tables.end_ledger(group, &queue);
     let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref());
     let mut effects = Vec::new();
     let commit = tables.offsets().commit(group, (topic, queue_id), offset, by, node.now(), &mut effects);

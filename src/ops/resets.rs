@@ -1,6 +1,7 @@
 //! Tools move the offsets of a whole group.
 
 use std::collections::BTreeMap;
+use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use super::{found_room, offsets, only_on_master};
 use crate::actors::state::{Lane, Log, LongPolls, Node, Tables};
 use crate::broker::offsets::{reset_target, ResetRequest};
 use crate::broker::topics::TopicView;
-use crate::broker::{BrokerError, Effect};
+use crate::broker::{BrokerError, Effect, QueueKey};
 use crate::env::Millis;
 use crate::proto::message::names;
 use crate::store::Boundary;
@@ -57,7 +58,10 @@ pub(crate) async fn reset(
         tables.offsets().reset(request.group, (request.topic, *queue_id), *target, &mut effects);
     }
     long_polls.wake_for_reset(log, request.topic, targets.keys().copied());
+    let queues = targets.iter().map(|(queue_id, target)| (QueueKey::new(request.topic, *queue_id), *target));
+    let ledgers = reset_ledgers(tables, request.group, queues.collect());
     save(tables, effects).await?;
+    ledgers.await?;
     Ok(targets)
 }
 
@@ -144,12 +148,45 @@ pub(crate) async fn clone_group(
         let known = (&*tables.topic_directory, &*clients);
         clone_offsets(source, destination, (topic, offline), known, &mut offsets, &mut effects)
     };
+    let cloned = {
+        let offsets = tables.offsets();
+        let all = offsets
+            .topics_of(destination)
+            .flat_map(|topic| offsets.offsets(destination, topic).map(move |queue| (topic, queue)));
+        let cloned = all.filter(|(topic, (queue_id, _))| offsets.is_resetting(destination, (topic, *queue_id)));
+        cloned.map(|(topic, (queue_id, offset))| (QueueKey::new(Arc::clone(topic), queue_id), offset)).collect()
+    };
+    let ledgers = reset_ledgers(tables, destination, cloned);
     tracing::info!(from = source, to = destination, queues, "offsets were cloned");
     let moved: Vec<_> = tables.offsets().topics_of(destination).cloned().collect();
     for topic in moved.iter().filter_map(|topic| tables.topic_directory.get(topic)) {
         long_polls.wake_for_reset(log, topic.name(), 0..topic.queues());
     }
-    save(tables, effects).await
+    save(tables, effects).await?;
+    ledgers.await
+}
+
+/// Where the group consumes by POP, its ledgers begin anew at once. The future completes when that is stored.
+fn reset_ledgers(
+    tables: &Tables,
+    group: &str,
+    targets: Vec<(QueueKey, i64)>,
+) -> impl Future<Output = Result<(), BrokerError>> + use<> {
+    let any = tables.ledgers.change(|book| {
+        let (group, mut any) = (Arc::from(group), false);
+        for (queue, target) in targets {
+            if book.get(&group, &queue).is_some() {
+                book.start(&group, &queue, target.max(0) as u64);
+                any = true;
+            }
+        }
+        any
+    });
+    let saved = (any == Ok(true)).then(|| tables.ledgers.saved());
+    async move {
+        let Some(saved) = saved else { return Ok(()) };
+        saved.await
+    }
 }
 
 async fn save(tables: &Tables, mut effects: Vec<Effect>) -> Result<(), BrokerError> {

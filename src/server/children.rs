@@ -7,6 +7,7 @@ use ractor::{Actor, ActorCell, SpawnErr};
 use crate::actors::broker::delayed::{DelayActor, DelayArguments};
 use crate::actors::broker::log_repair::LogRepair;
 use crate::actors::broker::metadata_flusher::{FlusherArguments, MetadataFlusher};
+use crate::actors::broker::pop_journal::{JournalArguments, PopJournal};
 use crate::actors::broker::registration::{Registrar, RegistrarArguments};
 use crate::actors::broker::role::promotion::{PromotionActor, PromotionArguments};
 use crate::actors::broker::role::RoleOwner;
@@ -75,6 +76,14 @@ impl Children {
         };
         transactions.spawn(TransactionChecker, arguments, supervisor()).await?;
 
+        let arguments = JournalArguments {
+            node: node.clone(),
+            log: log.clone(),
+            tables: tables.clone(),
+            replication: replication.clone(),
+        };
+        tables.ledgers.journal.spawn(PopJournal, arguments, supervisor()).await?;
+
         let arguments =
             DelayArguments { node: node.clone(), log: log.clone(), tables: tables.clone(), file: delay_file };
         self.owner.delay.spawn(DelayActor, arguments, supervisor()).await?;
@@ -109,6 +118,7 @@ impl Children {
     pub(super) async fn stop(&self) -> Result<(), NotApplied> {
         // What it could not save is read from the log at the next start.
         let _ = self.backend.transactions.stop().await;
+        let _ = self.backend.tables.ledgers.stop().await;
         let delays = self.owner.delay.stop().await;
         let timer = self.owner.timer.stop().await;
         let tables = self.backend.tables.flusher.flush().await;

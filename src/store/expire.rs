@@ -118,7 +118,7 @@ impl Store {
         let deletable = self.log.flushed().min(self.log.confirmed()).min(self.queues_synced.load(Ordering::Acquire));
         let pinned = match self.env.canary(Canary::RetentionTakesTimers) {
             true => u64::MAX,
-            false => self.pinned.load(Ordering::Acquire),
+            false => self.kept_from(),
         };
         let oldest = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= deletable.min(pinned));
         let Some(oldest) = oldest else { return Ok(()) };

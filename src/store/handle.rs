@@ -43,6 +43,8 @@ pub struct Store {
     pub(crate) deleted_topics: futures::lock::Mutex<DeletedTopics>,
     /// Records at or above this wait in the log for something, and stay.
     pub(crate) pinned: AtomicU64,
+    /// The same for the journal of POP consumers.
+    pub(crate) journal_pinned: AtomicU64,
     /// Retention wants records below this to go.
     pub(crate) unwanted: AtomicU64,
     /// What else keeps expired segments.
@@ -187,6 +189,16 @@ impl Store {
     pub fn pinned(&self) -> Option<PhysicalOffset> {
         let pinned = self.pinned.load(Ordering::Acquire);
         (pinned != u64::MAX).then_some(PhysicalOffset(pinned))
+    }
+
+    /// A second [pin](Store::pin), for the journal of POP consumers.
+    pub(crate) fn pin_journal(&self, from: Option<PhysicalOffset>) {
+        self.journal_pinned.store(from.map_or(u64::MAX, |from| from.0), Ordering::Release);
+    }
+
+    /// The lower of the two pins; `u64::MAX` without any.
+    pub(super) fn kept_from(&self) -> u64 {
+        self.pinned.load(Ordering::Acquire).min(self.journal_pinned.load(Ordering::Acquire))
     }
 
     /// Retention wants to delete what lies below this: who has pinned it should put it into the log again.

@@ -8,6 +8,7 @@ pub(crate) mod handle;
 pub(crate) mod log_repair;
 pub(crate) mod members;
 pub(crate) mod metadata_flusher;
+pub(crate) mod pop_journal;
 pub(crate) mod promotion_record;
 pub(crate) mod registration;
 mod restore;

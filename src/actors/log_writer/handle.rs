@@ -24,6 +24,8 @@ pub(super) struct Gathered {
     pub results: Vec<AppendResult>,
     /// Whether the answer waits for what the flush mode promises.
     pub wait: bool,
+    /// Whether it is refused while too few slaves are in sync.
+    pub needs_slaves: bool,
     pub reply: Reply,
 }
 
@@ -81,7 +83,20 @@ impl LogWriterHandle {
     /// written. The receiver fails if the writer has stopped: then nothing is known about the batch.
     pub fn append(&self, batch: AppendBatch, wait: bool) -> oneshot::Receiver<Appended> {
         let (reply, appended) = oneshot::channel();
-        self.gather(Gathered { batch, results: Vec::new(), wait, reply: Reply::Once(reply) });
+        self.gather(Gathered { batch, results: Vec::new(), wait, needs_slaves: true, reply: Reply::Once(reply) });
+        appended
+    }
+
+    /// [`LogWriterHandle::append`] with `wait`, for records that are stored however many slaves are in sync.
+    pub(crate) fn append_regardless(&self, batch: AppendBatch) -> oneshot::Receiver<Appended> {
+        let (reply, appended) = oneshot::channel();
+        self.gather(Gathered {
+            batch,
+            results: Vec::new(),
+            wait: true,
+            needs_slaves: false,
+            reply: Reply::Once(reply),
+        });
         appended
     }
 
@@ -95,7 +110,7 @@ impl LogWriterHandle {
         results: Vec<AppendResult>,
         wait: bool,
     ) {
-        self.gather(Gathered { batch, results, wait, reply: Reply::to_inbox(inbox, ticket) });
+        self.gather(Gathered { batch, results, wait, needs_slaves: true, reply: Reply::to_inbox(inbox, ticket) });
     }
 
     fn gather(&self, batch: Gathered) {

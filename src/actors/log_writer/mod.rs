@@ -250,7 +250,7 @@ impl State {
         let mut writing = std::mem::take(&mut self.writing);
         std::mem::swap(&mut writing, &mut *lock(&self.gathered));
         if let Some(refusal) = self.quorum.refusal() {
-            writing.drain(..).for_each(|batch| batch.refuse(&refusal));
+            writing.extract_if(.., |batch| batch.needs_slaves).for_each(|batch| batch.refuse(&refusal));
         }
         let mut rest = writing.drain(..).peekable();
         while let Some(first) = rest.next() {
@@ -280,7 +280,7 @@ impl State {
     async fn write_one(&mut self, myself: &ActorRef<LogMessage>, gathered: Gathered) {
         // A closed store answers by dropping the reply: nothing was stored.
         let Some(writer) = &mut self.writer else { return };
-        let Gathered { mut batch, mut results, wait, reply } = gathered;
+        let Gathered { mut batch, mut results, wait, reply, .. } = gathered;
         append(writer, &mut batch, &mut results).await;
         self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
     }
@@ -291,7 +291,7 @@ impl State {
         let mut all = Vec::with_capacity(self.joined.items.len());
         append(writer, &mut self.joined, &mut all).await;
         let mut all = all.into_iter();
-        for Gathered { batch, mut results, wait, reply } in parts {
+        for Gathered { batch, mut results, wait, reply, .. } in parts {
             results.extend(all.by_ref().take(batch.items.len()));
             self.appended(myself, Appended { batch, results, durability: Durability::AsPromised }, wait, reply);
         }

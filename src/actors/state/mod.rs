@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | [`Node`] | `Env`, addresses, settings, the role (read only), users, statistics, byte budgets |
 //! | [`Log`] | the store, its writer, and the threads for reads from the device |
-//! | [`Tables`] | topics, groups, clients, locks, offsets and delay progress, and the actor that applies their effects |
+//! | [`Tables`] | topics, groups, clients, locks, offsets, POP ledgers and delay progress, and the actor that applies their effects |
 //! | [`Peers`] | the connected clients, for requests that the broker sends to them |
 //! | [`Replication`] | the state of replication, and the replica group |
 //!
@@ -12,6 +12,7 @@
 
 mod cold_reads;
 mod flusher;
+mod ledgers;
 mod log;
 mod long_polls;
 mod node;
@@ -29,6 +30,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub(crate) use cold_reads::Lane;
 pub(crate) use flusher::{Done, FlusherHandle, NotApplied};
 pub use flusher::{FlusherMessage, SettingsError};
+pub(crate) use ledgers::{DeadLetter, Gathered, JournalMessage, Ledgers};
 pub use log::store_failure;
 pub(crate) use log::{sent_lately, Log};
 pub(crate) use long_polls::LongPolls;

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
-use super::{lock, FlusherHandle, Node, NotApplied};
+use super::{lock, FlusherHandle, Ledgers, Node, NotApplied};
 use crate::broker::clients::Clients;
 use crate::broker::delay::DelayScheduler;
 use crate::broker::directory::Directory;
@@ -11,7 +11,9 @@ use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::locks::{Holder, QueueLocks};
 use crate::broker::metadata_sync::Marks;
 use crate::broker::offsets::OffsetTable;
+use crate::broker::pop::Ledger;
 use crate::broker::topics::{TopicTable, TopicView};
+use crate::broker::BrokerError;
 use crate::broker::{Effect, QueueKey};
 use crate::env::{Canary, ConnectionId};
 
@@ -27,6 +29,8 @@ pub(crate) struct Tables {
     pub topic_directory: Arc<Directory<TopicView>>,
     /// The same for groups.
     pub group_directory: Arc<Directory<GroupView>>,
+    /// The state of POP consumers.
+    pub ledgers: Ledgers,
     /// Applies the effects of all tables.
     pub flusher: FlusherHandle,
     node: Arc<Node>,
@@ -54,6 +58,7 @@ impl Tables {
             locks: Mutex::new(locks),
             offsets: Mutex::new(offsets),
             delays: Mutex::new(delays),
+            ledgers: Ledgers::default(),
             flusher: FlusherHandle::default(),
             node: Arc::clone(node),
         })
@@ -122,6 +127,29 @@ impl Tables {
             return (member, None);
         };
         (member.or_else(|| (locked_over == Some(connection)).then(|| Arc::clone(&client))), Some(client))
+    }
+
+    /// A broker that is no master any more keeps its POP ledgers, but they are out of date.
+    pub(crate) fn is_master(&self) -> bool {
+        self.node.role.takes_writes()
+    }
+
+    /// A group pulls this queue, or a tool has set its offset: its POP ledger, if it has one, ends.
+    #[inline]
+    pub(crate) fn end_ledger(&self, group: &str, queue: &QueueKey) {
+        if self.ledgers.has_any() && self.is_master() {
+            let _ = self.ledgers.change(|book| {
+                book.get(group, queue).map(|ledger| ledger.number).map(|number| book.drop_ledger(number))
+            });
+        }
+    }
+
+    /// Ends the POP ledgers of a deleted topic or group. That is stored when this returns.
+    pub(crate) async fn end_ledgers(&self, goes: impl Fn(&Ledger) -> bool) -> Result<(), BrokerError> {
+        match self.is_master() && self.ledgers.change(|book| book.drop_where(goes)) == Ok(true) {
+            true => self.ledgers.saved().await,
+            false => Ok(()),
+        }
     }
 
     /// Progress of the delay levels.

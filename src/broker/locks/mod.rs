@@ -124,6 +124,11 @@ impl QueueLocks {
         QueueLocks { canaries, unknown_until, ..self }
     }
 
+    /// Whether a consumer may still trust what an earlier master has granted it.
+    pub(crate) fn has_unknown_holders(&self, now: Millis) -> bool {
+        self.unknown_until.is_some_and(|until| now < until)
+    }
+
     /// Locks or renews each of `queues` for `client`; returns those it now holds.
     pub fn lock_batch(
         &mut self,

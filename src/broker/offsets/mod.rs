@@ -197,6 +197,14 @@ impl OffsetTable {
         }
     }
 
+    /// The group consumes this queue by POP, and everything below `offset` is done.
+    pub(crate) fn follow_ledger(&mut self, group: &str, queue: &QueueKey, offset: i64, out: &mut Vec<Effect>) {
+        let Some(position) = self.position(group, (&queue.topic, queue.queue_id), out) else { return };
+        if std::mem::replace(position, Position::at(offset)).saved() != position.saved() {
+            self.updated();
+        }
+    }
+
     /// Whether a reset of this queue still defends itself.
     pub fn is_resetting(&self, group: &str, queue: (&str, i32)) -> bool {
         self.get(group, queue).is_some_and(Position::is_resetting)

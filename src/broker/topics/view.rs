@@ -67,6 +67,11 @@ impl TopicView {
         (hours > 0).then(|| hours.saturating_mul(3_600_000))
     }
 
+    /// Its `message.type`. A topic without one takes all types.
+    pub(crate) fn message_type(&self) -> &str {
+        self.config.attributes.get("message.type").map_or("MIXED", String::as_str)
+    }
+
     /// The read bit.
     pub fn is_readable(&self) -> bool {
         self.config.perm & permission::READ != 0

@@ -28,6 +28,10 @@ settings! {
     /// below four cores, else two fewer than the cores, 16 at most. metaq only.
     session_threads: String = "1".to_owned();
 
+    /// Maximum messages that POP consumers have received and not acknowledged; one group may have a tenth. At the
+    /// limit, only these messages are delivered again. metaq only.
+    pop_open_max: usize = 1_000_000;
+
     /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz` and `/readyz` on `metricsPromExporterPort`. `DISABLE`
     /// does not.
     metrics_exporter_type: String = "DISABLE".to_owned();

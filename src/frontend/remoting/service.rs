@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
+use futures::FutureExt;
+
 use super::gate::{Admitted, Gate};
 use super::responses::{refusal, ReplyTo};
 use super::{handlers, pull, send};
@@ -138,11 +140,19 @@ impl BrokerService {
                     command,
                     ticket: admitted.map(Admitted::ticket),
                 };
-                output.later(Box::pin(async move {
+                if head.code == request::POP_MESSAGE {
+                    output.hold(Box::pin(handlers::pop::receive(call, reply).inspect(|_| drop(permit))));
+                    return Ok(());
+                }
+                let answer = Box::pin(async move {
                     let response = handlers::handle(call).await;
                     drop(permit);
                     reply.answer(response)
-                }));
+                });
+                match head.code {
+                    request::NOTIFICATION => output.hold(answer),
+                    _ => output.later(answer),
+                }
             }
         }
         Ok(())
@@ -164,6 +174,9 @@ impl Service for BrokerService {
                 | request::SEND_BATCH_MESSAGE
                 | request::END_TRANSACTION
                 | request::CONSUMER_SEND_MSG_BACK
+                | request::ACK_MESSAGE
+                | request::BATCH_ACK_MESSAGE
+                | request::CHANGE_MESSAGE_INVISIBLETIME
                 | request::HEART_BEAT
                 | request::UNREGISTER_CLIENT
                 | request::QUERY_CONSUMER_OFFSET

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use crate::broker::clients::Clients;
 use crate::broker::directory::Directory;
 use crate::broker::offsets::OffsetTable;
+use crate::broker::pop::Book;
 use crate::broker::topics::TopicView;
-use crate::broker::BrokerError;
+use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
 use crate::proto::body::stats::{ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody, QueueTimeSpan};
 use crate::proto::body::{ConsumeStats, MessageQueue};
@@ -75,6 +76,15 @@ impl Progress {
         self.topic.name()
     }
 
+    /// Where the group consumes by POP, its lag is what is unread plus what is open, wherever the open messages lie.
+    fn follow(&mut self, book: &Book) {
+        for (id, offsets) in (0..).zip(&mut self.queues) {
+            if let Some(ledger) = book.get(&self.group, &QueueKey::new(Arc::clone(self.topic.name()), id)) {
+                *offsets = ((ledger.next() - ledger.open() as u64) as i64, ledger.next() as i64);
+            }
+        }
+    }
+
     /// The group's lag over all read queues. Messages that have expired do not count.
     pub(crate) fn lag(&self, store: &Store, wall: Millis) -> Lag {
         let mut lag = Lag::default();
@@ -127,7 +137,11 @@ pub fn progress(
 
 /// [`progress`] by a broker's tables.
 pub(crate) fn progress_of(tables: &Tables, group: &str, wanted: Wanted<'_>) -> Vec<Progress> {
-    progress(group, wanted, &tables.topic_directory, &tables.clients(), &tables.offsets())
+    let mut all = progress(group, wanted, &tables.topic_directory, &tables.clients(), &tables.offsets());
+    if tables.ledgers.has_any() && tables.is_master() {
+        tables.ledgers.read(|book| all.iter_mut().for_each(|one| one.follow(book)));
+    }
+    all
 }
 
 /// The offsets and the lag of each read queue.

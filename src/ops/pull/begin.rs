@@ -66,6 +66,10 @@ impl Pull {
         let queue = log.store.queue(topic.name(), request.queue_id as u32);
         let key = QueueKey::new(Arc::clone(topic.name()), request.queue_id);
         let (client, holder) = tables.committer(request.group, &key, request.connection);
+        let commit = wanted.commit(queue.as_deref(), node.role.is_slave());
+        if commit.is_some() && client.is_some() {
+            tables.end_ledger(request.group, &key);
+        }
         let mut effects = Vec::new();
         let reset = tables.offsets().pull(
             PullStep {
@@ -73,7 +77,7 @@ impl Pull {
                 topic: topic.name(),
                 queue_id: request.queue_id,
                 from: wanted.from,
-                commit: wanted.commit(queue.as_deref(), node.role.is_slave()),
+                commit,
                 by: client.as_ref().map_or(Who::Other, Who::Member),
                 holder: holder.as_deref(),
             },
@@ -139,7 +143,7 @@ impl Wanted<'_> {
 
 /// The group of a first pull is made, if the settings allow it. Messages are not withheld until it is saved: made again
 /// after a crash, it is the same.
-fn new_group(node: &Node, tables: &Tables, name: &str) -> Option<Arc<GroupView>> {
+pub(crate) fn new_group(node: &Node, tables: &Tables, name: &str) -> Option<Arc<GroupView>> {
     let mut effects = Vec::new();
     let group = tables.groups().find_or_create(name, node.wall(), &mut effects);
     tables.submit(effects);

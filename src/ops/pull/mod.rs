@@ -10,7 +10,7 @@ mod wait;
 
 use std::sync::Arc;
 
-pub(crate) use begin::{Lookups, Wanted};
+pub(crate) use begin::{new_group, Lookups, Wanted};
 pub use consumed::ConsumedCache;
 
 use crate::actors::state::{store_failure, Lane, Log, LongPolls, Node, Settings, Tables};

@@ -4,6 +4,7 @@
 //! order of the declaration. Every member may be missing; its default is the one Java's bean has.
 
 pub(crate) mod access;
+pub(crate) mod acks;
 pub mod client;
 pub mod config_files;
 pub mod connection;

@@ -14,6 +14,7 @@ pub mod ids;
 pub mod names;
 pub mod properties;
 pub mod recall_handle;
+pub(crate) mod receipt;
 pub mod record;
 pub mod sys_flag;
 pub mod system;

@@ -19,6 +19,8 @@ pub const TRANS_OP_HALF_TOPIC: &str = "RMQ_SYS_TRANS_OP_HALF_TOPIC";
 pub const TRANS_CHECK_MAX_TIME_TOPIC: &str = "TRANS_CHECK_MAX_TIME_TOPIC";
 /// Marks of those of them that were put into work again; our own, and known to no client.
 pub const TRANS_RESUMED_TOPIC: &str = "rmq_sys_trans_resumed";
+/// The journal of POP consumers; our own, and known to no client.
+pub(crate) const POP_JOURNAL_TOPIC: &str = "rmq_sys_pop";
 /// Traces of clients.
 pub const TRACE_TOPIC: &str = "RMQ_SYS_TRACE_TOPIC";
 /// Legacy of self tests.
@@ -106,6 +108,11 @@ pub(crate) fn is_internal_topic(topic: &str) -> bool {
     internal.contains(&topic) || topic.starts_with(SYSTEM_TOPIC_PREFIX)
 }
 
+/// The topic in which Apache's broker keeps the check points and acks of POP consumers.
+pub(crate) fn revive_topic(cluster: &str) -> String {
+    format!("{SYSTEM_TOPIC_PREFIX}REVIVE_LOG_{cluster}")
+}
+
 /// Groups that are usable without being created.
 pub fn is_system_group(group: &str) -> bool {
     SYSTEM_GROUPS.contains(&group) || group.starts_with(SYSTEM_GROUP_PREFIX)
@@ -160,7 +167,7 @@ pub fn boot_topics(options: &BootOptions<'_>) -> Vec<BootTopic> {
         topic(OFFSET_MOVED_EVENT, 1, READ_WRITE),
         topic(SCHEDULE_TOPIC, SCHEDULE_TOPIC_QUEUES, READ_WRITE),
         topic(&names::reply_topic(options.cluster), 1, READ_WRITE),
-        topic(&format!("rmq_sys_REVIVE_LOG_{}", options.cluster), options.revive_queues, READ_WRITE),
+        topic(&revive_topic(options.cluster), options.revive_queues, READ_WRITE),
         topic(&format!("rmq_sys_SYNC_BROKER_MEMBER_{}", options.broker), 1, INHERIT),
         topic(TRANS_HALF_TOPIC, 1, READ_WRITE),
         topic(TRANS_OP_HALF_TOPIC, 1, READ_WRITE),

@@ -147,6 +147,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         queues_changed: AtomicBool::new(false),
         deleted_topics: futures::lock::Mutex::new(deleted_topics),
         pinned: AtomicU64::new(u64::MAX),
+        journal_pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),
         holds: Default::default(),
         no_space: AtomicBool::new(false),

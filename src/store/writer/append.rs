@@ -132,8 +132,7 @@ impl LogWriter {
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
         let reserve = active.end() - self.store.options.segment_size / 16;
-        self.position + batch.bytes.len() as u64 > reserve
-            && self.store.pinned().is_some_and(|pinned| pinned.0 < active.base())
+        self.position + batch.bytes.len() as u64 > reserve && self.store.kept_from() < active.base()
     }
 
     /// Whether `size` more bytes, and the filler behind them, fit the active segment.

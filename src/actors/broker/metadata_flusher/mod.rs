@@ -236,13 +236,18 @@ impl State {
         match effect {
             Effect::DropQueues { topic } => return log.drop_queues(topic).await,
             Effect::ForgetTopicOffsets { topic } => {
+                // First, or a ledger would publish its offset again.
+                let ended = tables.end_ledgers(|ledger| ledger.queue.topic == *topic).await;
                 tables.offsets().remove_topic(topic);
                 node.statistics.forget_topic(topic);
                 tables.topics().on_deleted(topic);
+                return ended.map_err(|error| error.to_string());
             }
             Effect::ForgetGroupOffsets { group } => {
+                let ended = tables.end_ledgers(|ledger| ledger.group == *group).await;
                 tables.offsets().remove_group(group);
                 node.statistics.forget_group(group);
+                return ended.map_err(|error| error.to_string());
             }
             Effect::NotifyIdsChanged { group, connections } => {
                 let at_once = node.settings().config.real_time_notify_consumer_change;

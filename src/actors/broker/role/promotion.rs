@@ -143,6 +143,7 @@ impl PromotionArguments {
             Step::LoadTransactions => {
                 self.load_sent_lately()?;
                 self.transactions.load().await?;
+                self.tables.ledgers.load().await?;
             }
             Step::SaveRole => self.save_role(std::mem::take(slaves)).await?,
             Step::Supersede => {

@@ -7,6 +7,7 @@ mod exports;
 mod messages;
 mod modes;
 mod offsets;
+pub(super) mod pop;
 mod relays;
 mod replies;
 mod resets;
@@ -125,6 +126,12 @@ pub(crate) async fn handle(call: Call) -> Response {
     }
     let answer = match call.command.code {
         request::CONSUMER_SEND_MSG_BACK => messages::send_back(&call).await,
+        request::ACK_MESSAGE => pop::ack(&call).await,
+        request::BATCH_ACK_MESSAGE => pop::ack_batch(&call).await,
+        request::CHANGE_MESSAGE_INVISIBLETIME => pop::change(&call).await,
+        request::PEEK_MESSAGE => Box::pin(pop::peek(&call)).await,
+        request::NOTIFICATION => Box::pin(pop::notification(&call)).await,
+        request::POLLING_INFO => pop::polling_info(&call),
         request::RECALL_MESSAGE => messages::recall(&call).await,
         request::END_TRANSACTION => transactions::end(&call).await,
         request::RESUME_CHECK_HALF_MESSAGE => transactions::resume(&call).await,

@@ -1,0 +1,180 @@
+//! Reads the ledgers from the log, at a master's start and at a promotion.
+
+use std::ops::Range;
+
+use super::JournalArguments;
+use crate::actors::broker::restore::{self, Unmoved};
+use crate::actors::state::Log;
+use crate::broker::pop::apache::{InFlight, REVIVE_GROUP};
+use crate::broker::pop::{decode, Book, JournalError, Op, Replay, Stored, INVISIBLE_MS_MAX};
+use crate::broker::timer::record::TIMER_QUEUE;
+use crate::env::{Canary, Millis};
+use crate::proto::message::{names, properties, system, RecordView};
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::{Boundary, ConsumeQueue, StoreError};
+
+/// Entries of a queue that are read at a time.
+const READ_MAX: u64 = 1024;
+/// Apache's timer delivers within this of a record's time, as long as it runs.
+const TIMER_SLACK_MS: i64 = 5_000;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LoadError {
+    #[error("cannot read the state of POP consumers: {0}")]
+    Store(#[from] StoreError),
+    #[error("cannot read the state of POP consumers: {0}")]
+    Format(JournalError),
+}
+
+pub(super) async fn book(parts: &JournalArguments, is_promoted: bool) -> Result<Book, LoadError> {
+    let JournalArguments { node, log, replication, .. } = parts;
+    let epoch = replication.ha.epochs().last().map_or(0, |epoch| epoch.number);
+    let Some(journal) = log.store.queue(system::POP_JOURNAL_TOPIC, 0).filter(|journal| journal.stored_end().0 > 0)
+    else {
+        let mut book = Book::new(epoch, node.env.canaries());
+        take_over(parts, &mut book)?;
+        return Ok(book);
+    };
+    let mut replay = Replay::new(epoch, is_promoted, node.now(), node.env.canaries());
+    let offsets = replay_from(log, &journal)?..journal.stored_end().0;
+    let (records, wall) = (offsets.end.saturating_sub(offsets.start), node.wall());
+    each_record(log, &journal, offsets, |view| {
+        let Some((replay_from, mut ops)) = decoded(view)? else { return Ok(()) };
+        if let [Op::Bury { bytes, .. }] = ops[..] {
+            if !node.env.canary(Canary::PopDeadLetterUnchecked) && !is_before_dead_letter(log, view, bytes)? {
+                crate::sometimes!("a crash took the dead letter of a POP message");
+                ops.clear();
+            }
+        }
+        let (offset, position) = (view.queue_offset().0, view.physical_offset());
+        let (bytes, age_ms) = (u64::from(view.total_size()), wall.since(view.store_timestamp()));
+        replay.on_record(&Stored { offset, position, bytes, age_ms, replay_from }, ops);
+        Ok(())
+    })?;
+    let deletions = log.store.deletions().await;
+    let book = replay.finish(|queue| {
+        let end = log.store.stored_end(&queue.topic, queue.queue_id) as u64;
+        (end, deletions.get(&queue.topic).copied().unwrap_or_default())
+    });
+    tracing::info!(queues = book.len(), in_flight = book.open(), records, "recovered the state of POP consumers");
+    Ok(book)
+}
+
+/// What the last record says; the journal's start if that record is damaged.
+fn replay_from(log: &Log, journal: &ConsumeQueue) -> Result<u64, LoadError> {
+    let (mut from, end) = (0, journal.stored_end().0);
+    each_record(log, journal, end - 1..end, |view| {
+        from = decoded(view)?.map_or(0, |(from, _)| from);
+        Ok(())
+    })?;
+    Ok(from.max(journal.min().0))
+}
+
+fn decoded(view: &RecordView<'_>) -> Result<Option<(u64, Vec<Op>)>, LoadError> {
+    match decode(view.body()) {
+        Ok(record) => Ok(Some(record)),
+        Err(error @ JournalError::Version(_)) => Err(LoadError::Format(error)),
+        Err(error) => {
+            tracing::warn!(offset = view.queue_offset().0, %error, "skipped a record of the POP journal; messages may be delivered again");
+            Ok(None)
+        }
+    }
+}
+
+/// A Bury and its dead letter are written together, but a power cut or a promotion can keep the first alone.
+fn is_before_dead_letter(log: &Log, bury: &RecordView<'_>, bytes: u32) -> Result<bool, StoreError> {
+    let behind = PhysicalOffset(bury.physical_offset().0 + u64::from(bury.total_size()));
+    match restore::read(log, behind, &mut Vec::new()) {
+        Ok(view) => Ok(view.total_size() == bytes
+            && view.store_timestamp() == bury.store_timestamp()
+            && names::is_dlq_topic(&view.topic())),
+        Err(Unmoved::Ever(_)) => Ok(false),
+        Err(Unmoved::Now(error)) => Err(error),
+    }
+}
+
+/// Reads these records of a queue, confirmed or not, and passes over damaged ones.
+fn each_record(
+    log: &Log,
+    queue: &ConsumeQueue,
+    Range { start: mut next, end }: Range<u64>,
+    mut take: impl FnMut(&RecordView<'_>) -> Result<(), LoadError>,
+) -> Result<(), LoadError> {
+    let (mut entries, mut record) = (Vec::new(), Vec::new());
+    next = next.max(queue.min().0);
+    while next < end {
+        let count = READ_MAX.min(end - next);
+        log.store.entries_unconfirmed_too(queue, QueueOffset(next), count as usize, &mut entries)?;
+        next += count;
+        for (offset, entry) in entries.drain(..) {
+            match restore::read(log, entry.physical, &mut record) {
+                Ok(view) => take(&view)?,
+                Err(Unmoved::Ever(why)) => {
+                    tracing::warn!(topic = &**queue.topic(), offset = offset.0, %why, "cannot read a record of POP state");
+                }
+                Err(Unmoved::Now(error)) => return Err(error.into()),
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Enters the messages that an Apache broker had given out. They lie below their groups' offsets.
+fn take_over(parts: &JournalArguments, book: &mut Book) -> Result<(), LoadError> {
+    let JournalArguments { node, log, tables, .. } = parts;
+    let in_flight = apache_records(parts)?;
+    let (now, wall) = (node.now(), node.wall());
+    for ((group, queue), open) in in_flight.into_open() {
+        // Apache saves offsets every few seconds. Above the saved one, everything is delivered again anyway.
+        let Some(next) = tables.offsets().committed_offset(&group, &queue.topic, queue.queue_id) else { continue };
+        let number = book.start(&group, &queue, next.min(log.store.stored_end(&queue.topic, queue.queue_id)) as u64);
+        let deadline = |visible: Millis| now.plus(visible.since(wall).min(INVISIBLE_MS_MAX) as i64);
+        book.adopt(number, open.into_iter().map(|(offset, visible)| (offset, deadline(visible))));
+    }
+    if book.len() > 0 {
+        tracing::info!(
+            in_flight = book.open(),
+            "took over the unacknowledged messages of Apache RocketMQ's POP consumers"
+        );
+    }
+    Ok(())
+}
+
+/// The check points and acks that Apache has not worked through: in the revive topic, and still in the timer.
+fn apache_records(JournalArguments { node, log, tables, .. }: &JournalArguments) -> Result<InFlight, LoadError> {
+    let topic = system::revive_topic(&node.settings().config.broker_cluster_name);
+    let (mut in_flight, mut delivered_to) = (InFlight::default(), Millis(0));
+    let mut take = |view: &RecordView<'_>| {
+        in_flight.on_record(properties::find(&view.properties(), properties::TAGS).unwrap_or_default(), view.body());
+    };
+    for queue in log.store.queues_of(&topic) {
+        let done = tables.offsets().committed_offset(REVIVE_GROUP, &topic, queue.id() as i32).unwrap_or(0);
+        let last = log.store.store_time(&queue, QueueOffset(queue.max().0.saturating_sub(1)))?;
+        delivered_to = delivered_to.max(last.unwrap_or(Millis(0)));
+        each_record(log, &queue, done as u64..queue.stored_end().0, |view| {
+            take(view);
+            Ok(())
+        })?;
+    }
+    let Some(timer) = log.store.queue(system::TIMER_TOPIC, TIMER_QUEUE).filter(|_| was_apache(log)) else {
+        return Ok(in_flight);
+    };
+    let last = log.store.store_time(&timer, QueueOffset(timer.max().0.saturating_sub(1)))?.unwrap_or(Millis(0));
+    let from = log.store.offset_by_time(&timer, last.plus(-(INVISIBLE_MS_MAX as i64)), Boundary::Lower)?;
+    each_record(log, &timer, from.0..timer.stored_end().0, |view| {
+        let text = view.properties();
+        let due: Option<i64> = properties::find_number(&text, properties::TIMER_OUT_MS);
+        if properties::find(&text, properties::REAL_TOPIC) == Some(&topic)
+            && due >= Some(delivered_to.0 - TIMER_SLACK_MS)
+        {
+            take(view);
+        }
+        Ok(())
+    })?;
+    Ok(in_flight)
+}
+
+/// Only Apache's broker makes this file.
+fn was_apache(log: &Log) -> bool {
+    log.store.env.disk.exists(&log.store.root().join("config").join("timercheck"))
+}

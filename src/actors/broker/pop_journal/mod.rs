@@ -1,0 +1,324 @@
+//! The `PopJournal` actor writes the changes of POP ledgers to the commit log.
+//!
+//! Sessions change the ledgers themselves. The actor has one append in flight, and all changes made meanwhile share the next.
+
+mod load;
+
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+
+use super::flushed_progress::FlushedProgress;
+use crate::actors::log_writer::{Appended, Durability};
+use crate::actors::state::{store_failure, DeadLetter, Gathered, JournalMessage, Log, Node, Replication, Tables};
+use crate::broker::pop::{bury_record, records, Number, Op, Turn};
+use crate::broker::{BrokerError, Effect, Report};
+use crate::env::{offload, Canary};
+use crate::proto::message::{encode_record, system, NewRecord};
+use crate::proto::PhysicalOffset;
+use crate::store::{AppendBatch, ConsumeQueue, GroupId, TagsCode, Trouble};
+
+/// How often offsets are published while there are ledgers.
+const TICK_EVERY: Duration = Duration::from_secs(1);
+/// The size of a record's body at which the next record begins, if a segment has four times as much.
+const BODY_BYTES_MAX: u64 = 64 << 10;
+
+pub(crate) struct PopJournal;
+
+#[derive(Clone)]
+pub(crate) struct JournalArguments {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    pub replication: Arc<Replication>,
+}
+
+/// What may leave the journal only once its records are fsynced.
+struct Published {
+    /// The oldest open offsets.
+    offsets: Vec<(Number, u64)>,
+    /// Retention may delete the log below this.
+    needed_from: Option<PhysicalOffset>,
+}
+
+pub(crate) struct State {
+    parts: JournalArguments,
+    /// The last record is as safe as a send: an ack that repeats one in it needs no new record.
+    is_safe: bool,
+    published: FlushedProgress<Published>,
+    pinned: Option<PhysicalOffset>,
+    /// Where the log began when expired messages were last looked for.
+    log_min: PhysicalOffset,
+    is_ticking: bool,
+    is_stopped: bool,
+    writing: Trouble,
+}
+
+impl Actor for PopJournal {
+    type Msg = JournalMessage;
+    type State = State;
+    type Arguments = JournalArguments;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<JournalMessage>,
+        parts: JournalArguments,
+    ) -> Result<State, ActorProcessingErr> {
+        let mut state = State {
+            parts,
+            is_safe: false,
+            published: FlushedProgress::new(),
+            pinned: None,
+            log_min: PhysicalOffset(0),
+            is_ticking: false,
+            is_stopped: false,
+            writing: Trouble::default(),
+        };
+        if state.parts.node.role.takes_writes() {
+            state.on_loaded(load::book(&state.parts, false).await?);
+            // What was taken over from Apache must be stored before the timer goes on with Apache's records.
+            state.write().await;
+        }
+        state.arm_tick(&myself);
+        Ok(state)
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<JournalMessage>,
+        message: JournalMessage,
+        state: &mut State,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            JournalMessage::Write => state.write().await,
+            JournalMessage::Tick => {
+                state.is_ticking = false;
+                state.tick().await;
+            }
+            JournalMessage::Load { done } => {
+                let (parts, disk) = (state.parts.clone(), Arc::clone(&state.parts.node.env.disk));
+                let book = offload(&*disk, async move { load::book(&parts, true).await }).await;
+                let _ = done.send(book.map(|book| state.on_loaded(book)).map_err(|error| error.to_string()));
+            }
+            JournalMessage::Stop { done } => {
+                state.stop().await;
+                let _ = done.send(());
+            }
+        }
+        state.arm_tick(&myself);
+        Ok(())
+    }
+}
+
+impl State {
+    fn on_loaded(&mut self, book: crate::broker::pop::Book) {
+        self.pin(book.needed_from());
+        (self.is_safe, self.published) = (false, FlushedProgress::new());
+        self.published.on_written(self.parts.log.store.end());
+        self.parts.tables.ledgers.set_book(book);
+    }
+
+    fn arm_tick(&mut self, myself: &ActorRef<JournalMessage>) {
+        let ledgers = &self.parts.tables.ledgers;
+        let has_work = ledgers.has_any() || self.pinned.is_some() || ledgers.read(|book| book.is_ahead()) == Some(true);
+        if has_work && !self.is_stopped && !std::mem::replace(&mut self.is_ticking, true) {
+            myself.send_after(TICK_EVERY, || JournalMessage::Tick);
+        }
+    }
+
+    async fn tick(&mut self) {
+        if self.parts.node.role.takes_writes() {
+            self.expire();
+            self.write().await;
+            self.publish();
+        }
+    }
+
+    async fn stop(&mut self) {
+        if self.parts.node.role.takes_writes() && self.parts.tables.ledgers.has_any() {
+            self.write().await;
+            self.published.wait_for_flush(&self.parts.node, &self.parts.log).await;
+            // First what waited for the log, then what came after it.
+            self.publish();
+            self.publish();
+        }
+        self.is_stopped = true;
+    }
+
+    /// One turn: stores what has gathered, and tells all who wait for it.
+    async fn write(&mut self) {
+        let Gathered { waiting, mut dead_letters } = self.parts.tables.ledgers.take_gathered();
+        let result = self.store(!waiting.is_empty(), &mut dead_letters).await;
+        let (ledgers, now) = (&self.parts.tables.ledgers, self.parts.node.now());
+        // Those that are left were not stored.
+        for DeadLetter { burial, saved, .. } in dead_letters {
+            ledgers.settle(|book| book.end_burial(&burial, false, now));
+            let _ = saved.send(result.clone().and(Err(failed("the dead letter was not stored"))));
+        }
+        waiting.into_iter().for_each(|saved| drop(saved.send(result.clone())));
+    }
+
+    async fn store(&mut self, is_awaited: bool, dead_letters: &mut Vec<DeadLetter>) -> Result<(), BrokerError> {
+        let JournalArguments { node, log, tables, .. } = self.parts.clone();
+        if self.is_stopped || !node.role.takes_writes() {
+            return Err(BrokerError::PopOnSlave);
+        }
+        let end = log.store.stored_end(system::POP_JOURNAL_TOPIC, 0) as u64;
+        let unwanted = Some(log.store.unwanted()).filter(|unwanted| *unwanted <= log.store.end()).unwrap_or_default();
+        let taken = tables.ledgers.settle(|book| {
+            let letters: Vec<_> = dead_letters.extract_if(.., |letter| book.is_dying(&letter.burial)).collect();
+            (book.take_turn(end, unwanted, node.now()), letters)
+        });
+        let (turn, letters) = taken.ok_or(BrokerError::PopOnSlave)?;
+        if turn.ops.is_empty() && letters.is_empty() && (self.is_safe || !is_awaited) {
+            return Ok(());
+        }
+        let (appended, own) = match self.batch(&turn, &letters) {
+            Ok((batch, own)) => {
+                (log.writer.append_regardless(batch).await.map_err(|_| failed("the log writer has stopped")), own)
+            }
+            Err(error) => (Err(error), 0),
+        };
+        let stored = |item: usize| {
+            appended.as_ref().map_err(Clone::clone)?.results[item].as_ref().map_err(store_failure).copied()
+        };
+        let first = (0..own).try_for_each(|item| stored(item).map(drop)).and_then(|()| stored(0));
+        self.writing.note("store the state of POP consumers", &first);
+        let result = first.clone().and_then(|_| self.judge(appended.as_ref().map_err(Clone::clone)?));
+        self.is_safe =
+            first.is_ok() && appended.as_ref().is_ok_and(|appended| appended.durability == Durability::AsPromised);
+        let results = appended.iter().flat_map(|appended| appended.results.iter().flatten());
+        results.for_each(|stored| self.published.on_written(stored.end));
+        if let (Ok(first), None) = (&first, self.pinned) {
+            self.pin(Some(first.physical));
+        }
+        tables.ledgers.settle(|book| {
+            match (&first, &appended) {
+                (Ok(first), Ok(appended)) => {
+                    book.on_stored(&turn, (first.queue_offset.0, first.physical), appended.batch.bytes.len() as u64);
+                }
+                _ => book.on_refused(turn),
+            }
+            for (letter, item) in letters.into_iter().zip((own + 1..).step_by(2)) {
+                book.end_burial(&letter.burial, stored(item).is_ok(), node.now());
+                let _ = letter.saved.send(stored(item).and(result.clone()));
+            }
+        });
+        result
+    }
+
+    /// A lost ack only repeats a message, so consumers go on while slaves are missing.
+    fn judge(&self, appended: &Appended) -> Result<(), BrokerError> {
+        match appended.durability {
+            Durability::AsPromised => Ok(()),
+            Durability::ReplicationTimedOut | Durability::NotReplicated => {
+                self.parts.tables.ledgers.unreplicated.fetch_add(1, Ordering::Relaxed);
+                Ok(())
+            }
+            Durability::SyncTimedOut => Err(failed("the fsync of the commit log timed out")),
+            Durability::SyncFailed => Err(failed("the fsync of the commit log failed")),
+        }
+    }
+
+    /// The turn's records, and how many they are. Behind them each dead letter follows its Bury, as one unit.
+    fn batch(&self, turn: &Turn, letters: &[DeadLetter]) -> Result<(AppendBatch, usize), BrokerError> {
+        let store = &self.parts.log.store;
+        let queue = store.queue_or_create(system::POP_JOURNAL_TOPIC, 0).map_err(|error| store_failure(&error))?;
+        // Consumers have to go on when the disk is too full for sends.
+        let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
+        let bodies =
+            records(&turn.ops, turn.replay_from, BODY_BYTES_MAX.min(store.options().segment_size / 4) as usize);
+        for body in &bodies {
+            self.push(&mut batch, &queue, body)?;
+        }
+        for DeadLetter { burial, record, queue: dead_queue, tags_code, .. } in letters {
+            let op = Op::Bury { number: burial.number, offset: burial.offset, bytes: record.len() as u32 };
+            let unit = self.push(&mut batch, &queue, &bury_record(&op, turn.replay_from.0))?;
+            let start = batch.bytes.len();
+            batch.bytes.extend_from_slice(record);
+            batch.push_to_group(start, Arc::clone(dead_queue), *tags_code, unit);
+        }
+        Ok((batch, bodies.len()))
+    }
+
+    fn push(&self, batch: &mut AppendBatch, queue: &Arc<ConsumeQueue>, body: &[u8]) -> Result<GroupId, BrokerError> {
+        let (node, start) = (&self.parts.node, batch.bytes.len());
+        let record = NewRecord {
+            topic: system::POP_JOURNAL_TOPIC,
+            queue_id: 0,
+            flag: 0,
+            sys_flag: 0,
+            born_timestamp: node.wall(),
+            born_host: node.advertised,
+            store_host: node.advertised,
+            reconsume_times: 0,
+            prepared_transaction_offset: 0,
+            body,
+            properties: "",
+            edits: &[],
+        };
+        encode_record(&mut batch.bytes, &record).map_err(|error| failed(&error.to_string()))?;
+        Ok(batch.push(start, Arc::clone(queue), TagsCode::Fixed(0)).group)
+    }
+
+    /// Forgets open messages that retention has deleted.
+    fn expire(&mut self) {
+        let JournalArguments { node, log, tables, .. } = &self.parts;
+        if std::mem::replace(&mut self.log_min, log.store.min()) == self.log_min {
+            return;
+        }
+        let mut effects = Vec::new();
+        tables.ledgers.settle(|book| {
+            let open: Vec<_> = book
+                .iter()
+                .filter(|ledger| ledger.open() > 0)
+                .map(|ledger| (ledger.number, Arc::clone(&ledger.group), ledger.queue.clone()))
+                .collect();
+            for (number, group, queue) in open {
+                let min = log.queue(&queue.topic, queue.queue_id).map_or(0, |queue| queue.min().0);
+                if let count @ 1.. = book.expire(number, min, node.now()) {
+                    effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count }));
+                }
+            }
+        });
+        tables.submit(effects);
+    }
+
+    /// Hands the oldest open offsets to the offset table, and lets retention follow the States.
+    fn publish(&mut self) {
+        let JournalArguments { log, tables, .. } = self.parts.clone();
+        let (mut effects, mut needed_from) = (Vec::new(), None);
+        tables.ledgers.settle(|book| {
+            if !book.is_ahead() || self.is_safe {
+                self.published
+                    .stage(|| Some(Published { offsets: book.take_moved(), needed_from: book.needed_from() }));
+            }
+            let Some(published) = self.published.ready(log.store.flushed().min(log.store.confirmed())) else { return };
+            let mut offsets = tables.offsets();
+            for (ledger, offset) in
+                published.offsets.iter().filter_map(|(number, offset)| Some((book.numbered(*number)?, *offset)))
+            {
+                offsets.follow_ledger(&ledger.group, &ledger.queue, offset as i64, &mut effects);
+            }
+            needed_from = Some(published.needed_from.or(book.needed_from()));
+            self.published.on_saved();
+        });
+        if let Some(from) = needed_from {
+            self.pin(from);
+        }
+        tables.submit(effects);
+    }
+
+    fn pin(&mut self, from: Option<PhysicalOffset>) {
+        self.pinned = from;
+        if !self.parts.node.env.canary(Canary::RetentionTakesPopJournal) {
+            self.parts.log.store.pin_journal(from);
+        }
+    }
+}
+
+fn failed(what: &str) -> BrokerError {
+    BrokerError::StoreFailed { what: what.to_owned() }
+}

@@ -1,0 +1,174 @@
+//! The ledgers of POP consumers, as sessions and the `PopJournal` actor share them.
+
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::{oneshot, Notify};
+
+use super::lock;
+use crate::actors::address::{Address, Stopping};
+use crate::broker::pop::{Book, Burial};
+use crate::broker::{BrokerError, QueueKey};
+use crate::store::{ConsumeQueue, TagsCode};
+
+/// Groups share so many signals. A receive that another group wakes only looks again.
+const SIGNALS: usize = 64;
+
+/// Told once a change is as safe as an acknowledged send, or why it is not.
+pub(crate) type Saved = oneshot::Sender<Result<(), BrokerError>>;
+
+pub(crate) enum JournalMessage {
+    /// Store what has gathered.
+    Write,
+    /// Publish offsets, and make way for retention.
+    Tick,
+    /// Replay the journal: this slave becomes the master.
+    Load {
+        done: oneshot::Sender<Result<(), String>>,
+    },
+    Stop {
+        done: oneshot::Sender<()>,
+    },
+}
+
+/// The copy of a message for its group's dead-letter topic.
+pub(crate) struct DeadLetter {
+    pub burial: Burial,
+    pub record: Vec<u8>,
+    pub queue: Arc<ConsumeQueue>,
+    pub tags_code: TagsCode,
+    pub saved: Saved,
+}
+
+/// Who waits for the journal's next turn.
+#[derive(Default)]
+pub(crate) struct Gathered {
+    pub waiting: Vec<Saved>,
+    pub dead_letters: Vec<DeadLetter>,
+}
+
+#[derive(Default)]
+struct Guarded {
+    /// `None` until this broker has replayed the journal as the master.
+    book: Option<Book>,
+    gathered: Gathered,
+    /// A `Write` is on its way.
+    is_announced: bool,
+}
+
+/// Its lock comes before that of the offsets.
+pub(crate) struct Ledgers {
+    guarded: Mutex<Guarded>,
+    has_any: AtomicBool,
+    signals: [Notify; SIGNALS],
+    /// How many receives wait, by group, topic and queue; -1 stands for all queues.
+    polls: Mutex<BTreeMap<(Arc<str>, QueueKey), usize>>,
+    /// Journal records that were acknowledged to consumers although too few slaves had them.
+    pub unreplicated: AtomicU64,
+    pub journal: Address<JournalMessage>,
+}
+
+impl Default for Ledgers {
+    fn default() -> Ledgers {
+        let (guarded, has_any, polls, unreplicated, journal) = Default::default();
+        Ledgers { guarded, has_any, signals: std::array::from_fn(|_| Notify::new()), polls, unreplicated, journal }
+    }
+}
+
+impl Ledgers {
+    /// Whether any group consumes by POP. It takes no lock.
+    #[inline]
+    pub(crate) fn has_any(&self) -> bool {
+        self.has_any.load(Ordering::Acquire)
+    }
+
+    /// `None` on a broker that has never been the master.
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Book) -> T) -> Option<T> {
+        lock(&self.guarded).book.as_ref().map(read)
+    }
+
+    /// Changes the book. The journal stores the change soon; [`Ledgers::saved`] waits for that.
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Book) -> T) -> Result<T, BrokerError> {
+        self.update(true, change)
+    }
+
+    /// [`Ledgers::change`] for the journal itself, which decides when it writes next.
+    pub(crate) fn settle<T>(&self, change: impl FnOnce(&mut Book) -> T) -> Option<T> {
+        self.update(false, change).ok()
+    }
+
+    fn update<T>(&self, announces: bool, change: impl FnOnce(&mut Book) -> T) -> Result<T, BrokerError> {
+        let mut guarded = lock(&self.guarded);
+        let book = guarded.book.as_mut().ok_or(BrokerError::PopOnSlave)?;
+        let result = change(book);
+        let (woken, is_ahead) = (book.take_woken(), book.is_ahead());
+        self.has_any.store(book.len() > 0, Ordering::Release);
+        if announces && is_ahead {
+            self.announce(&mut guarded);
+        }
+        drop(guarded);
+        woken.iter().for_each(|group| self.signal(group).notify_waiters());
+        Ok(result)
+    }
+
+    /// Completes when all changes so far are as safe as an acknowledged send, whoever made them.
+    pub(crate) fn saved(&self) -> impl Future<Output = Result<(), BrokerError>> + use<> {
+        let (saved, result) = oneshot::channel();
+        self.gather(|gathered| gathered.waiting.push(saved));
+        async move { result.await.map_err(|_| Stopping)? }
+    }
+
+    pub(crate) fn gather(&self, add: impl FnOnce(&mut Gathered)) {
+        let mut guarded = lock(&self.guarded);
+        add(&mut guarded.gathered);
+        self.announce(&mut guarded);
+    }
+
+    fn announce(&self, guarded: &mut Guarded) {
+        if !std::mem::replace(&mut guarded.is_announced, true) {
+            self.journal.tell(JournalMessage::Write);
+        }
+    }
+
+    /// Begins a turn of the journal. What it takes from the book afterwards covers all who have gathered.
+    pub(crate) fn take_gathered(&self) -> Gathered {
+        let mut guarded = lock(&self.guarded);
+        guarded.is_announced = false;
+        std::mem::take(&mut guarded.gathered)
+    }
+
+    pub(crate) fn set_book(&self, book: Book) {
+        self.has_any.store(book.len() > 0, Ordering::Release);
+        lock(&self.guarded).book = Some(book);
+    }
+
+    /// Notified when one of the group's open messages may be available sooner than its ledger said.
+    pub(crate) fn signal(&self, group: &str) -> &Notify {
+        &self.signals[crc32fast::hash(group.as_bytes()) as usize % SIGNALS]
+    }
+
+    /// Counts a receive that begins or ends its wait.
+    pub(crate) fn count_poll(&self, key: &(Arc<str>, QueueKey), change: isize) {
+        let mut polls = lock(&self.polls);
+        match polls.get(key).unwrap_or(&0).saturating_add_signed(change) {
+            0 => polls.remove(key),
+            count => polls.insert(key.clone(), count),
+        };
+    }
+
+    pub(crate) fn polls(&self, key: &(Arc<str>, QueueKey)) -> usize {
+        lock(&self.polls).get(key).copied().unwrap_or(0)
+    }
+
+    /// Replays the journal of the master that this slave is about to replace.
+    pub(crate) async fn load(&self) -> Result<(), String> {
+        self.journal.ask(|done| JournalMessage::Load { done }).await?
+    }
+
+    /// Stores the last changes, and publishes the offsets.
+    pub(crate) async fn stop(&self) -> Result<(), Stopping> {
+        self.journal.ask(|done| JournalMessage::Stop { done }).await
+    }
+}

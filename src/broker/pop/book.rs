@@ -1,0 +1,237 @@
+//! All ledgers of a broker, and the changes that the journal has not taken yet. `now` is monotonic time.
+
+mod leases;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub(crate) use leases::{Burial, Handle, Pick, Terms, Validity};
+
+use super::checkpoints::{state_bytes, Checkpoints};
+use super::ledger::{Moment, Open, Stand};
+use super::{Ledger, Number, Op, Place, Token, Turn};
+use crate::broker::{ConnectionId, QueueKey};
+use crate::env::{Canaries, Millis};
+use crate::proto::PhysicalOffset;
+
+#[derive(Debug, Default)]
+struct Group {
+    queues: BTreeMap<QueueKey, Number>,
+    open: usize,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Book {
+    ledgers: BTreeMap<Number, Ledger>,
+    groups: BTreeMap<Arc<str>, Group>,
+    /// Open messages of all ledgers, and those of them whose dead letters are being stored.
+    open: usize,
+    dying: usize,
+    pub(super) next_number: Number,
+    epoch: i32,
+    /// The latest `pop_time` so far, and the earliest from now on: a ledger's handles must not fit its successor.
+    latest_pop_time: i64,
+    earliest_pop_time: i64,
+    /// The ledgers in which each connection has held messages.
+    holders: BTreeMap<ConnectionId, BTreeSet<Number>>,
+    pending: Vec<Op>,
+    pub(super) checkpoints: Checkpoints,
+    /// Ledgers whose oldest open offset may have moved.
+    moved: BTreeSet<Number>,
+    /// Groups whose waiting receives have to look again.
+    woken: Vec<Arc<str>>,
+    canaries: Canaries,
+}
+
+impl Book {
+    pub(crate) fn new(epoch: i32, canaries: Canaries) -> Book {
+        Book { epoch, canaries, ..Book::default() }
+    }
+
+    /// How many ledgers it has.
+    pub(crate) fn len(&self) -> usize {
+        self.ledgers.len()
+    }
+
+    /// The open messages of all groups.
+    pub(crate) fn open(&self) -> usize {
+        self.open
+    }
+
+    pub(crate) fn get(&self, group: &str, queue: &QueueKey) -> Option<&Ledger> {
+        self.numbered(*self.groups.get(group)?.queues.get(queue)?)
+    }
+
+    pub(crate) fn numbered(&self, number: Number) -> Option<&Ledger> {
+        self.ledgers.get(&number)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Ledger> {
+        self.ledgers.values()
+    }
+
+    /// How many more messages a group may have open, if the broker may have `open_max` and one group a tenth of that.
+    pub(crate) fn room(&self, group: &str, open_max: usize) -> usize {
+        let of_group = self.groups.get(group).map_or(0, |group| group.open);
+        open_max.saturating_sub(self.open).min(open_max.div_ceil(10).saturating_sub(of_group))
+    }
+
+    /// Makes a ledger with nothing open that goes on at `next`, in place of the one that the group may have.
+    pub(crate) fn start(&mut self, group: &Arc<str>, queue: &QueueKey, next: u64) -> Number {
+        let number = self.next_number;
+        self.insert(Ledger::new(number, Arc::clone(group), queue.clone(), next, false));
+        self.checkpoints.unsaved.insert(number);
+        self.woken.push(Arc::clone(group));
+        number
+    }
+
+    /// Enters messages that another broker had given out, with the times at which they become visible.
+    pub(crate) fn adopt(&mut self, number: Number, messages: impl IntoIterator<Item = (u64, Millis)>) {
+        self.checkpoints.unsaved.insert(number);
+        self.with(number, |ledger| {
+            let next = ledger.next();
+            for (offset, deadline) in messages.into_iter().filter(|(offset, _)| *offset < next) {
+                ledger.put(offset, Open { attempts: 1, token: Token::default(), deadline, stand: Stand::Leased });
+            }
+        });
+    }
+
+    /// Ends the ledgers that `goes` picks; `true` if there was one.
+    pub(crate) fn drop_where(&mut self, goes: impl Fn(&Ledger) -> bool) -> bool {
+        let numbers: Vec<Number> = self.iter().filter(|ledger| goes(ledger)).map(|ledger| ledger.number).collect();
+        numbers.iter().for_each(|number| self.drop_ledger(*number));
+        !numbers.is_empty()
+    }
+
+    pub(crate) fn drop_ledger(&mut self, number: Number) {
+        // The journal may still describe a ledger that this one has replaced. An empty State takes its place first.
+        if let Some(ledger) = self.numbered(number).filter(|_| self.checkpoints.place(number).is_none()) {
+            let empty = Ledger::new(number, Arc::clone(&ledger.group), ledger.queue.clone(), ledger.oldest(), false);
+            empty.state(Millis(0), &mut self.pending);
+        }
+        self.remove(number);
+        self.pending.push(Op::Drop { number });
+    }
+
+    /// Retention has deleted a queue's messages below `below`. Returns how many open ones that took.
+    pub(crate) fn expire(&mut self, number: Number, below: u64, now: Millis) -> usize {
+        let before = self.open;
+        if self.numbered(number).is_some_and(|ledger| ledger.oldest() < below) {
+            self.record(Op::Expire { number, below }, Moment::Live { now, holder: None });
+            self.wake(number);
+        }
+        before - self.open
+    }
+
+    pub(super) fn insert(&mut self, ledger: Ledger) {
+        if let Some(replaced) = self.get(&ledger.group, &ledger.queue).map(|replaced| replaced.number) {
+            self.remove(replaced);
+        }
+        self.remove(ledger.number);
+        let group = self.groups.entry(Arc::clone(&ledger.group)).or_default();
+        group.queues.insert(ledger.queue.clone(), ledger.number);
+        group.open += ledger.open();
+        self.open += ledger.open();
+        self.next_number = self.next_number.max(ledger.number.saturating_add(1));
+        self.moved.insert(ledger.number);
+        self.ledgers.insert(ledger.number, ledger);
+    }
+
+    pub(super) fn remove(&mut self, number: Number) {
+        let Some(ledger) = self.ledgers.remove(&number) else { return };
+        if let Some(group) = self.groups.get_mut(&ledger.group) {
+            group.queues.remove(&ledger.queue);
+            group.open -= ledger.open();
+            if group.queues.is_empty() {
+                self.groups.remove(&ledger.group);
+            }
+        }
+        self.open -= ledger.open();
+        self.earliest_pop_time = self.latest_pop_time.saturating_add(1);
+        self.checkpoints.forget(number);
+        self.moved.remove(&number);
+        self.woken.push(ledger.group);
+    }
+
+    /// Changes a ledger, and keeps the counts right.
+    pub(super) fn with(&mut self, number: Number, change: impl FnOnce(&mut Ledger)) {
+        let Some(ledger) = self.ledgers.get_mut(&number) else { return };
+        let before = ledger.open();
+        change(ledger);
+        self.open = self.open + ledger.open() - before;
+        if let Some(group) = self.groups.get_mut(&ledger.group) {
+            group.open = group.open + ledger.open() - before;
+        }
+        self.moved.insert(number);
+    }
+
+    /// Makes a change, and queues it for the journal.
+    fn record(&mut self, op: Op, moment: Moment) {
+        self.with(op.number(), |ledger| ledger.apply(&op, moment));
+        if !self.checkpoints.unsaved.contains(&op.number()) {
+            self.pending.push(op);
+        }
+    }
+
+    fn wake(&mut self, number: Number) {
+        let group = self.ledgers.get(&number).map(|ledger| &ledger.group);
+        if group != self.woken.last() {
+            self.woken.extend(group.cloned());
+        }
+    }
+
+    /// The groups in which a message may have become available since the last call.
+    pub(crate) fn take_woken(&mut self) -> Vec<Arc<str>> {
+        std::mem::take(&mut self.woken)
+    }
+
+    /// The oldest open offsets of the ledgers that have changed since the last call.
+    pub(crate) fn take_moved(&mut self) -> Vec<(Number, u64)> {
+        let moved = std::mem::take(&mut self.moved).into_iter();
+        moved.filter_map(|number| Some((number, self.numbered(number)?.oldest()))).collect()
+    }
+
+    /// Whether the journal lacks a change.
+    pub(crate) fn is_ahead(&self) -> bool {
+        !self.pending.is_empty() || !self.checkpoints.unsaved.is_empty()
+    }
+
+    /// The records to store at offset `end` of the journal. [`Book::on_stored`] or [`Book::on_refused`] follows before the next
+    /// call. Retention wants to delete the log below `unwanted`.
+    pub(crate) fn take_turn(&mut self, end: u64, unwanted: PhysicalOffset, now: Millis) -> Turn {
+        let bytes_of = |number| state_bytes(1, self.ledgers.get(&number).map_or(0, Ledger::open));
+        let states = self.checkpoints.take_due(unwanted, state_bytes(self.ledgers.len(), self.open), bytes_of);
+        let mut ops = std::mem::take(&mut self.pending);
+        states.iter().filter_map(|number| self.numbered(*number)).for_each(|ledger| ledger.state(now, &mut ops));
+        let after = self.checkpoints.oldest_but(&states).map_or(end, |place| place.offset);
+        Turn { ops, replay_from: (self.checkpoints.replay_from.unwrap_or(end), after), states }
+    }
+
+    /// The turn's records are in the log: the first at this offset and position, and `bytes` in all.
+    pub(crate) fn on_stored(&mut self, turn: &Turn, (offset, position): (u64, PhysicalOffset), bytes: u64) {
+        let place = Place { offset, position, bytes: self.checkpoints.bytes };
+        for number in turn.states.iter().filter(|number| self.ledgers.contains_key(number)) {
+            self.checkpoints.set(*number, place);
+        }
+        self.checkpoints.replay_from = Some(turn.replay_from.1);
+        self.checkpoints.bytes += bytes;
+    }
+
+    /// The log has not taken all of the turn's records. The next turn makes up for them with States.
+    pub(crate) fn on_refused(&mut self, turn: Turn) {
+        let mut ends = Vec::new();
+        for op in turn.ops {
+            match op {
+                _ if self.ledgers.contains_key(&op.number()) => drop(self.checkpoints.unsaved.insert(op.number())),
+                Op::State { open: 0, .. } | Op::Drop { .. } => ends.push(op),
+                _ => {}
+            }
+        }
+        self.pending.splice(..0, ends);
+    }
+
+    /// Where the oldest State lies that a replay needs.
+    pub(crate) fn needed_from(&self) -> Option<PhysicalOffset> {
+        self.checkpoints.oldest_but(&BTreeSet::new()).map(|place| place.position)
+    }
+}

@@ -1,0 +1,266 @@
+//! What consumers do to a [`Book`]: receive, acknowledge, change an invisible time, give up.
+
+use super::Book;
+use crate::broker::pop::journal::{Hidden, Run};
+use crate::broker::pop::ledger::{Moment, Open, Stand};
+use crate::broker::pop::{Hide, Ledger, Number, Op, Token};
+use crate::broker::{ConnectionId, QueueKey};
+use crate::env::{Canary, Millis};
+
+/// Dead letters that are being stored at one time.
+const DYING_MAX: usize = 256;
+/// How long a message waits after its dead letter could not be stored.
+const BURY_AGAIN_MS: i64 = 1_000;
+
+/// What a receive has read of one queue, without holding the book.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Pick {
+    pub number: Number,
+    /// Offsets that were offered for another delivery.
+    pub due: Vec<u64>,
+    /// The offsets from `from` up to `to` were examined, and `new` passed the filter.
+    pub from: u64,
+    pub to: u64,
+    pub new: Vec<u64>,
+}
+
+/// How a receive wants its messages.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Terms {
+    pub hide: Hide,
+    pub is_ordered: bool,
+    /// Deliveries that a message gets.
+    pub attempts_max: u32,
+    /// The hash of its attempt id.
+    pub attempt: Option<u64>,
+}
+
+/// Names one delivery of one message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Handle {
+    pub queue: QueueKey,
+    pub offset: u64,
+    pub token: Token,
+}
+
+/// What a handle was worth.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Validity {
+    /// It had its effect.
+    Valid,
+    /// Its message was done already.
+    Done,
+    /// Its invisible time is over, or it is not of the latest delivery. It had no effect (INV-POP-4).
+    Stale,
+}
+
+/// A message that is set aside until its dead letter is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Burial {
+    pub number: Number,
+    pub offset: u64,
+    pub attempts: u32,
+}
+
+impl Terms {
+    fn hidden(&self, now: Millis) -> (Hidden, Moment) {
+        match self.hide {
+            Hide::For(ms) => (Hidden::For(ms), Moment::Live { now, holder: None }),
+            Hide::WhileConnected(holder) => (Hidden::WhileHeld, Moment::Live { now, holder: Some(holder) }),
+        }
+    }
+}
+
+impl Pick {
+    /// Whether nobody else has taken any of it meanwhile.
+    fn holds(&self, ledger: &Ledger, terms: &Terms, now: Millis) -> bool {
+        let offer = || ledger.offer(true, terms.attempts_max, now);
+        let is_due = |offset: &u64| {
+            ledger.get(*offset).is_some_and(|open| open.is_due(now) && open.attempts < terms.attempts_max)
+        };
+        let takes_new = self.from == self.to || ledger.next() == self.from && (!terms.is_ordered || offer().takes_new);
+        takes_new && if terms.is_ordered { offer().due.starts_with(&self.due) } else { self.due.iter().all(is_due) }
+    }
+}
+
+impl Book {
+    /// Leases the picks that still hold, under one token. Returns for each pick how often its messages have been delivered
+    /// now, the due ones first, or `None` if it does not hold.
+    pub(crate) fn lease<'a>(
+        &mut self,
+        picks: impl Iterator<Item = &'a Pick> + Clone,
+        terms: &Terms,
+        (now, wall): (Millis, Millis),
+    ) -> (Token, Vec<Option<Vec<u32>>>) {
+        let earlier = picks.clone().filter_map(|pick| Some((self.numbered(pick.number)?, &pick.due)));
+        let earlier = earlier.flat_map(|(ledger, due)| due.iter().filter_map(|offset| ledger.get(*offset)));
+        let pop_time = earlier
+            .map(|open| open.token.pop_time.saturating_add(1))
+            .fold(wall.0.max(self.earliest_pop_time), i64::max);
+        self.latest_pop_time = self.latest_pop_time.max(pop_time);
+        let token = Token { pop_time, epoch: self.epoch };
+        (token, picks.map(|pick| self.lease_one(pick, terms, token, now)).collect())
+    }
+
+    fn lease_one(&mut self, pick: &Pick, terms: &Terms, token: Token, now: Millis) -> Option<Vec<u32>> {
+        let (number, is_ordered) = (pick.number, terms.is_ordered);
+        let ledger = self.numbered(number).filter(|ledger| pick.holds(ledger, terms, now))?;
+        let offsets: Vec<u64> = pick.due.iter().chain(&pick.new).copied().collect();
+        let attempts: Vec<u32> =
+            offsets.iter().map(|offset| ledger.get(*offset).map_or(1, |open| open.attempts + 1)).collect();
+        let (from, runs) = (ledger.next(), Run::of(offsets.iter().copied().zip(attempts.iter().copied())));
+        let (hidden, moment) = terms.hidden(now);
+        self.record(Op::Lease { number, from, to: from.max(pick.to), is_ordered, token, hidden, runs }, moment);
+        if !offsets.is_empty() {
+            self.note_holder(number, terms.hide);
+            if let Some(attempt) = terms.attempt {
+                self.with(number, |ledger| ledger.remember(attempt, token, offsets));
+            }
+        }
+        Some(attempts)
+    }
+
+    /// Leases a batch again to a receive that repeats its attempt id. Token and attempts stay.
+    pub(crate) fn repeat(&mut self, pick: &Pick, token: Token, terms: &Terms, now: Millis) -> Option<Vec<u32>> {
+        let (current, out) = self.numbered(pick.number)?.batch_of(terms.attempt?, now)?;
+        if current != token || !pick.due.iter().all(|offset| out.contains(offset)) {
+            return None;
+        }
+        self.note_holder(pick.number, terms.hide);
+        Some(self.lease_again(pick.number, (token, &pick.due), 0, terms, now))
+    }
+
+    /// Takes back a lease whose response was never sent: its messages are visible at once, and the delivery does not count.
+    pub(crate) fn release(&mut self, number: Number, (token, offsets): (Token, &[u64]), terms: &Terms, now: Millis) {
+        let terms = Terms { hide: Hide::For(0), ..*terms };
+        self.lease_again(number, (token, offsets), 1, &terms, now);
+        self.wake(number);
+    }
+
+    fn lease_again(
+        &mut self,
+        number: Number,
+        (token, offsets): (Token, &[u64]),
+        fewer: u32,
+        terms: &Terms,
+        now: Millis,
+    ) -> Vec<u32> {
+        let Some(ledger) = self.numbered(number) else { return Vec::new() };
+        let is_out = |open: &&Open| open.token == token && matches!(open.stand, Stand::Leased | Stand::Held(_));
+        let attempts =
+            |offset: &u64| Some((*offset, ledger.get(*offset).filter(is_out)?.attempts.saturating_sub(fewer)));
+        let messages: Vec<(u64, u32)> = offsets.iter().filter_map(attempts).collect();
+        let (next, runs, (hidden, moment)) = (ledger.next(), Run::of(messages.iter().copied()), terms.hidden(now));
+        self.record(
+            Op::Lease { number, from: next, to: next, is_ordered: terms.is_ordered, token, hidden, runs },
+            moment,
+        );
+        messages.into_iter().map(|(_, attempts)| attempts).collect()
+    }
+
+    fn note_holder(&mut self, number: Number, hide: Hide) {
+        if let Hide::WhileConnected(holder) = hide {
+            self.holders.entry(holder).or_default().insert(number);
+        }
+    }
+
+    /// The messages that a connection holds for a group, or for all, become visible in `hidden_ms`.
+    pub(crate) fn on_holder_gone(&mut self, holder: ConnectionId, group: Option<&str>, hidden_ms: u64, now: Millis) {
+        let Some(mut numbers) = self.holders.remove(&holder) else { return };
+        numbers.retain(|&number| {
+            let Some(ledger) = self.numbered(number) else { return false };
+            if group.is_some_and(|group| *ledger.group != *group) {
+                return true;
+            }
+            for offset in ledger.held_by(holder, now) {
+                self.record(Op::Change { number, offset, hidden_ms }, Moment::Live { now, holder: None });
+            }
+            self.wake(number);
+            false
+        });
+        if !numbers.is_empty() {
+            self.holders.insert(holder, numbers);
+        }
+    }
+
+    /// The ledger of a valid handle.
+    fn check(&self, group: &str, handle: &Handle, now: Millis) -> Result<Number, Validity> {
+        let ledger =
+            self.get(group, &handle.queue).filter(|ledger| handle.offset < ledger.next()).ok_or(Validity::Stale)?;
+        let open = ledger.get(handle.offset).ok_or(Validity::Done)?;
+        let is_latest = open.token == handle.token || self.canaries.has(Canary::PopHandleUnchecked);
+        match open.stand {
+            Stand::Acked => Err(Validity::Done),
+            Stand::Leased | Stand::Held(_) if is_latest && now < open.deadline => Ok(ledger.number),
+            _ => Err(Validity::Stale),
+        }
+    }
+
+    pub(crate) fn ack(&mut self, group: &str, handle: &Handle, now: Millis) -> Validity {
+        self.check(group, handle, now).map_or_else(std::convert::identity, |number| {
+            self.finish(number, handle.offset, now);
+            Validity::Valid
+        })
+    }
+
+    /// A message is done: it was acknowledged, or its record cannot be read any more.
+    pub(crate) fn finish(&mut self, number: Number, offset: u64, now: Millis) {
+        self.record(Op::Ack { number, offset }, Moment::Live { now, holder: None });
+        if self.numbered(number).is_some_and(Ledger::is_ordered) {
+            self.wake(number);
+        }
+    }
+
+    /// The message stays invisible for `hidden_ms` from now. The handle stays valid.
+    pub(crate) fn change(&mut self, group: &str, handle: &Handle, hidden_ms: u64, now: Millis) -> Validity {
+        self.check(group, handle, now).map_or_else(std::convert::identity, |number| {
+            self.record(Op::Change { number, offset: handle.offset, hidden_ms }, Moment::Live { now, holder: None });
+            self.wake(number);
+            Validity::Valid
+        })
+    }
+
+    /// A consumer gives up on a message that it holds. The inner `None`: too many dead letters are being stored.
+    pub(crate) fn give_up(&mut self, group: &str, handle: &Handle, now: Millis) -> Result<Option<Burial>, Validity> {
+        self.check(group, handle, now).map(|number| self.begin_burial(number, handle.offset))
+    }
+
+    /// Sets a message aside if it is due and has had its last delivery.
+    pub(crate) fn exhaust(&mut self, number: Number, offset: u64, attempts_max: u32, now: Millis) -> Option<Burial> {
+        self.numbered(number)?.get(offset).filter(|open| open.is_due(now) && open.attempts >= attempts_max)?;
+        self.begin_burial(number, offset)
+    }
+
+    /// [`Book::end_burial`] has to follow.
+    fn begin_burial(&mut self, number: Number, offset: u64) -> Option<Burial> {
+        let open =
+            *self.numbered(number)?.get(offset).filter(|open| open.stand != Stand::Dying && self.dying < DYING_MAX)?;
+        self.with(number, |ledger| ledger.put(offset, Open { stand: Stand::Dying, ..open }));
+        self.dying += 1;
+        Some(Burial { number, offset, attempts: open.attempts })
+    }
+
+    /// Whether the message still waits for its dead letter: a reset or retention may have come between.
+    pub(crate) fn is_dying(&self, burial: &Burial) -> bool {
+        self.numbered(burial.number)
+            .and_then(|ledger| ledger.get(burial.offset))
+            .is_some_and(|open| open.stand == Stand::Dying)
+    }
+
+    /// The dead letter is in the log behind an [`Op::Bury`], or it is not and the message is open again.
+    pub(crate) fn end_burial(&mut self, burial: &Burial, is_stored: bool, now: Millis) {
+        let Burial { number, offset, .. } = *burial;
+        self.dying = self.dying.saturating_sub(1);
+        if !self.is_dying(burial) {
+            return;
+        }
+        self.with(number, |ledger| match (is_stored, ledger.get(offset)) {
+            (false, Some(&open)) => {
+                let deadline = open.deadline.max(now.plus(BURY_AGAIN_MS));
+                ledger.put(offset, Open { stand: Stand::Leased, deadline, ..open });
+            }
+            _ => ledger.apply(&Op::Ack { number, offset }, Moment::Live { now, holder: None }),
+        });
+        self.wake(number);
+    }
+}

@@ -1,0 +1,96 @@
+//! Which ledgers have their State in the journal, where, and when it is written again.
+//!
+//! A replay starts at the oldest State. Writing that one again keeps a replay as short as the open messages allow
+//! (INV-POP-10), and lets retention delete its segment.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Number, Op};
+use crate::proto::PhysicalOffset;
+
+/// A State is written again once the journal behind it has this size, and twice that of all States.
+const REPLAYED_BYTES_MIN: u64 = 4 << 20;
+/// The bytes of States that one turn writes again, unless it is a single one.
+const REWRITTEN_BYTES_MAX: u64 = 256 << 10;
+
+/// Where a record lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    /// In the journal's queue.
+    pub offset: u64,
+    pub position: PhysicalOffset,
+    /// The bytes of the journal before it, counted from the start of the replay.
+    pub bytes: u64,
+}
+
+/// What the journal is to store next.
+#[derive(Debug, Default)]
+pub(crate) struct Turn {
+    pub ops: Vec<Op>,
+    /// Where a replay starts without these operations, and with them.
+    pub replay_from: (u64, u64),
+    /// The ledgers whose States are among them.
+    pub(super) states: BTreeSet<Number>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Checkpoints {
+    places: BTreeMap<Number, Place>,
+    by_age: BTreeSet<(Place, Number)>,
+    /// Ledgers that the journal does not describe. Their State goes into the next turn, in place of their operations.
+    pub unsaved: BTreeSet<Number>,
+    /// What the last stored record says.
+    pub replay_from: Option<u64>,
+    /// The bytes of the journal, see [`Place::bytes`].
+    pub bytes: u64,
+}
+
+/// About the bytes of the States of so many ledgers with so many open messages.
+pub(super) fn state_bytes(ledgers: usize, open: usize) -> u64 {
+    (ledgers * 64 + open * 20) as u64
+}
+
+impl Checkpoints {
+    pub(super) fn set(&mut self, number: Number, place: Place) {
+        if let Some(before) = self.places.insert(number, place) {
+            self.by_age.remove(&(before, number));
+        }
+        self.by_age.insert((place, number));
+    }
+
+    pub(super) fn place(&self, number: Number) -> Option<Place> {
+        self.places.get(&number).copied()
+    }
+
+    pub(super) fn forget(&mut self, number: Number) {
+        self.unsaved.remove(&number);
+        if let Some(place) = self.places.remove(&number) {
+            self.by_age.remove(&(place, number));
+        }
+    }
+
+    /// The oldest State of a ledger that is not among `rewritten`.
+    pub(super) fn oldest_but(&self, rewritten: &BTreeSet<Number>) -> Option<Place> {
+        self.by_age.iter().find(|(_, number)| !rewritten.contains(number)).map(|(place, _)| *place)
+    }
+
+    /// The States to write now. Retention wants to delete the log below `unwanted`.
+    pub(super) fn take_due(
+        &mut self,
+        unwanted: PhysicalOffset,
+        all_bytes: u64,
+        bytes_of: impl Fn(Number) -> u64,
+    ) -> BTreeSet<Number> {
+        let (mut due, mut bytes) = (std::mem::take(&mut self.unsaved), 0);
+        let replayed_max = REPLAYED_BYTES_MIN.max(2 * all_bytes);
+        for (place, number) in &self.by_age {
+            let is_old = place.position < unwanted || self.bytes - place.bytes > replayed_max;
+            if !is_old || bytes >= REWRITTEN_BYTES_MAX {
+                break;
+            }
+            bytes += bytes_of(*number);
+            due.insert(*number);
+        }
+        due
+    }
+}

@@ -1,0 +1,301 @@
+//! One group in one queue: the first offset never given out, and the messages below it that are still open.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::journal::{Hidden, Listed, Op};
+use super::{BATCH_MAX, INVISIBLE_MS_MAX, SPAN_MAX};
+use crate::broker::{ConnectionId, QueueKey};
+use crate::env::Millis;
+
+/// The longest that a connection keeps a message invisible.
+const HELD_MS_MAX: u64 = 3 * 3_600_000;
+/// How long such a message stays invisible after the connection or the broker has ended.
+pub(crate) const HELD_AFTER_LOSS_MS: u64 = 60_000;
+/// Batches whose attempt ids a ledger remembers.
+const ATTEMPTS_MAX: usize = 16;
+/// Open messages in one [`Op::Open`].
+const LISTED_MAX: usize = 32;
+
+/// Names a ledger in the journal. A reset makes a ledger with a new number.
+pub(crate) type Number = u64;
+
+/// Tells one delivery of a message from all others.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Token {
+    /// Wall-clock time of the delivery, raised where an earlier delivery had the same.
+    pub pop_time: i64,
+    /// The master's epoch: after a promotion or a power cut, an offset can name another message.
+    pub epoch: i32,
+}
+
+/// How long a consumer wants its messages to be invisible to others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Hide {
+    For(u64),
+    /// As long as this connection lives.
+    WhileConnected(ConnectionId),
+}
+
+/// When an operation is applied, in monotonic time.
+#[derive(Clone, Copy)]
+pub(super) enum Moment {
+    Live {
+        now: Millis,
+        holder: Option<ConnectionId>,
+    },
+    /// `age_ms` is the record's age by the wall clock. After a promotion that is another machine's clock.
+    Replayed {
+        now: Millis,
+        age_ms: u64,
+        is_promoted: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stand {
+    /// Invisible until its deadline, and due from then on.
+    Leased,
+    Held(ConnectionId),
+    /// Acknowledged behind an open FIFO message.
+    Acked,
+    /// Its dead letter is being stored.
+    Dying,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Open {
+    pub attempts: u32,
+    pub token: Token,
+    pub deadline: Millis,
+    pub stand: Stand,
+}
+
+impl Open {
+    fn is_leased(&self) -> bool {
+        matches!(self.stand, Stand::Leased | Stand::Held(_))
+    }
+
+    pub(super) fn is_due(&self, now: Millis) -> bool {
+        self.is_leased() && self.deadline <= now
+    }
+}
+
+/// What a ledger could give to a receive.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Offer {
+    /// Messages to deliver again, in the order of their offsets.
+    pub due: Vec<u64>,
+    /// Due messages that have had their last delivery.
+    pub exhausted: Vec<u64>,
+    /// `false` while a FIFO batch is open.
+    pub takes_new: bool,
+    /// When more becomes due.
+    pub changes_at: Option<Millis>,
+}
+
+/// All other offsets below `next` are done (INV-POP-1).
+#[derive(Debug)]
+pub(crate) struct Ledger {
+    pub number: Number,
+    pub group: Arc<str>,
+    pub queue: QueueKey,
+    next: u64,
+    is_ordered: bool,
+    open: BTreeMap<u64, Open>,
+    /// Deadlines and offsets of the leased messages.
+    deadlines: BTreeSet<(Millis, u64)>,
+    /// The latest batches that were received with an attempt id: its hash, their token and their offsets.
+    attempts: VecDeque<(u64, Token, Vec<u64>)>,
+}
+
+impl Ledger {
+    pub(super) fn new(number: Number, group: Arc<str>, queue: QueueKey, next: u64, is_ordered: bool) -> Ledger {
+        let (open, deadlines, attempts) = Default::default();
+        Ledger { number, group, queue, next, is_ordered, open, deadlines, attempts }
+    }
+
+    /// The first offset that was never given out.
+    pub(crate) fn next(&self) -> u64 {
+        self.next
+    }
+
+    /// How many messages are given out and not done.
+    pub(crate) fn open(&self) -> usize {
+        self.open.len()
+    }
+
+    /// Everything below this is done.
+    pub(crate) fn oldest(&self) -> u64 {
+        self.open.first_key_value().map_or(self.next, |(offset, _)| *offset)
+    }
+
+    pub(super) fn is_ordered(&self) -> bool {
+        self.is_ordered
+    }
+
+    pub(super) fn get(&self, offset: u64) -> Option<&Open> {
+        self.open.get(&offset)
+    }
+
+    /// A message gets `attempts_max` deliveries.
+    pub(crate) fn offer(&self, is_ordered: bool, attempts_max: u32, now: Millis) -> Offer {
+        if is_ordered {
+            return self.offer_in_order(attempts_max, now);
+        }
+        let changes_at = self.deadlines.range((now.plus(1), 0)..).next().map(|(deadline, _)| *deadline);
+        let due = self.deadlines.range(..(now.plus(1), 0)).take(BATCH_MAX).map(|(_, offset)| *offset);
+        let (mut due, exhausted): (Vec<_>, _) = due.partition(|offset| self.open[offset].attempts < attempts_max);
+        if let Some(&longest) = due.first() {
+            due.retain(|offset| offset.abs_diff(longest) < SPAN_MAX / 2);
+        }
+        due.sort_unstable();
+        Offer { due, exhausted, takes_new: true, changes_at }
+    }
+
+    /// INV-POP-6: nothing while a message is out, and then everything again from the oldest open message on.
+    fn offer_in_order(&self, attempts_max: u32, now: Millis) -> Offer {
+        let Some((&oldest, first)) = self.open.first_key_value() else {
+            return Offer { takes_new: true, ..Offer::default() };
+        };
+        if let Some(&(last, _)) = self.deadlines.last().filter(|(last, _)| *last > now) {
+            return Offer { changes_at: Some(last), ..Offer::default() };
+        }
+        if first.is_due(now) && first.attempts >= attempts_max {
+            return Offer { exhausted: vec![oldest], ..Offer::default() };
+        }
+        let again = self.open.range(..oldest.saturating_add(SPAN_MAX)).take(BATCH_MAX);
+        let again = again.take_while(|(_, open)| open.stand != Stand::Dying && open.attempts < attempts_max);
+        Offer { due: again.map(|(offset, _)| *offset).collect(), ..Offer::default() }
+    }
+
+    /// The messages that are still out of the batch with this attempt id.
+    pub(crate) fn batch_of(&self, attempt: u64, now: Millis) -> Option<(Token, Vec<u64>)> {
+        let (_, token, offsets) = self.attempts.iter().rfind(|(id, ..)| *id == attempt)?;
+        let is_out = |open: &Open| open.token == *token && open.is_leased() && open.deadline > now;
+        let out: Vec<u64> = offsets.iter().copied().filter(|offset| self.get(*offset).is_some_and(is_out)).collect();
+        (!out.is_empty()).then_some((*token, out))
+    }
+
+    pub(super) fn remember(&mut self, attempt: u64, token: Token, offsets: Vec<u64>) {
+        if self.attempts.len() == ATTEMPTS_MAX {
+            self.attempts.pop_front();
+        }
+        self.attempts.push_back((attempt, token, offsets));
+    }
+
+    /// The one way in which a journaled change reaches a ledger, when it is made and in a replay (INV-POP-7).
+    pub(super) fn apply(&mut self, op: &Op, moment: Moment) {
+        match *op {
+            Op::Open { ref messages, .. } => messages.iter().for_each(|listed| self.lease(listed, moment)),
+            Op::Lease { to, is_ordered, token, hidden, ref runs, .. } => {
+                if std::mem::replace(&mut self.is_ordered, is_ordered) && !is_ordered {
+                    self.open.retain(|_, open| open.stand != Stand::Acked);
+                }
+                self.next = self.next.max(to);
+                for run in runs {
+                    for offset in run.offsets() {
+                        self.lease(&Listed { offset, attempts: run.attempts, token, hidden }, moment);
+                    }
+                }
+            }
+            Op::Ack { offset, .. } | Op::Bury { offset, .. } => self.ack(offset),
+            Op::Change { offset, hidden_ms, .. } => {
+                if let Some(&Open { attempts, token, .. }) = self.get(offset) {
+                    self.lease(&Listed { offset, attempts, token, hidden: Hidden::For(hidden_ms) }, moment);
+                }
+            }
+            Op::Expire { below, .. } => {
+                self.remove_where(|offset| offset < below);
+                self.next = self.next.max(below);
+            }
+            Op::State { .. } | Op::Drop { .. } => {}
+        }
+    }
+
+    fn lease(&mut self, &Listed { offset, attempts, token, hidden }: &Listed, moment: Moment) {
+        let (now, hidden_ms, stand) = match (moment, hidden) {
+            (Moment::Live { now, .. } | Moment::Replayed { now, .. }, Hidden::Acked) => (now, 0, Stand::Acked),
+            (Moment::Live { now, holder: Some(holder) }, Hidden::WhileHeld) => (now, HELD_MS_MAX, Stand::Held(holder)),
+            (Moment::Live { now, .. } | Moment::Replayed { now, .. }, Hidden::WhileHeld) => {
+                (now, HELD_AFTER_LOSS_MS, Stand::Leased)
+            }
+            (Moment::Live { now, .. }, Hidden::For(ms)) => (now, ms, Stand::Leased),
+            (Moment::Replayed { now, age_ms, is_promoted }, Hidden::For(ms)) => {
+                // A clock that is ahead of the old master's must not give a FIFO queue to a second consumer.
+                let at_least = if is_promoted && self.is_ordered { ms.min(HELD_AFTER_LOSS_MS) } else { 0 };
+                (now, ms.saturating_sub(age_ms).max(at_least), Stand::Leased)
+            }
+        };
+        self.put(offset, Open { attempts, token, deadline: now.plus(hidden_ms.min(INVISIBLE_MS_MAX) as i64), stand });
+    }
+
+    /// In a FIFO ledger, acks count as a prefix.
+    fn ack(&mut self, offset: u64) {
+        let Some(&open) = self.get(offset) else { return };
+        match self.is_ordered {
+            true => self.put(offset, Open { stand: Stand::Acked, ..open }),
+            false => self.remove(offset),
+        }
+        self.drop_acked_prefix();
+    }
+
+    fn drop_acked_prefix(&mut self) {
+        while let Some(first) = self.open.first_entry().filter(|first| first.get().stand == Stand::Acked) {
+            first.remove();
+        }
+    }
+
+    pub(super) fn put(&mut self, offset: u64, open: Open) {
+        if let Some(before) = self.open.insert(offset, open) {
+            self.deadlines.remove(&(before.deadline, offset));
+        }
+        if open.is_leased() {
+            self.deadlines.insert((open.deadline, offset));
+        }
+    }
+
+    fn remove(&mut self, offset: u64) {
+        if let Some(open) = self.open.remove(&offset) {
+            self.deadlines.remove(&(open.deadline, offset));
+        }
+    }
+
+    fn remove_where(&mut self, goes: impl Fn(u64) -> bool) {
+        self.open.retain(|offset, _| !goes(*offset));
+        self.deadlines.retain(|(_, offset)| !goes(*offset));
+        self.drop_acked_prefix();
+    }
+
+    /// Forgets the offsets from `end` on, whose messages the queue has lost.
+    pub(super) fn cut(&mut self, end: u64) {
+        self.remove_where(|offset| offset >= end);
+        self.next = self.next.min(end);
+    }
+
+    /// The messages that this connection holds.
+    pub(super) fn held_by(&self, holder: ConnectionId, now: Millis) -> Vec<u64> {
+        let held = self.open.iter().filter(|(_, open)| open.stand == Stand::Held(holder) && open.deadline > now);
+        held.map(|(offset, _)| *offset).collect()
+    }
+
+    /// Appends the operations that make this ledger from nothing.
+    pub(super) fn state(&self, now: Millis, out: &mut Vec<Op>) {
+        let Ledger { number, next, is_ordered, .. } = *self;
+        let (group, topic, queue_id) = (Arc::clone(&self.group), Arc::clone(&self.queue.topic), self.queue.queue_id);
+        out.push(Op::State { number, group, topic, queue_id, next, is_ordered, open: self.open() as u64 });
+        let mut listed = self.open.iter().map(|(&offset, open)| {
+            let hidden = match open.stand {
+                Stand::Acked => Hidden::Acked,
+                Stand::Held(_) if open.deadline > now => Hidden::WhileHeld,
+                _ => Hidden::For(open.deadline.since(now)),
+            };
+            Listed { offset, attempts: open.attempts, token: open.token, hidden }
+        });
+        while listed.len() > 0 {
+            out.push(Op::Open { number, messages: listed.by_ref().take(LISTED_MAX).collect() });
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! POP consumption: the broker hands out messages one batch at a time and keeps track of those that are not acknowledged.
+//!
+//! A [`Ledger`] is one group's state in one queue. The [`Book`] holds all ledgers and collects their changes as journal
+//! operations. [`Replay`] makes a book from the journal. docs/internals/pop.md explains the design.
+
+pub(crate) mod apache;
+mod book;
+mod checkpoints;
+mod journal;
+mod ledger;
+mod replay;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use book::{Book, Burial, Handle, Pick, Terms, Validity};
+pub(crate) use checkpoints::{Place, Turn};
+pub(crate) use journal::{bury_record, decode, records, JournalError, Op};
+pub(crate) use ledger::{Hide, Ledger, Number, Offer, Token, HELD_AFTER_LOSS_MS};
+pub(crate) use replay::{Replay, Stored};
+
+/// The most messages of one receive.
+pub(crate) const BATCH_MAX: usize = 32;
+/// The longest invisible time.
+pub(crate) const INVISIBLE_MS_MAX: u64 = 12 * 3_600_000;
+/// The offsets of one queue in one response lie closer together than this, since a batch ack is a bit set.
+pub(crate) const SPAN_MAX: u64 = 4096;

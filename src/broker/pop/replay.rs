@@ -1,0 +1,98 @@
+//! Makes a [`Book`] from the journal. Whatever is missing from the journal can repeat a message, but never skips one
+//! (INV-POP-7).
+
+use super::ledger::{Moment, Open, Stand};
+use super::{Book, Ledger, Number, Op, Place, Token};
+use crate::broker::QueueKey;
+use crate::env::{Canaries, Canary, Millis};
+use crate::proto::PhysicalOffset;
+
+/// The most offsets that a lost record opens. Behind a wider gap, the group goes on where the gap begins.
+const GAP_MAX: u64 = 65_536;
+
+/// A record of the journal as it lies in the log.
+pub(crate) struct Stored {
+    pub offset: u64,
+    pub position: PhysicalOffset,
+    pub bytes: u64,
+    /// By the wall clock.
+    pub age_ms: u64,
+    pub replay_from: u64,
+}
+
+pub(crate) struct Replay {
+    book: Book,
+    /// A State whose open messages are still to come, how many it has, and where it begins.
+    partial: Option<(Ledger, u64, Place)>,
+    now: Millis,
+    is_promoted: bool,
+    canaries: Canaries,
+}
+
+impl Replay {
+    /// For the master of `epoch`. `is_promoted`: another broker wrote the journal.
+    pub(crate) fn new(epoch: i32, is_promoted: bool, now: Millis, canaries: Canaries) -> Replay {
+        Replay { book: Book::new(epoch, canaries.clone()), partial: None, now, is_promoted, canaries }
+    }
+
+    /// Takes the next record. The caller leaves out an [`Op::Bury`] whose dead letter is not there.
+    pub(crate) fn on_record(&mut self, record: &Stored, ops: Vec<Op>) {
+        let moment = Moment::Replayed { now: self.now, age_ms: record.age_ms, is_promoted: self.is_promoted };
+        let place = Place { offset: record.offset, position: record.position, bytes: self.book.checkpoints.bytes };
+        for op in ops {
+            self.book.next_number = self.book.next_number.max(op.number().saturating_add(1));
+            match op {
+                Op::State { number, group, topic, queue_id, next, is_ordered, open } => {
+                    let ledger = Ledger::new(number, group, QueueKey::new(topic, queue_id), next, is_ordered);
+                    self.partial = Some((ledger, open, place));
+                }
+                Op::Open { number, .. } => {
+                    if let Some((ledger, ..)) = self.partial.as_mut().filter(|(ledger, ..)| ledger.number == number) {
+                        ledger.apply(&op, moment);
+                    }
+                }
+                Op::Drop { number } => self.book.remove(number),
+                Op::Lease { number, from, .. } if !self.close_gap(number, from) => {}
+                _ => self.book.with(op.number(), |ledger| ledger.apply(&op, moment)),
+            }
+            if let Some((ledger, _, place)) = self.partial.take_if(|(ledger, open, _)| ledger.open() as u64 == *open) {
+                let number = ledger.number;
+                self.book.insert(ledger);
+                self.book.checkpoints.set(number, place);
+            }
+        }
+        self.book.checkpoints.bytes += record.bytes;
+        self.book.checkpoints.replay_from = Some(record.replay_from);
+    }
+
+    /// A Lease that begins above `next` follows a lost one, whose messages become open. `false` if they are too many.
+    fn close_gap(&mut self, number: Number, from: u64) -> bool {
+        let gap = self.book.numbered(number).map_or(from, Ledger::next)..from;
+        if gap.is_empty() || self.canaries.has(Canary::PopGapNotOpened) {
+            return true;
+        }
+        self.book.checkpoints.unsaved.insert(number);
+        if gap.end - gap.start > GAP_MAX {
+            return false;
+        }
+        let open = Open { attempts: 0, token: Token::default(), deadline: self.now, stand: Stand::Leased };
+        self.book.with(number, |ledger| gap.for_each(|offset| ledger.put(offset, open)));
+        true
+    }
+
+    /// The book, as far as the store still bears it out. `facts` gives the end of a queue, and where the log ended when its
+    /// topic was last deleted.
+    pub(crate) fn finish(self, facts: impl Fn(&QueueKey) -> (u64, PhysicalOffset)) -> Book {
+        let mut book = self.book;
+        let ledgers: Vec<_> = book.iter().map(|ledger| (ledger.number, ledger.next(), facts(&ledger.queue))).collect();
+        for (number, next, (end, deleted_at)) in ledgers {
+            if book.checkpoints.place(number).is_some_and(|place| place.position < deleted_at) {
+                book.drop_ledger(number);
+            } else if next > end {
+                book.with(number, |ledger| ledger.cut(end));
+                book.checkpoints.unsaved.insert(number);
+            }
+        }
+        book
+    }
+}

@@ -1,0 +1,237 @@
+//! POP consumers: receives, acks, and changes of the invisible time.
+
+use std::fmt::Write;
+use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
+
+use futures::future::{select, Either};
+
+use super::{Call, Refused};
+use crate::broker::pop::{Handle, Hide, Token, Validity};
+use crate::broker::{BrokerError, QueueKey};
+use crate::frontend::remoting::gate::refuse;
+use crate::frontend::remoting::responses::ReplyTo;
+use crate::net::Answer;
+use crate::ops::offsets;
+use crate::ops::pop::{self, Delivery, Wanted};
+use crate::proto::body::acks::BatchAckBody;
+use crate::proto::body::from_slice;
+use crate::proto::filter::ExpressionType;
+use crate::proto::message::receipt::{epoch_of, revive_queue_of, Origin, Receipt};
+use crate::proto::remoting::requests::{AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse};
+use crate::proto::remoting::{response, Response, ResponseFrame};
+
+/// The most messages of one batch ack.
+const ACKS_MAX: usize = 65_536;
+
+/// 200050. The messages stay leased only if the response is written.
+pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
+    let nothing = |response: Response| reply.answer(response.with_ext(&fields(&Delivery::default())));
+    match delivery(&call).await {
+        Ok(delivery) if delivery.is_empty() => nothing(Response::error(response::POLLING_TIMEOUT, "no new message")),
+        Ok(_) if reply.oneway => None,
+        Ok(delivery) => Some(Box::new(move |out: &mut Vec<u8>| {
+            let frame =
+                ResponseFrame::begin(out, reply.serialization, reply.opaque, response::SUCCESS, Some("FOUND"), |ext| {
+                    fields(&delivery).encode(ext)
+                });
+            delivery.batches.iter().for_each(|batch| out.extend_from_slice(&batch.records));
+            frame.finish(out);
+            delivery.sent();
+        })),
+        Err(Refused(response)) => nothing(response),
+    }
+}
+
+async fn delivery(call: &Call) -> Result<Delivery, Refused> {
+    let header = PopMessage::decode(&call.ext()?)?;
+    let wanted = Wanted {
+        group: &header.consumer_group,
+        topic: &header.topic,
+        queue_id: Some(header.queue_id).filter(|queue_id| *queue_id >= 0),
+        messages_max: header.max_msg_nums,
+        hide: Hide::For(header.invisible_time.max(0) as u64),
+        wait_ms: header.poll_time.max(0) as u64,
+        from_first: header.init_mode == 0,
+        expression: (ExpressionType::of_name(header.exp_type.as_deref()), header.exp.as_deref().unwrap_or_default()),
+        is_ordered: header.order,
+        attempt_id: header.attempt_id.as_deref(),
+    };
+    while_permitted(call, pop::receive(call.backend.popper(), &call.lane, &wanted)).await
+}
+
+/// Ends a long poll whose user loses the right to it.
+async fn while_permitted<T>(call: &Call, poll: impl Future<Output = Result<T, BrokerError>>) -> Result<T, Refused> {
+    let Some(mut ticket) = call.ticket.clone() else { return Ok(poll.await?) };
+    let access = &call.backend.node.access;
+    let ended = match select(Box::pin(ticket.revoked(access)), pin!(poll)).await {
+        Either::Left((denied, _)) => Err(denied),
+        Either::Right((result, _)) => Ok(result),
+    };
+    let permitted = ended.and_then(|result| ticket.renew(access).map(|()| result));
+    Ok(permitted.map_err(|denied| Refused(refuse(access, &ticket, &denied)))??)
+}
+
+fn fields(delivery: &Delivery) -> PopResponse<'static> {
+    let (mut starts, mut all) = (String::new(), String::new());
+    for batch in &delivery.batches {
+        let queue = format!("{}{} {} ", if all.is_empty() { "" } else { ";" }, batch.origin as u8, batch.queue_id);
+        let _ = write!(starts, "{queue}{}", batch.offsets[0]);
+        for (index, offset) in batch.offsets.iter().enumerate() {
+            let _ = write!(all, "{}{offset}", if index == 0 { &queue } else { "," });
+        }
+    }
+    PopResponse {
+        pop_time: delivery.token.pop_time,
+        invisible_time: delivery.invisible_ms,
+        revive_qid: if delivery.is_empty() { 0 } else { revive_queue_of(delivery.token.epoch) },
+        rest_num: delivery.rest as i64,
+        start_offset_info: Some(starts.into()),
+        msg_offset_info: Some(all.into()),
+    }
+}
+
+/// 200051. A stale handle has no effect and no error, as at RocketMQ's broker.
+pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
+    let header = AckMessage::decode(&call.ext()?)?;
+    pop::ack(call.backend.popper(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
+    Ok(Response::success())
+}
+
+/// 200151
+pub(super) async fn ack_batch(call: &Call) -> Result<Response, Refused> {
+    let BatchAckBody { acks, .. } =
+        if call.command.body.is_empty() { BatchAckBody::default() } else { from_slice(&call.command.body)? };
+    if acks.is_empty() {
+        return Ok(Response::error(response::NO_MESSAGE, "the batch names no message"));
+    }
+    let mut handles = Vec::new();
+    for ack in &acks {
+        let (Some(origin), Some(offsets)) = (Origin::of_flag(&ack.retry), ack.offsets()) else {
+            return Err(illegal("a batch ack has a malformed retry flag or bit set"));
+        };
+        let queue = QueueKey::new(origin.topic(&ack.group, &ack.topic), ack.queue_id);
+        let token = Token { pop_time: ack.pop_time, epoch: epoch_of(ack.revive_queue) };
+        handles.extend(
+            offsets.take(ACKS_MAX + 1).map(|offset| (&*ack.group, Handle { queue: queue.clone(), offset, token })),
+        );
+        if handles.len() > ACKS_MAX {
+            return Err(illegal(format!("a batch ack may name {ACKS_MAX} messages at most")));
+        }
+    }
+    pop::ack(call.backend.popper(), &handles).await?;
+    Ok(Response::success())
+}
+
+/// 200053
+pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
+    let header = AckMessage::decode(&call.ext()?)?;
+    let hidden_ms = header.invisible_time.ok_or_else(|| "the field invisibleTime is missing".to_owned())?;
+    let handle = handle(call, &header)?;
+    let (validity, invisible_time) =
+        pop::change(call.backend.popper(), &header.consumer_group, &handle, hidden_ms).await?;
+    if validity != Validity::Valid {
+        return Ok(Response::error(
+            response::NO_MESSAGE,
+            "the receipt handle has expired, or its message was acknowledged",
+        ));
+    }
+    let Token { pop_time, epoch } = handle.token;
+    Ok(Response::success().with_ext(&ChangeInvisibleTimeResponse {
+        pop_time,
+        invisible_time,
+        revive_qid: revive_queue_of(epoch),
+    }))
+}
+
+/// Checks in RocketMQ's order.
+fn handle(
+    call: &Call,
+    AckMessage { topic, queue_id, extra_info, offset, .. }: &AckMessage<'_>,
+) -> Result<Handle, Refused> {
+    let (log, queue_id) = (&call.backend.log, *queue_id);
+    if !call.backend.node.role.takes_writes() {
+        return Err(BrokerError::PopOnSlave.into());
+    }
+    let view = call
+        .backend
+        .tables
+        .topic_directory
+        .get(topic)
+        .ok_or_else(|| BrokerError::PullTopicNotExist { topic: topic.to_string() })?;
+    if !view.has_queue(queue_id) && log.queue(topic, queue_id).is_none() {
+        return Err(illegal(
+            BrokerError::QueueId { topic: topic.to_string(), queue_id, queues: view.queues() }.to_string(),
+        ));
+    }
+    let range = offsets::min(log, topic, queue_id).0..log.store.stored_end(topic, queue_id) as u64;
+    let Some(offset) = u64::try_from(*offset).ok().filter(|offset| range.contains(offset)) else {
+        return Err(Refused(Response::error(response::NO_MESSAGE, format!("offset {offset} is not in the queue"))));
+    };
+    let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is no receipt handle"))?;
+    let token = Token { pop_time: receipt.pop_time, epoch: epoch_of(receipt.revive_queue) };
+    Ok(Handle { queue: QueueKey::new(Arc::clone(view.name()), queue_id), offset, token })
+}
+
+fn illegal(what: impl Into<String>) -> Refused {
+    Refused(Response::error(response::MESSAGE_ILLEGAL, what))
+}
+
+/// A receive of all messages, for the requests that lease nothing.
+fn unleased<'a>(header: &'a PopQueue<'a>) -> Wanted<'a> {
+    Wanted {
+        group: &header.consumer_group,
+        topic: &header.topic,
+        queue_id: Some(header.queue_id).filter(|queue_id| *queue_id >= 0),
+        messages_max: header.max_msg_nums,
+        hide: Hide::For(1),
+        wait_ms: header.poll_time.max(0) as u64,
+        from_first: true,
+        expression: (ExpressionType::Tag, ""),
+        is_ordered: header.order,
+        attempt_id: header.attempt_id.as_deref(),
+    }
+}
+
+/// 200052
+pub(super) async fn peek(call: &Call) -> Result<Response, Refused> {
+    let header = PopQueue::decode(&call.ext()?)?;
+    let (records, rest) = pop::peek(call.backend.popper(), &call.lane, &unleased(&header)).await?;
+    let response = match records.is_empty() {
+        true => Response::error(response::PULL_NOT_FOUND, "no new message"),
+        false => Response::success().with_body(records),
+    };
+    let fields = PopResponse { rest_num: rest as i64, ..fields(&Delivery::default()) };
+    Ok(response.with_ext(&fields))
+}
+
+/// 200054
+pub(super) async fn notification(call: &Call) -> Result<Response, Refused> {
+    let header = PopQueue::decode(&call.ext()?)?;
+    let wanted = unleased(&header);
+    let poll = async {
+        match pop::has_messages(call.backend.popper(), &call.lane, &wanted).await {
+            Err(BrokerError::PollingFull { .. }) => Ok((false, true)),
+            result => result.map(|has_messages| (has_messages, false)),
+        }
+    };
+    let (has_messages, is_full) = while_permitted(call, poll).await?;
+    Ok(Response::success().with("hasMsg", has_messages.to_string()).with("pollingFull", is_full.to_string()))
+}
+
+/// 200055
+pub(super) fn polling_info(call: &Call) -> Result<Response, Refused> {
+    let PopQueue { consumer_group, topic, queue_id, .. } = PopQueue::decode(&call.ext()?)?;
+    let tables = &call.backend.tables;
+    let view = tables
+        .topic_directory
+        .get(&topic)
+        .ok_or_else(|| BrokerError::PullTopicNotExist { topic: topic.to_string() })?;
+    let group = tables
+        .group_directory
+        .get(&consumer_group)
+        .ok_or_else(|| BrokerError::PullGroupNotExist { group: consumer_group.to_string() })?;
+    let key = (Arc::clone(group.name()), QueueKey::new(Arc::clone(view.name()), queue_id.max(-1)));
+    Ok(Response::success().with("pollingNum", tables.ledgers.polls(&key).to_string()))
+}

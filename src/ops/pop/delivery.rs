@@ -1,0 +1,114 @@
+//! The messages of one receive, on their way to the consumer.
+
+use std::sync::Arc;
+
+use super::read::Found;
+use crate::actors::state::{Node, Tables};
+use crate::broker::flow::Permit;
+use crate::broker::pop::{Hide, Number, Terms, Token, HELD_AFTER_LOSS_MS};
+use crate::env::Millis;
+use crate::proto::message::encode::raise_reconsume_times;
+use crate::proto::message::receipt::{revive_queue_of, Origin, Receipt};
+use crate::proto::message::{record, BodyCrc, RecordView};
+
+/// The messages of one queue, in the order of their offsets.
+pub(crate) struct QueueBatch {
+    pub origin: Origin,
+    pub queue_id: i32,
+    pub offsets: Vec<u64>,
+    /// As they are stored, but for reconsumeTimes, which includes the earlier deliveries.
+    pub records: Vec<u8>,
+    number: Number,
+}
+
+impl QueueBatch {
+    /// `attempts` counts the deliveries of each message, this one included.
+    pub(super) fn new(Found { source, pick, mut records, .. }: Found, attempts: &[u32]) -> QueueBatch {
+        let mut rest = &mut records[..];
+        for attempts in attempts.iter().take(pick.due.len()) {
+            let size = rest.first_chunk().map_or(0, |size| u32::from_be_bytes(*size) as usize);
+            let (record, behind) = rest.split_at_mut(size);
+            raise_reconsume_times(record, attempts.saturating_sub(1) as i32);
+            rest = behind;
+        }
+        let offsets = pick.due.into_iter().chain(pick.new).collect();
+        QueueBatch { origin: source.origin, queue_id: source.key.queue_id, offsets, records, number: pick.number }
+    }
+}
+
+/// What a lease needs to be taken back.
+pub(super) struct Lease {
+    pub node: Arc<Node>,
+    pub tables: Arc<Tables>,
+    pub terms: Terms,
+    /// The records count among the broker's bytes in flight.
+    pub _permit: Permit,
+}
+
+/// Empty if the receive found nothing in time. Dropping it without [`Delivery::sent`] makes its messages visible at once.
+#[derive(Default)]
+pub(crate) struct Delivery {
+    pub batches: Vec<QueueBatch>,
+    pub token: Token,
+    /// Counted from the token's `pop_time`.
+    pub invisible_ms: i64,
+    /// New messages that are left in the queues.
+    pub rest: u64,
+    lease: Option<Lease>,
+}
+
+impl Delivery {
+    pub(super) fn leased(batches: Vec<QueueBatch>, token: Token, rest: u64, lease: Lease) -> Delivery {
+        let hidden_ms = match lease.terms.hide {
+            Hide::For(ms) => ms,
+            Hide::WhileConnected(_) => HELD_AFTER_LOSS_MS,
+        };
+        let invisible_ms = (lease.node.wall().since(Millis(token.pop_time)) + hidden_ms) as i64;
+        Delivery { batches, token, invisible_ms, rest, lease: Some(lease) }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.batches.is_empty()
+    }
+
+    /// The response is written: from now on the consumer may have the messages.
+    pub(crate) fn sent(mut self) {
+        self.lease = None;
+    }
+
+    /// The consumer may have the messages from an earlier response, so they stay leased whatever becomes of this one.
+    pub(super) fn keep(&mut self) {
+        self.lease = None;
+    }
+
+    /// Each message with its receipt handle.
+    pub(crate) fn messages<'a>(&'a self, broker_name: &'a str) -> impl Iterator<Item = (Receipt, RecordView<'a>)> {
+        self.batches.iter().flat_map(move |batch| {
+            record::iterate(&batch.records, BodyCrc::Trust).flatten().map(move |view| {
+                let receipt = Receipt {
+                    start: batch.offsets[0],
+                    pop_time: self.token.pop_time,
+                    invisible_ms: self.invisible_ms,
+                    revive_queue: revive_queue_of(self.token.epoch),
+                    origin: batch.origin,
+                    broker_name: broker_name.to_owned(),
+                    queue_id: batch.queue_id,
+                    offset: view.queue_offset().0,
+                };
+                (receipt, view)
+            })
+        })
+    }
+}
+
+impl Drop for Delivery {
+    fn drop(&mut self) {
+        let Some(Lease { node, tables, terms, .. }) = self.lease.take() else { return };
+        crate::sometimes!("a receive was cancelled after its lease");
+        let _ = tables.ledgers.change(|book| {
+            for batch in &self.batches {
+                book.release(batch.number, (self.token, &batch.offsets), &terms, node.now());
+            }
+        });
+    }
+}

@@ -1,0 +1,62 @@
+//! What consumers do with their receipt handles. Each operation is as safe as an acknowledged send when it returns.
+
+use super::{in_range, Popper};
+use crate::broker::pop::{Handle, Token, Validity, INVISIBLE_MS_MAX};
+use crate::broker::{BrokerError, QueueKey};
+use crate::env::{Canary, ConnectionId};
+use crate::proto::message::receipt::{epoch_of, Receipt};
+
+/// The delivery that a receipt names, for a group that consumes `topic`.
+pub(crate) fn handle_of(group: &str, topic: &str, receipt: &Receipt) -> Handle {
+    Handle {
+        queue: QueueKey::new(receipt.origin.topic(group, topic), receipt.queue_id),
+        offset: receipt.offset,
+        token: Token { pop_time: receipt.pop_time, epoch: epoch_of(receipt.revive_queue) },
+    }
+}
+
+/// Acknowledges messages, each for the group that is named with it.
+pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Result<Vec<Validity>, BrokerError> {
+    let Popper { node, tables, .. } = popper;
+    popper.check_journal()?;
+    let now = node.now();
+    let results: Vec<_> =
+        tables.ledgers.change(|book| handles.iter().map(|(group, handle)| book.ack(group, handle, now)).collect())?;
+    // The ack that this one repeats may not be stored yet.
+    let early = if results.contains(&Validity::Valid) { Canary::PopAckEarly } else { Canary::PopRepeatedAckEarly };
+    if results.iter().any(|result| *result != Validity::Stale) && !node.env.canary(early) {
+        tables.ledgers.saved().await?;
+    }
+    Ok(results)
+}
+
+/// Makes a message visible in `hidden_ms` from now. Also returns that time counted from the handle's `pop_time`, for the new
+/// receipt handle. The old one stays valid, so the request can be repeated.
+pub(crate) async fn change(
+    popper: Popper<'_>,
+    group: &str,
+    handle: &Handle,
+    hidden_ms: i64,
+) -> Result<(Validity, i64), BrokerError> {
+    let Popper { node, tables, .. } = popper;
+    let hidden = in_range("the invisible time in ms", hidden_ms, 0, INVISIBLE_MS_MAX as i64)?;
+    popper.check_journal()?;
+    let validity = tables.ledgers.change(|book| book.change(group, handle, hidden, node.now()))?;
+    let invisible_ms = node.wall().0.saturating_sub(handle.token.pop_time).max(0).saturating_add(hidden_ms);
+    if validity != Validity::Stale {
+        tables.ledgers.saved().await?;
+    }
+    Ok((validity, invisible_ms))
+}
+
+/// What a connection holds for a group, or for all groups, becomes visible in `hidden_ms`.
+pub(crate) fn holder_gone(
+    Popper { node, tables, .. }: Popper<'_>,
+    holder: ConnectionId,
+    group: Option<&str>,
+    hidden_ms: u64,
+) {
+    if node.role.takes_writes() {
+        let _ = tables.ledgers.change(|book| book.on_holder_gone(holder, group, hidden_ms, node.now()));
+    }
+}

@@ -1,0 +1,52 @@
+//! POP consumption: receive, acknowledge, change an invisible time.
+//!
+//! A session changes the ledgers itself, and responds once the `PopJournal` actor has stored the change.
+
+mod dead_letters;
+mod delivery;
+mod handles;
+mod read;
+mod receive;
+mod sources;
+mod wait;
+
+use std::sync::Arc;
+
+pub(crate) use dead_letters::give_up;
+pub(crate) use delivery::{Delivery, QueueBatch};
+pub(crate) use handles::{ack, change, handle_of, holder_gone};
+pub(crate) use receive::{has_messages, peek, receive, Wanted};
+
+use crate::actors::state::{store_failure, Log, LongPolls, Node, Replication, Tables};
+use crate::broker::BrokerError;
+use crate::store::{Refusal, StoreError};
+
+/// The parts of a broker that POP uses.
+#[derive(Clone, Copy)]
+pub(crate) struct Popper<'a> {
+    pub node: &'a Arc<Node>,
+    pub log: &'a Arc<Log>,
+    pub tables: &'a Arc<Tables>,
+    pub replication: &'a Replication,
+    pub long_polls: &'a LongPolls,
+}
+
+impl Popper<'_> {
+    /// While the log takes nothing, no ledger changes. A disk that is too full for sends takes the journal.
+    fn check_journal(&self) -> Result<(), BrokerError> {
+        if !self.node.role.takes_writes() {
+            return Err(BrokerError::PopOnSlave);
+        }
+        match self.log.store.refusal() {
+            None | Some(StoreError::Refused { refusal: Refusal::DiskFull, .. }) => Ok(()),
+            Some(refusal) => Err(store_failure(&refusal)),
+        }
+    }
+}
+
+fn in_range(what: &'static str, value: i64, min: i64, max: i64) -> Result<u64, BrokerError> {
+    match (min..=max).contains(&value) {
+        true => Ok(value as u64),
+        false => Err(BrokerError::PopParameter { what, value, min, max }),
+    }
+}

@@ -1,0 +1,206 @@
+//! Reads the messages that ledgers offer. No lock is held meanwhile, so another receive may lease them first.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::sources::Source;
+use crate::actors::state::{store_failure, Lane, Log, Node};
+use crate::broker::pop::{Number, Offer, Pick, SPAN_MAX};
+use crate::broker::pull::{check_expression, Chosen};
+use crate::broker::BrokerError;
+use crate::proto::filter::parse_tags;
+use crate::proto::filter::{ExpressionType, Filter};
+use crate::proto::message::{parse, properties, record, BodyCrc, Parsed};
+use crate::proto::QueueOffset;
+use crate::store::{EntryForFilter, MessageFilter, Portion, ReadLimits, StoreError, Wait};
+
+/// A subscription. Unlike a pull's, it compares tags as text: a message that only shares a tag's hash would stay open.
+pub(super) struct Subscription {
+    filter: Filter,
+    tags: BTreeSet<String>,
+}
+
+impl Subscription {
+    pub(super) fn compile(
+        node: &Node,
+        kind: &ExpressionType,
+        expression: &str,
+    ) -> Result<Arc<Subscription>, BrokerError> {
+        let filter = check_expression(&node.settings().pull, kind, expression)?;
+        node.modules.of(&filter)?;
+        let tags =
+            if *kind == ExpressionType::Tag { parse_tags(expression).unwrap_or_default() } else { BTreeSet::new() };
+        Ok(Arc::new(Subscription { filter, tags }))
+    }
+}
+
+/// A queue that has something for a receive.
+#[derive(Clone)]
+pub(super) struct Candidate {
+    pub source: Source,
+    pub number: Number,
+    pub offer: Offer,
+    /// Where its new messages begin, if it has any and may give them.
+    pub new_from: Option<u64>,
+}
+
+/// What was read of one queue.
+pub(super) struct Found {
+    pub source: Source,
+    pub pick: Pick,
+    /// Those of `pick.due`, then those of `pick.new`.
+    pub records: Vec<u8>,
+    /// Due messages that have expired or are corrupt.
+    pub lost: Vec<u64>,
+}
+
+/// One read over several queues.
+pub(super) struct Reading {
+    pub candidates: Vec<Candidate>,
+    pub subscription: Arc<Subscription>,
+    pub messages_max: usize,
+    /// The most of them that may be due ones, and new ones.
+    pub due_max: usize,
+    pub new_max: usize,
+}
+
+impl Reading {
+    /// It goes to a thread that may block if the records are not in the page cache.
+    pub(super) async fn run(self, node: &Arc<Node>, log: &Arc<Log>, lane: &Lane) -> Result<Vec<Found>, BrokerError> {
+        let found = match self.read(node, log, Wait::Never) {
+            Err(error) if error.is_cold() => {
+                let (node, log) = (Arc::clone(node), Arc::clone(log));
+                lane.run(move || self.read(&node, &log, Wait::ForDevice)).await
+            }
+            found => found,
+        };
+        found.map_err(|error| store_failure(&error))
+    }
+
+    /// A queue that cannot be read does not keep the others' messages back.
+    fn read(&self, node: &Node, log: &Log, wait: Wait) -> Result<Vec<Found>, StoreError> {
+        let bytes = node.settings().config.max_transfer_bytes_on_message_in_memory as usize;
+        let mut room = Room { messages: self.messages_max, due: self.due_max, new: self.new_max, bytes };
+        let (mut all, mut failure) = (Vec::new(), None);
+        for candidate in &self.candidates {
+            if room.is_full() {
+                break;
+            }
+            let from = candidate.new_from.unwrap_or(0);
+            let pick = Pick { number: candidate.number, from, to: from, ..Pick::default() };
+            let mut found = Found { source: candidate.source.clone(), pick, records: Vec::new(), lost: Vec::new() };
+            let read = self.read_queue((node, log, wait), candidate, &mut found, &mut room);
+            if found.pick.to > from || !found.records.is_empty() || !found.lost.is_empty() {
+                all.push(found);
+            }
+            match read {
+                Err(error) if error.is_cold() && all.is_empty() => return Err(error),
+                Err(error) => failure = Some(error),
+                Ok(()) => {}
+            }
+        }
+        failure.filter(|_| all.is_empty()).map_or(Ok(all), Err)
+    }
+
+    fn read_queue(
+        &self,
+        (node, log, wait): (&Node, &Log, Wait),
+        Candidate { source, offer, new_from, .. }: &Candidate,
+        Found { pick, records, lost, .. }: &mut Found,
+        room: &mut Room,
+    ) -> Result<(), StoreError> {
+        // Old retries and new messages can be too far apart for one response. Then they take turns at random.
+        let is_apart =
+            new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
+        let skips_due = is_apart && node.env.rng.next_u64() & 1 == 0;
+        for &offset in offer.due.iter().filter(|_| !skips_due) {
+            if room.is_full() || room.due == 0 {
+                break;
+            }
+            let (before, limits) = (records.len(), ReadLimits::new(1, 0));
+            log.store.read_as(wait, &source.queue, QueueOffset(offset), &limits, &mut OneEntry(offset), records)?;
+            if records.len() > before {
+                pick.due.push(offset);
+                room.take((1, 0), records.len() - before);
+            } else if offset < source.queue.max().0 {
+                lost.push(offset);
+            }
+        }
+        let Some(from) = new_from.filter(|_| !room.is_full() && room.new > 0 && (pick.due.is_empty() || !is_apart))
+        else {
+            return Ok(());
+        };
+        let Ok(chosen) = Chosen::new(&self.subscription.filter, &node.modules) else { return Ok(()) };
+        let portion = Portion { records: room.messages.min(room.new) as u32, bytes: room.bytes as u32 };
+        let limits = ReadLimits { records: portion.records, bytes: portion.bytes, recent: portion, cold: portion };
+        let (before, mut filter) = (records.len(), ExactTags { chosen, tags: &self.subscription.tags });
+        let (outcome, is_from_device) =
+            log.store.read_as(wait, &source.queue, QueueOffset(from), &limits, &mut filter, records)?;
+        if let Some(job) = is_from_device.then(|| log.store.preload_job(&source.queue, from..outcome.next.0)).flatten()
+        {
+            ractor::concurrency::spawn(job);
+        }
+        pick.to = outcome.next.0.max(from);
+        pick.new
+            .extend(record::iterate(&records[before..], BodyCrc::Trust).flatten().map(|view| view.queue_offset().0));
+        room.take((0, pick.new.len()), records.len() - before);
+        Ok(())
+    }
+}
+
+/// What a response can still take.
+struct Room {
+    messages: usize,
+    due: usize,
+    new: usize,
+    bytes: usize,
+}
+
+impl Room {
+    fn is_full(&self) -> bool {
+        self.messages == 0 || self.bytes == 0
+    }
+
+    fn take(&mut self, (due, new): (usize, usize), bytes: usize) {
+        self.messages = self.messages.saturating_sub(due + new);
+        (self.due, self.new) = (self.due.saturating_sub(due), self.new.saturating_sub(new));
+        self.bytes = self.bytes.saturating_sub(bytes);
+    }
+}
+
+/// Ends a read after its first entry.
+pub(super) struct OneEntry(pub u64);
+
+impl MessageFilter for OneEntry {
+    fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
+        entry.offset.0 == self.0
+    }
+
+    fn is_exhausted(&self) -> bool {
+        true
+    }
+}
+
+struct ExactTags<'a> {
+    chosen: Chosen<'a>,
+    /// Empty if any tag will do.
+    tags: &'a BTreeSet<String>,
+}
+
+impl MessageFilter for ExactTags<'_> {
+    fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
+        self.chosen.matches_entry(entry)
+    }
+
+    fn matches_record(&mut self, record: &[u8]) -> bool {
+        if self.tags.is_empty() {
+            return self.chosen.matches_record(record);
+        }
+        let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else { return true };
+        properties::find(&record.properties(), properties::TAGS).is_some_and(|tag| self.tags.contains(tag))
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.chosen.is_exhausted()
+    }
+}

@@ -1,0 +1,317 @@
+//! A receive looks at the ledgers, reads what they offer, leases it, and waits if there was nothing.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use super::delivery::Lease;
+use super::read::{Candidate, Found, Reading, Subscription};
+use super::sources::Sources;
+use super::{dead_letters, in_range, wait, Delivery, Popper, QueueBatch};
+use crate::actors::broker::role::lease::is_still_master;
+use crate::actors::state::Lane;
+use crate::broker::flow::SessionFlow;
+use crate::broker::pop::{Book, Hide, Offer, Terms, Token, BATCH_MAX, INVISIBLE_MS_MAX};
+use crate::broker::{BrokerError, Effect, Report};
+use crate::env::{Canary, Millis};
+use crate::proto::filter::ExpressionType;
+
+/// The longest that a receive waits, whatever it asks for.
+const WAIT_MS_MAX: u64 = 300_000;
+/// How long a receive that may not wait goes on while its filter passes over messages.
+const SCAN_MS_MIN: i64 = 100;
+/// How soon a receive looks again for what nothing signals: room below `popOpenMax`, or the right to FIFO leases.
+const LOOK_AGAIN_MS: i64 = 100;
+
+/// What a consumer asks for.
+#[derive(Clone, Debug)]
+pub(crate) struct Wanted<'a> {
+    pub group: &'a str,
+    pub topic: &'a str,
+    /// `None` for all queues of this broker.
+    pub queue_id: Option<i32>,
+    pub messages_max: i32,
+    pub hide: Hide,
+    pub wait_ms: u64,
+    /// A new group starts at the first message also in a queue that is not young.
+    pub from_first: bool,
+    pub expression: (ExpressionType, &'a str),
+    /// FIFO: one batch of a queue is out at a time.
+    pub is_ordered: bool,
+    /// A receive that repeats the id of a batch that is still out gets that batch again.
+    pub attempt_id: Option<&'a str>,
+}
+
+/// What the ledgers have for a receive at one moment.
+#[derive(Default)]
+pub(super) struct Look {
+    candidates: Vec<Candidate>,
+    /// The candidates are a batch that is out under this token.
+    repeats: Option<Token>,
+    /// How many more messages the group may have open.
+    room: usize,
+    /// New messages in all queues.
+    unread: u64,
+    /// For each queue that could give new messages, its number among the sources and where they would begin.
+    pub watched: Vec<(usize, u64)>,
+    /// When to look again at the latest.
+    pub changes_at: Option<Millis>,
+}
+
+impl Look {
+    fn at(book: &Book, sources: &Sources, terms: &Terms, open_max: usize, now: Millis) -> Look {
+        let group = sources.group.name();
+        let mut look = Look { room: book.room(group, open_max), ..Look::default() };
+        let mut repeated = Vec::new();
+        for (index, source) in sources.queues.iter().enumerate() {
+            let Some(ledger) = book.get(group, &source.key) else {
+                look.again_at(now.plus(LOOK_AGAIN_MS));
+                continue;
+            };
+            let candidate =
+                |offer, new_from| Candidate { source: source.clone(), number: ledger.number, offer, new_from };
+            if let Some((token, due)) = terms.attempt.and_then(|attempt| ledger.batch_of(attempt, now)) {
+                if *look.repeats.get_or_insert(token) == token {
+                    repeated.push(candidate(Offer { due, ..Offer::default() }, None));
+                }
+            }
+            let (offer, unread) = (
+                ledger.offer(terms.is_ordered, terms.attempts_max, now),
+                source.queue.max().0.saturating_sub(ledger.next()),
+            );
+            look.unread += unread;
+            offer.changes_at.into_iter().for_each(|at| look.again_at(at));
+            match (offer.takes_new, look.room) {
+                (true, 1..) => look.watched.push((index, ledger.next())),
+                (true, 0) => look.again_at(now.plus(LOOK_AGAIN_MS)),
+                (false, _) => {}
+            }
+            let new_from = (offer.takes_new && unread > 0 && look.room > 0).then_some(ledger.next());
+            if new_from.is_some() || !offer.due.is_empty() || !offer.exhausted.is_empty() {
+                look.candidates.push(candidate(offer, new_from));
+            }
+        }
+        if look.repeats.is_some() {
+            look.candidates = repeated;
+        }
+        look
+    }
+
+    fn again_at(&mut self, at: Millis) {
+        self.changes_at = Some(self.changes_at.map_or(at, |earlier| earlier.min(at)));
+    }
+
+    fn has_messages(&self) -> bool {
+        self.candidates.iter().any(|candidate| candidate.new_from.is_some() || !candidate.offer.due.is_empty())
+    }
+
+    /// Due messages go first, but take at most half of a batch while new ones wait.
+    fn reading(&mut self, subscription: &Arc<Subscription>, messages_max: usize, is_ordered: bool) -> Reading {
+        let has_new = !is_ordered && self.candidates.iter().any(|candidate| candidate.new_from.is_some());
+        let due_max = if has_new { messages_max.div_ceil(2) } else { messages_max };
+        let mut candidates = std::mem::take(&mut self.candidates);
+        let due = candidates.iter().map(|candidate| candidate.offer.due.len()).sum::<usize>().min(due_max);
+        if due > 0 && due == messages_max {
+            candidates.retain(|candidate| !candidate.offer.due.is_empty());
+        }
+        let new_max = self.room.min(messages_max - due);
+        Reading { candidates, subscription: Arc::clone(subscription), messages_max, due_max, new_max }
+    }
+}
+
+/// One receive that has passed its checks.
+struct Receive<'a> {
+    popper: Popper<'a>,
+    lane: &'a Lane,
+    wanted: &'a Wanted<'a>,
+    messages_max: usize,
+    subscription: Arc<Subscription>,
+    deadline: Millis,
+}
+
+impl<'a> Receive<'a> {
+    fn new(popper: Popper<'a>, lane: &'a Lane, wanted: &'a Wanted<'a>) -> Result<Receive<'a>, BrokerError> {
+        let messages_max = in_range("the batch size", wanted.messages_max.into(), 1, BATCH_MAX as i64)? as usize;
+        if let Hide::For(ms) = wanted.hide {
+            in_range("the invisible time in ms", ms as i64, 1, INVISIBLE_MS_MAX as i64)?;
+        }
+        let subscription = Subscription::compile(popper.node, &wanted.expression.0, wanted.expression.1)?;
+        let deadline = popper.node.now().plus(wanted.wait_ms.min(WAIT_MS_MAX) as i64);
+        Ok(Receive { popper, lane, wanted, messages_max, subscription, deadline })
+    }
+
+    /// The queues and terms as they are now: settings may change while a receive waits.
+    async fn begin(&self) -> Result<(Sources, Terms), BrokerError> {
+        self.popper.check_journal()?;
+        let sources = Sources::of(self.popper, self.wanted)?;
+        sources.start(self.popper, self.lane, self.wanted.from_first).await?;
+        let attempt = self.wanted.attempt_id.filter(|id| !id.is_empty()).map(|id| {
+            let mut hasher = DefaultHasher::new();
+            id.hash(&mut hasher);
+            hasher.finish()
+        });
+        let attempts_max = sources.group.retry_max_times().max(0) as u32 + 1;
+        Ok((sources, Terms { hide: self.wanted.hide, is_ordered: self.wanted.is_ordered, attempts_max, attempt }))
+    }
+
+    /// It also sends the messages that have had their last delivery to the dead letters.
+    async fn look(&self, sources: &Sources, terms: &Terms) -> Result<Look, BrokerError> {
+        let Popper { node, tables, replication, .. } = self.popper;
+        let (open_max, now) = (node.extra().pop_open_max, node.now());
+        let mut look =
+            tables.ledgers.read(|book| Look::at(book, sources, terms, open_max, now)).ok_or(BrokerError::PopOnSlave)?;
+        if look.room == 0 && look.unread > 0 {
+            tables.submit(vec![Effect::Report(Report::TableFull { setting: "popOpenMax", limit: open_max })]);
+        }
+        if look.candidates.iter().any(|candidate| !candidate.offer.exhausted.is_empty()) {
+            dead_letters::bury_exhausted(self.popper, self.lane, &sources.group, &look.candidates, terms.attempts_max)?;
+            look.again_at(now.plus(LOOK_AGAIN_MS));
+        }
+        // Two masters must not give out one FIFO queue, so its leases follow the rule of queue locks.
+        if terms.is_ordered && look.has_messages() {
+            let is_contested = tables.locks().has_unknown_holders(now);
+            if is_contested || !is_still_master(node, tables, replication).await {
+                return Ok(Look { changes_at: Some(node.now().plus(10 * LOOK_AGAIN_MS)), ..Look::default() });
+            }
+        }
+        Ok(look)
+    }
+
+    /// `None` if nothing is left of what was found.
+    fn lease(
+        &self,
+        sources: &Sources,
+        terms: &Terms,
+        look: &Look,
+        found: Vec<Found>,
+    ) -> Result<Option<Delivery>, BrokerError> {
+        let (Popper { node, tables, .. }, group) = (self.popper, sources.group.name());
+        let bytes = found.iter().map(|found| found.records.len()).sum();
+        let permit = SessionFlow::new(usize::MAX, node.flow.clone()).acquire(bytes)?;
+        self.popper.check_journal()?;
+        let (now, mut effects) = (node.now(), Vec::new());
+        let (token, attempts) = tables.ledgers.change(|book| {
+            for Found { source, pick, lost, .. } in &found {
+                lost.iter().for_each(|offset| book.finish(pick.number, *offset, now));
+                let (group, queue) = (Arc::clone(group), source.key.clone());
+                if !lost.is_empty() {
+                    effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count: lost.len() }));
+                } else if pick.from < pick.to && pick.from < source.queue.min().0 {
+                    effects.push(Effect::Report(Report::OffsetMoved {
+                        group,
+                        queue,
+                        from: pick.from as i64,
+                        to: pick.to as i64,
+                    }));
+                }
+            }
+            let picks = found.iter().map(|found| &found.pick);
+            match look.repeats {
+                Some(token) => (token, picks.map(|pick| book.repeat(pick, token, terms, now)).collect()),
+                None => book.lease(picks, terms, (now, node.wall())),
+            }
+        })?;
+        tables.submit(effects);
+        let leased = found
+            .into_iter()
+            .zip(attempts)
+            .filter_map(|(found, attempts)| Some((found, attempts.filter(|all| !all.is_empty())?)));
+        let (mut batches, mut rest) = (Vec::new(), look.unread);
+        for (found, attempts) in leased {
+            rest = rest.saturating_sub(found.pick.to - found.pick.from);
+            batches.push(QueueBatch::new(found, &attempts));
+        }
+        if batches.is_empty() {
+            return Ok(None);
+        }
+        let messages = batches.iter().map(|batch| batch.offsets.len() as u64).sum();
+        let counters = node.statistics.group(sources.topic.name(), group);
+        node.statistics.broker.found.add(1);
+        node.statistics.broker.gets.add(messages);
+        counters.gets.add(messages);
+        counters.get_bytes.add(bytes as u64);
+        let lease = Lease { node: Arc::clone(node), tables: Arc::clone(tables), terms: *terms, _permit: permit };
+        let mut delivery = Delivery::leased(batches, token, rest, lease);
+        if look.repeats.is_some() {
+            crate::sometimes!("a receive repeated its attempt id");
+            delivery.keep();
+        }
+        Ok(Some(delivery))
+    }
+}
+
+/// Leases messages to a consumer. The lease is as safe as an acknowledged send when this returns. Dropping the future ends
+/// the receive.
+pub(crate) async fn receive(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<Delivery, BrokerError> {
+    let (Popper { node, log, tables, .. }, receive) = (popper, Receive::new(popper, lane, wanted)?);
+    let scan_until = receive.deadline.max(node.now().plus(SCAN_MS_MIN));
+    loop {
+        let (sources, terms) = receive.begin().await?;
+        let signal = tables.ledgers.signal(wanted.group).notified();
+        let mut look = receive.look(&sources, &terms).await?;
+        if look.has_messages() {
+            let found = look
+                .reading(&receive.subscription, receive.messages_max, terms.is_ordered)
+                .run(node, log, lane)
+                .await?;
+            let has_read = !found.is_empty();
+            if let Some(delivery) = receive.lease(&sources, &terms, &look, found)? {
+                if !node.env.canary(Canary::PopLeaseEarly) {
+                    tables.ledgers.saved().await?;
+                }
+                return Ok(delivery);
+            }
+            if has_read && node.now() < scan_until {
+                node.env.clock.yield_now().await;
+                continue;
+            }
+            // What was offered cannot be read yet.
+            look = Look { changes_at: Some(node.now().plus(LOOK_AGAIN_MS)), ..Look::default() };
+        }
+        if !wait::for_change(popper, (&sources, wanted.queue_id), &look, signal, receive.deadline).await? {
+            return Ok(Delivery::default());
+        }
+    }
+}
+
+/// Waits until a receive would find a message, whatever its filter says of it. `false` if none came in time.
+pub(crate) async fn has_messages(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<bool, BrokerError> {
+    let receive = Receive::new(popper, lane, wanted)?;
+    loop {
+        let (sources, terms) = receive.begin().await?;
+        let signal = popper.tables.ledgers.signal(wanted.group).notified();
+        let look = receive.look(&sources, &terms).await?;
+        if look.has_messages() {
+            return Ok(true);
+        }
+        if !wait::for_change(popper, (&sources, wanted.queue_id), &look, signal, receive.deadline).await? {
+            return Ok(false);
+        }
+    }
+}
+
+/// The records of the next new messages, and how many more there are. It changes nothing.
+pub(crate) async fn peek(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -> Result<(Vec<u8>, u64), BrokerError> {
+    let Receive { messages_max, subscription, .. } = Receive::new(popper, lane, wanted)?;
+    if !popper.node.role.takes_writes() {
+        return Err(BrokerError::PopOnSlave);
+    }
+    let (sources, mut candidates, mut unread) = (Sources::of(popper, wanted)?, Vec::new(), 0);
+    for source in &sources.queues {
+        let next = match popper
+            .tables
+            .ledgers
+            .read(|book| book.get(wanted.group, &source.key).map(|ledger| ledger.next()))
+            .flatten()
+        {
+            Some(next) => next,
+            None => sources.first_offset(popper, lane, source, true).await?,
+        };
+        let next = next.max(source.queue.min().0);
+        unread += source.queue.max().0.saturating_sub(next);
+        candidates.push(Candidate { source: source.clone(), number: 0, offer: Offer::default(), new_from: Some(next) });
+    }
+    let reading = Reading { candidates, subscription, messages_max, due_max: 0, new_max: messages_max };
+    let found = reading.run(popper.node, popper.log, lane).await?;
+    let taken: usize = found.iter().map(|found| found.pick.new.len()).sum();
+    Ok((found.into_iter().flat_map(|found| found.records).collect(), unread.saturating_sub(taken as u64)))
+}

@@ -1,0 +1,152 @@
+//! The checks of a receive, the queues that it reads, and a group's start in them.
+
+use std::sync::Arc;
+
+use super::{Popper, Wanted};
+use crate::actors::state::{store_failure, Lane};
+use crate::broker::groups::GroupView;
+use crate::broker::topics::TopicView;
+use crate::broker::{BrokerError, QueueKey};
+use crate::ops::offsets::{self, GroupQueue};
+use crate::proto::message::receipt::Origin;
+use crate::proto::message::{names, system};
+use crate::store::ConsumeQueue;
+
+/// One queue of a receive.
+#[derive(Clone)]
+pub(super) struct Source {
+    pub origin: Origin,
+    pub key: QueueKey,
+    pub queue: Arc<ConsumeQueue>,
+}
+
+/// What a receive reads, in the order in which it looks.
+pub(super) struct Sources {
+    pub group: Arc<GroupView>,
+    pub topic: Arc<TopicView>,
+    pub queues: Vec<Source>,
+}
+
+impl Sources {
+    /// Checks in RocketMQ's order. A group's first receive creates the group.
+    pub(super) fn of(
+        Popper { node, log, tables, .. }: Popper<'_>,
+        wanted: &Wanted<'_>,
+    ) -> Result<Sources, BrokerError> {
+        let rules = &node.settings().pull;
+        if !rules.readable {
+            return Err(BrokerError::BrokerNotReadable { address: rules.address.clone() });
+        }
+        let topic = tables.topic_directory.get(wanted.topic);
+        let topic = topic.ok_or_else(|| BrokerError::PullTopicNotExist { topic: wanted.topic.to_owned() })?;
+        if !topic.is_readable() || system::is_internal_topic(wanted.topic) {
+            return Err(BrokerError::TopicNotReadable { topic: wanted.topic.to_owned() });
+        }
+        let count = topic.read_queues();
+        if let Some(queue_id) = wanted.queue_id.filter(|queue_id| !(0..count).contains(queue_id)) {
+            return Err(BrokerError::QueueId { topic: wanted.topic.to_owned(), queue_id, queues: count });
+        }
+        let group = tables
+            .group_directory
+            .get(wanted.group)
+            .or_else(|| crate::ops::pull::new_group(node, tables, wanted.group));
+        let group = group.ok_or_else(|| BrokerError::PullGroupNotExist { group: wanted.group.to_owned() })?;
+        if !group.consume_enabled() {
+            return Err(BrokerError::GroupDisabled { group: wanted.group.to_owned() });
+        }
+        if group.is_read_forbidden(wanted.topic) {
+            return Err(BrokerError::GroupTopicForbidden {
+                group: wanted.group.to_owned(),
+                topic: wanted.topic.to_owned(),
+            });
+        }
+
+        let random = node.env.rng.next_u64();
+        let mut ids: Vec<i32> = wanted.queue_id.map_or(0..count, |id| id..id + 1).collect();
+        if topic.message_type() == "PRIORITY" && random % 100 < group.priority_factor() {
+            ids.reverse();
+        } else if let Some(first) = (random >> 32).checked_rem(ids.len() as u64) {
+            ids.rotate_left(first as usize);
+        }
+        let mut queues = Vec::with_capacity(ids.len());
+        // Nothing is added to Apache's retry topics here, so they can go first.
+        for origin in [Origin::RetryV1, Origin::RetryV2] {
+            let name = origin.topic(wanted.group, wanted.topic);
+            // `%RETRY%a_b` can as well hold the retries of a group `a_b`.
+            let is_others =
+                || names::group_of_retry_topic(&name).is_some_and(|other| tables.group_directory.get(other).is_some());
+            for queue in log.store.queues_of(&name).into_iter().filter(|_| !is_others()) {
+                queues.push(Source { origin, key: QueueKey::new(Arc::clone(queue.topic()), queue.id() as i32), queue });
+            }
+        }
+        for id in ids {
+            let queue = log.store.queue_or_create(topic.name(), id as u32).map_err(|error| store_failure(&error))?;
+            queues.push(Source { origin: Origin::Topic, key: QueueKey::new(Arc::clone(topic.name()), id), queue });
+        }
+        Ok(Sources { group, topic, queues })
+    }
+
+    /// Gives the group a ledger in each queue. That is stored when this returns, so that nothing sent later is skipped.
+    pub(super) async fn start(&self, popper: Popper<'_>, lane: &Lane, from_first: bool) -> Result<(), BrokerError> {
+        let (Popper { node, tables, .. }, group) = (popper, self.group.name());
+        let missing = tables
+            .ledgers
+            .read(|book| self.queues.iter().filter(|source| book.get(group, &source.key).is_none()).collect());
+        let missing: Vec<&Source> = missing.ok_or(BrokerError::PopOnSlave)?;
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let mut starts = Vec::new();
+        for source in missing {
+            starts.push((source, self.first_offset(popper, lane, source, from_first).await?));
+        }
+        let (mut effects, limit) = (Vec::new(), node.settings().config.offsets_max);
+        let started = tables.ledgers.change(|book| {
+            // A deletion or a reset may have come meanwhile.
+            if tables.topic_directory.get(self.topic.name()).is_none() {
+                return Err(BrokerError::PullTopicNotExist { topic: self.topic.name().to_string() });
+            }
+            let mut offsets = tables.offsets();
+            for (Source { key, queue, .. }, first) in starts {
+                if book.get(group, key).is_some() || queue.is_deleted() {
+                    continue;
+                }
+                if book.len() >= limit {
+                    return Err(BrokerError::TableFull {
+                        what: "queues of POP consumers",
+                        setting: "offsetsMax",
+                        limit,
+                    });
+                }
+                let next =
+                    offsets.committed_offset(group, &key.topic, key.queue_id).map_or(first, |offset| offset as u64);
+                let next = next.min(queue.stored_end().0);
+                book.start(group, key, next);
+                offsets.follow_ledger(group, key, next as i64, &mut effects);
+            }
+            Ok(())
+        });
+        tables.submit(effects);
+        started??;
+        tables.ledgers.saved().await
+    }
+
+    /// Where the group would begin in a queue in which it has no ledger: as a group that pulls.
+    pub(super) async fn first_offset(
+        &self,
+        popper: Popper<'_>,
+        lane: &Lane,
+        source: &Source,
+        from_first: bool,
+    ) -> Result<u64, BrokerError> {
+        let of = GroupQueue { group: self.group.name(), topic: &source.key.topic, queue_id: source.key.queue_id };
+        match offsets::query(popper.log, popper.tables, lane, of, true).await {
+            Ok(offset) => Ok(offset as u64),
+            Err(BrokerError::OffsetNotFound) if from_first || source.origin != Origin::Topic => {
+                Ok(source.queue.min().0)
+            }
+            Err(BrokerError::OffsetNotFound) => Ok(source.queue.max().0),
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Receiving and acknowledging messages by POP.
+
+use std::borrow::Cow;
+
+use super::fields::ext_fields;
+
+ext_fields! {
+    /// 200050.
+    pub struct PopMessage<'a> {
+        consumer_group: Cow<'a, str> = "consumerGroup",
+        topic: Cow<'a, str> = "topic",
+        /// -1 for any queue.
+        queue_id: i32 = "queueId",
+        max_msg_nums: i32 = "maxMsgNums",
+        invisible_time: i64 = "invisibleTime",
+        /// How long the broker may hold the request, in ms.
+        poll_time: i64 = "pollTime" or 0,
+        /// By the client's clock, so metaq does not use it.
+        born_time: i64 = "bornTime" or 0,
+        /// Where a new group starts. 0: at the first message, 1: at the end.
+        init_mode: i32 = "initMode" or 0,
+        exp_type: Option<Cow<'a, str>> = "expType",
+        exp: Option<Cow<'a, str>> = "exp",
+        order: bool = "order" or false,
+        attempt_id: Option<Cow<'a, str>> = "attemptId",
+    }
+}
+
+ext_fields! {
+    /// Java reads the first four on every response that it takes for "nothing".
+    pub struct PopResponse<'a> {
+        pop_time: i64 = "popTime",
+        invisible_time: i64 = "invisibleTime",
+        revive_qid: i32 = "reviveQid",
+        /// Messages that are left.
+        rest_num: i64 = "restNum",
+        /// `retryFlag queueId offset`, with `;` between queues.
+        start_offset_info: Option<Cow<'a, str>> = "startOffsetInfo",
+        /// `retryFlag queueId offset,offset,…`, with `;` between queues.
+        msg_offset_info: Option<Cow<'a, str>> = "msgOffsetInfo",
+    }
+}
+
+ext_fields! {
+    /// 200051, and 200053 with `invisible_time`.
+    pub struct AckMessage<'a> {
+        consumer_group: Cow<'a, str> = "consumerGroup",
+        /// The topic in which the message lies, which can be a retry topic of Apache's.
+        topic: Cow<'a, str> = "topic",
+        queue_id: i32 = "queueId",
+        /// The receipt handle.
+        extra_info: Cow<'a, str> = "extraInfo",
+        offset: i64 = "offset",
+        invisible_time: Option<i64> = "invisibleTime",
+    }
+}
+
+ext_fields! {
+    /// The client makes a new receipt handle of these.
+    pub struct ChangeInvisibleTimeResponse {
+        pop_time: i64 = "popTime",
+        invisible_time: i64 = "invisibleTime",
+        revive_qid: i32 = "reviveQid",
+    }
+}
+
+ext_fields! {
+    /// 200052, 200054 and 200055.
+    pub struct PopQueue<'a> {
+        consumer_group: Cow<'a, str> = "consumerGroup",
+        topic: Cow<'a, str> = "topic",
+        /// -1 for any queue.
+        queue_id: i32 = "queueId",
+        /// Of a peek.
+        max_msg_nums: i32 = "maxMsgNums" or 1,
+        /// Of a notification.
+        poll_time: i64 = "pollTime" or 0,
+        order: bool = "order" or false,
+        attempt_id: Option<Cow<'a, str>> = "attemptId",
+    }
+}
