@@ -140,6 +140,14 @@ pub enum BrokerError {
     #[error("too many requests are waiting for messages: parkedPullsMax is {limit}")]
     PollingFull { limit: usize },
 
+    // Routes and assignment.
+    #[error("no NameServer responds, and the route of topic[{topic}] is not known")]
+    NoNameServer { topic: String },
+    #[error("retry topic is not allowed to set mode")]
+    ModeOfRetryTopic,
+    #[error("{what}")]
+    Assignment { what: String },
+
     // On a slave.
     #[error("this broker is a slave: {what} managed by its master, change them there")]
     ChangeOnSlave { what: &'static str },
@@ -264,6 +272,7 @@ impl BrokerError {
             | GroupTopicForbidden { .. }
             | RetryTopicNotWritable { .. }
             | RecallDisabled
+            | ModeOfRetryTopic
             | ProtectedKey => code::NO_PERMISSION,
             TopicNotExist { .. }
             | PullTopicNotExist { .. }
@@ -319,6 +328,8 @@ impl BrokerError {
             | ChangeOnSlave { .. }
             | NotAMaster
             | ResetGroupWithoutOffsets { .. }
+            | NoNameServer { .. }
+            | Assignment { .. }
             | NoConsumer { .. }
             | NoProducer { .. }
             | ClientNotOnline { .. }

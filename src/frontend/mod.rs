@@ -17,6 +17,7 @@ use crate::net::{Budget, ConnectionHandle};
 use crate::ops::admin::status::Status;
 use crate::ops::pop::Popper;
 use crate::ops::pull::Reader;
+use crate::ops::routes::Routes;
 use crate::ops::send::Writer;
 
 /// All that a front end can ask of a broker. It passes each operation the parts that this one needs.
@@ -27,6 +28,7 @@ pub(crate) struct Backend {
     pub replication: Arc<Replication>,
     pub peers: Peers,
     pub long_polls: LongPolls,
+    pub routes: Routes,
     pub half_messages: Arc<HalfMessages>,
     pub timer: Arc<TimerStatus>,
     pub transactions: TransactionHandle,
@@ -48,6 +50,7 @@ impl Backend {
             tables,
             replication,
             long_polls: LongPolls::default(),
+            routes: Routes::default(),
             half_messages: Arc::default(),
             timer: Arc::default(),
             transactions: TransactionHandle::default(),

@@ -12,6 +12,7 @@ pub(crate) mod pop;
 pub(crate) mod pull;
 pub(crate) mod recall;
 pub(crate) mod resets;
+pub(crate) mod routes;
 pub(crate) mod send;
 pub(crate) mod send_back;
 pub(crate) mod transactions;
