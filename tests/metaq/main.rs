@@ -28,6 +28,8 @@ mod mem_disk;
 mod message;
 mod nameserver;
 #[cfg(feature = "tokio")]
+mod pop;
+#[cfg(feature = "tokio")]
 mod released;
 mod rules;
 #[cfg(feature = "tokio")]

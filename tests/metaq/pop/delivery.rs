@@ -1,0 +1,180 @@
+//! What a receive gets, and what handles do.
+
+use futures::future::join;
+
+use super::*;
+use crate::cluster::support::{bodies, until, Broker};
+
+const HOUR: u64 = 3_600_000;
+
+#[tokio::test]
+async fn ack_3_only_the_unacknowledged_return_also_after_a_restart() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    send_many(&client, 9, &[]).await;
+    let batch = receive(&client, pop(8, HOUR, 0)).await;
+    for at in [0, 2, 2, 2, 3, 5] {
+        ack(&client, &batch[at]).await;
+    }
+    assert_eq!(lag(&client).await, (5, 4));
+
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    assert_eq!(
+        client.get(of_queue(request::QUERY_CONSUMER_OFFSET, 0)).await.ext_fields().unwrap().str("offset").unwrap(),
+        "1"
+    );
+    assert_eq!(offsets(&receive(&client, pop(8, HOUR, 0)).await), [8], "the others are still invisible");
+    ack(&client, &batch[7]).await;
+    for received in &batch {
+        client.ask(change(received, 0)).await;
+    }
+    let again = receive(&client, pop(8, HOUR, 0)).await;
+    assert_eq!((offsets(&again), again[0].message.reconsume_times), (vec![1, 4, 6], 1));
+}
+
+#[tokio::test]
+async fn a_long_poll_gets_a_new_message_and_one_that_becomes_due() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    send_many(&client, 1, &[]).await;
+    ack(&client, &receive(&client, pop(1, HOUR, 0)).await[0]).await;
+    let send = async {
+        until(&client.env, async || {
+            (field(&client.get(of_queue(request::POLLING_INFO, -1)).await, "pollingNum") == "1").then_some(())
+        })
+        .await;
+        client.send(TOPIC, "new", &[]).await
+    };
+    let (first, _) = join(receive(&client, pop(1, 100, 15_000)), send).await;
+    let second = receive(&client, pop(1, HOUR, 15_000)).await;
+    assert_eq!((offsets(&first), offsets(&second)), (vec![1], vec![1]));
+    ack(&client, &first[0]).await;
+    assert_eq!(client.ask(change(&first[0], 0)).await.code, response::NO_MESSAGE);
+    assert_eq!(lag(&client).await, (1, 1), "the old handle has no effect");
+    let (third, _) = join(receive(&client, pop(1, HOUR, 15_000)), client.get(change(&second[0], 50))).await;
+    assert_eq!(third[0].message.reconsume_times, 2);
+}
+
+#[tokio::test]
+async fn ack_4_what_a_filter_passes_over_is_done() {
+    let broker = Broker::start("enablePropertyFilter=true\n").await;
+    let client = broker.client().await;
+    // These two tags have one hash code.
+    send_many(&client, 1000, &[("TAGS", "BB")]).await;
+    client.send(TOPIC, "by tag", &[("TAGS", "Aa")]).await;
+    let found = receive(&client, pop(32, HOUR, 5_000).with("exp", "Aa")).await;
+    assert_eq!((offsets(&found), lag(&client).await), (vec![1000], (1, 1)));
+    send_many(&client, 2, &[("n", "1")]).await;
+    client.send(TOPIC, "by property", &[("n", "2")]).await;
+    assert_eq!(
+        offsets(&receive(&client, pop(32, HOUR, 0).with("expType", "SQL92").with("exp", "n > 1")).await),
+        [1003]
+    );
+}
+
+#[tokio::test]
+async fn ack_5_a_fifo_queue_has_one_batch_out_and_repeats_it_for_its_attempt_id() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let fifo = |attempt: &str| pop(2, HOUR, 0).with("order", "true").with("attemptId", attempt);
+    send_many(&client, 4, &[]).await;
+    let lost = receive(&client, fifo("a")).await;
+    assert_eq!(offsets(&receive(&client, fifo("b")).await), [0; 0]);
+    let again = receive(&client, fifo("a")).await;
+    assert_eq!((offsets(&again), again[0].message.reconsume_times), (offsets(&lost), 0));
+    ack(&client, &again[1]).await;
+    assert_eq!(offsets(&receive(&client, fifo("b")).await), [0; 0]);
+    ack(&client, &again[0]).await;
+    assert_eq!(offsets(&receive(&client, fifo("b")).await), [2, 3]);
+}
+
+#[tokio::test]
+async fn a_message_that_had_its_last_delivery_becomes_one_dead_letter() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    set_retries(&client, 1).await;
+    client.send(TOPIC, "bad", &[("KEYS", "k")]).await;
+    for times in 0..2 {
+        assert_eq!(receive(&client, pop(1, 1, 5_000)).await[0].message.reconsume_times, times);
+    }
+    until(&client.env, async || {
+        assert!(receive(&client, pop(1, 1, 20)).await.is_empty());
+        (lag(&client).await == (0, 0)).then_some(())
+    })
+    .await;
+    let broker = broker.restarted().await;
+    let client = broker.client().await;
+    assert!(receive(&client, pop(1, 1, 50)).await.is_empty());
+    let dead = client.wait_messages("other", "%DLQ%cg", 0).await;
+    assert_eq!((bodies(&dead), dead[0].reconsume_times), (vec!["bad"], 2));
+    assert_eq!([dead[0].property("RETRY_TOPIC"), dead[0].property("KEYS")], [Some(TOPIC), Some("k")]);
+}
+
+#[tokio::test]
+async fn batch_ack_peek_and_notification() {
+    let broker = Broker::start("").await;
+    let client = broker.client().await;
+    let has_messages =
+        async || field(&client.get(of_queue(request::NOTIFICATION, -1).with("pollTime", "10")).await, "hasMsg");
+    send_many(&client, 10, &[]).await;
+    let peeked = client.get(of_queue(request::PEEK_MESSAGE, -1).with("maxMsgNums", "2")).await;
+    assert_eq!((bodies(&messages(&peeked.body)), field(&peeked, "restNum")), (vec!["0", "1"], "8".to_owned()));
+    assert_eq!(has_messages().await, "true");
+    let answer = client.get(pop(32, HOUR, 0)).await;
+    assert_eq!(
+        [field(&answer, "startOffsetInfo"), field(&answer, "msgOffsetInfo")],
+        ["0 0 0", "0 0 0,1,2,3,4,5,6,7,8,9"]
+    );
+    assert_eq!(has_messages().await, "false");
+    assert_eq!(client.ask(of_queue(request::PEEK_MESSAGE, -1)).await.code, response::PULL_NOT_FOUND);
+    let (time, queue) = (field(&answer, "popTime"), field(&answer, "reviveQid"));
+    let body =
+        format!(r#"{{"acks":[{{"b":"CQI=","c":"cg","pt":{time},"q":0,"r":"0","rq":{queue},"so":0,"t":"Orders"}}]}}"#);
+    client.get(Command::request(request::BATCH_ACK_MESSAGE).with_body(body)).await;
+    assert_eq!(lag(&client).await, (7, 7));
+}
+
+#[tokio::test]
+async fn at_the_limit_of_open_messages_only_retries_are_served() {
+    let broker = Broker::start("popOpenMax=30\n").await;
+    let client = broker.client().await;
+    send_many(&client, 5, &[]).await;
+    let batch = receive(&client, pop(32, HOUR, 0)).await;
+    client.get(change(&batch[1], 0)).await;
+    assert_eq!((offsets(&batch), offsets(&receive(&client, pop(32, HOUR, 0)).await)), (vec![0, 1, 2], vec![1]));
+    let (more, ()) = join(receive(&client, pop(32, HOUR, 15_000)), ack(&client, &batch[0])).await;
+    assert_eq!(offsets(&more), [3]);
+}
+
+#[tokio::test]
+async fn bad_requests_get_their_codes() {
+    let broker = Broker::start("autoCreateSubscriptionGroup=false\n").await;
+    let client = broker.client().await;
+    set_retries(&client, 16).await;
+    send_many(&client, 1, &[]).await;
+    let received = receive(&client, pop(1, HOUR, 0)).await.remove(0);
+    let but = |mut command: Command, name, value| {
+        command.ext.set(name, value);
+        command
+    };
+    for (command, code) in [
+        (pop(33, HOUR, 0), 29),
+        (pop(0, HOUR, 0), 29),
+        (pop(1, 0, 0), 29),
+        (pop(1, 13 * HOUR, 0), 29),
+        (but(pop(1, HOUR, 0), "queueId", "7"), 29),
+        (but(pop(1, HOUR, 0), "topic", "None"), 17),
+        (but(pop(1, HOUR, 0), "topic", "SCHEDULE_TOPIC_XXXX"), 16),
+        (but(pop(1, HOUR, 0), "consumerGroup", "none"), 26),
+        (pop(1, HOUR, 0).with("exp", "||"), 23),
+        (but(about(request::ACK_MESSAGE, &received), "offset", "1"), 208),
+        (but(about(request::ACK_MESSAGE, &received), "queueId", "7"), 13),
+        (but(about(request::ACK_MESSAGE, &received), "extraInfo", "x"), 13),
+        (change(&received, -1), 29),
+        (Command::request(request::BATCH_ACK_MESSAGE), 208),
+    ] {
+        assert_eq!(client.ask(command.clone()).await.code, code, "{command:?}");
+    }
+    assert_eq!(lag(&client).await, (1, 1));
+}
