@@ -5,6 +5,8 @@ use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    // `include_dir!` does not tell cargo which files it reads.
+    println!("cargo::rerun-if-changed=src/cli/http/assets");
     let commit = packaged_commit().or_else(checked_out_commit);
     println!("cargo::rustc-env=METAQ_COMMIT={}", commit.as_deref().and_then(|id| id.get(..12)).unwrap_or("unknown"));
 }

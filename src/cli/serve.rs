@@ -330,7 +330,8 @@ fn print_broker(broker: &BrokerHandle) {
 pub(super) fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     // Boxed, so that the runtime's code is there once.
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
-    start_logging("info");
+    // The console reads messages with the client library, whose progress is no event of a server.
+    start_logging("info,metaq::client=warn");
     real::process::give_back_large_buffers();
     if let Err(error) = real::process::raise_open_files() {
         tracing::warn!(%error, "cannot raise the open file limit");

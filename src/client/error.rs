@@ -30,7 +30,7 @@ pub enum Error {
         reason: String,
     },
     /// The routes have no address for the broker.
-    #[error("broker `{broker}` has no address in the routes")]
+    #[error("{}", no_broker(broker))]
     NoBroker {
         /// The broker's name.
         broker: String,
@@ -133,6 +133,16 @@ pub(super) const RETRYABLE_CODES: [i32; 8] = [
 
 fn code_name(code: i32) -> String {
     response::name(code).map_or_else(String::new, |name| format!(", {name}"))
+}
+
+/// The name in an [`Error::NoBroker`] when any broker would have done.
+pub(crate) const ANY_BROKER: &str = "any";
+
+fn no_broker(broker: &str) -> String {
+    match broker {
+        ANY_BROKER => "no broker is registered".to_owned(),
+        _ => format!("broker `{broker}` has no address in the routes"),
+    }
 }
 
 #[cfg(test)]

@@ -146,7 +146,7 @@ enum BenchCommand {
     Neighbour(neighbour::NeighbourArgs),
     /// Measure replication on temporary brokers, compared with a plain TCP copy and the loopback round trip
     Replication(replication::ReplicationArgs),
-    /// Measure what TLS and access control cost: temporary brokers with each, compared with a plain one
+    /// Measure what TLS, access control and metrics cost: temporary brokers with each, compared with a plain one
     Security {
         #[command(flatten)]
         common: Common,

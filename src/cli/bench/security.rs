@@ -1,6 +1,11 @@
-//! `metaq bench security`: the rates of brokers with TLS and with access control, as ratios to a plain one.
+//! `metaq bench security`: the rates of brokers with TLS, with access control and with scraped metrics, as ratios to a plain one.
 
-use anyhow::Result;
+use std::future::poll_fn;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use anyhow::{ensure, Context, Result};
 
 use super::consume::AtEnd;
 use super::local::PrivateBroker;
@@ -10,7 +15,7 @@ use super::work::{Bench, Extent, Pulls, Sends};
 use super::{ceiling, Common};
 use crate::cli::show::{Cell, JsonArg, ListArgs, Listing, Screen};
 use crate::client::{Client, ClientOptions, Credentials, TlsOptions};
-use crate::env::real;
+use crate::env::real::{self, poll::Acceptor};
 use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
 use crate::proto::remoting::request;
 use crate::server::new_secret;
@@ -22,16 +27,20 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
     let (ground, secret) = (common.ground()?, new_secret(&real::env()));
     let admin = format!(r#"initAuthenticationUser={{"username":"admin","password":"{secret}"}}"#);
     let access = ["authenticationEnabled=true".to_owned(), "authorizationEnabled=true".to_owned(), admin];
+    let exporter = Acceptor::listen((Ipv4Addr::LOCALHOST, 0).into())?.local_addr()?;
+    let metrics = ["metricsExporterType=PROM".to_owned(), format!("metricsPromExporterPort={}", exporter.port())];
     let brokers = [
         PrivateBroker::start(&ground, &[])?,
         PrivateBroker::start(&ground, &[])?,
         PrivateBroker::start(&ground, &access)?,
+        PrivateBroker::start(&ground, &metrics)?,
     ];
     let user = ordinary_user(&brokers[2], &secret, &common.topic)?;
     let ways = [
         ClientOptions::new(),
         ClientOptions::new().tls(TlsOptions::new().insecure()),
         ClientOptions::new().credentials(user),
+        ClientOptions::new(),
     ];
     let mut targets = Vec::new();
     for (broker, options) in brokers.iter().zip(ways) {
@@ -58,9 +67,12 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
             };
             measured.refuse_errors().map(|()| measured)
         };
-        let round = |_| targets.iter().map(measure).collect::<Result<Vec<_>>>();
+        let round = |_| -> Result<Vec<_>> {
+            let [plain, tls, acl] = [0, 1, 2].map(|at| measure(&targets[at]));
+            Ok(vec![plain?, tls?, acl?, while_scraped(exporter, || measure(&targets[3]))?])
+        };
         let rounds = (0..common.rounds.max(1)).map(round).collect::<Result<Vec<_>>>()?;
-        for (at, with) in ["plain", "TLS", "ACL"].into_iter().enumerate() {
+        for (at, with) in ["plain", "TLS", "ACL", "metrics"].into_iter().enumerate() {
             let of = |figure: &dyn Fn(&[Measured]) -> f64| {
                 median(&mut rounds.iter().map(|round| figure(round)).collect::<Vec<_>>())
             };
@@ -74,6 +86,37 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
         }
     }
     Screen::new().list(&listing, &ListArgs { json: JsonArg { json: common.json }, format: None })
+}
+
+/// Does `work` while another thread fetches `/metrics` at once and then every second.
+fn while_scraped<T>(exporter: SocketAddr, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let (running, ended) = mpsc::channel::<()>();
+    std::thread::scope(|scope| {
+        let scraper = scope.spawn(move || -> Result<()> {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            loop {
+                runtime.block_on(scrape(exporter))?;
+                if ended.recv_timeout(Duration::from_secs(1)) != Err(RecvTimeoutError::Timeout) {
+                    return Ok(());
+                }
+            }
+        });
+        let result = work();
+        drop(running);
+        scraper.join().ok().context("the scraper has panicked")?.and(result)
+    })
+}
+
+async fn scrape(exporter: SocketAddr) -> Result<()> {
+    let request = b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    let mut stream = real::env().net.connect(&exporter.to_string()).await?;
+    poll_fn(|cx| stream.poll_write(cx, request)).await?;
+    let (mut response, mut buffer) = (Vec::new(), [0; 8192]);
+    while let read @ 1.. = poll_fn(|cx| stream.poll_read(cx, &mut buffer)).await? {
+        response.extend_from_slice(&buffer[..read]);
+    }
+    ensure!(response.starts_with(b"HTTP/1.1 200"), "the broker did not serve /metrics");
+    Ok(())
 }
 
 /// A super user's rights are never looked up, so the bench runs as a user with entries.

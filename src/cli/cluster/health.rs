@@ -11,13 +11,14 @@ use clap::Args;
 use futures::stream::{self, StreamExt};
 
 use self::findings::State;
-use super::{brokers, Broker};
+use super::{ask_brokers, Broker};
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
 use crate::cli::show::{seconds, Cell, ListArgs, Listing};
 use crate::cli::EXIT_REFUSED;
 use crate::proto::body::unrouted::UnroutedBroker;
+use crate::proto::body::ClusterInfo;
 
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -92,6 +93,11 @@ fn verdict(args: &HealthArgs, healthy: bool) -> ExitCode {
     }
 }
 
+/// Masters and slaves.
+fn processes(info: &ClusterInfo) -> usize {
+    info.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum()
+}
+
 async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
     let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "DETAILS")];
     let mut listing = Listing::new(&columns, "");
@@ -105,26 +111,29 @@ async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
         };
         listing.push(vec![Cell::text(state), Cell::text(kind), name, Cell::text(address), Cell::text(what)]);
     };
-    let mut first = None;
-    for (address, answer) in cluster.admin.each_nameserver().await {
+    let answers = cluster.admin.each_nameserver().await;
+    let known: Vec<_> = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()).collect();
+    // A NameServer that has just started does not know all brokers yet.
+    let fullest = known.iter().rev().max_by_key(|info| processes(info));
+    for (address, answer) in &answers {
         let (state, what) = match answer {
             Err(error) => (State::Failed, error.to_string()),
             Ok(info) => {
-                let agrees = *first.get_or_insert_with(|| info.clone()) == info;
-                let brokers = info.broker_addr_table.len();
-                match (brokers, agrees) {
+                let count = processes(info);
+                let registered = format!("{count} broker{} registered", if count == 1 { "" } else { "s" });
+                match (count, fullest == Some(&info)) {
                     (0, _) => (State::Failed, "no broker is registered".to_owned()),
-                    (_, false) => {
-                        (State::Warning, format!("{brokers} brokers registered; differs from other NameServers"))
-                    }
-                    (1, true) => (State::Ok, "1 broker registered".to_owned()),
-                    (_, true) => (State::Ok, format!("{brokers} brokers registered")),
+                    (_, false) => (State::Warning, format!("{registered}; differs from other NameServers")),
+                    (_, true) => (State::Ok, registered),
                 }
             }
         };
-        put("nameserver", Cell::None, &address, state, what);
+        put("nameserver", Cell::None, address, state, what);
     }
-    let all = brokers(cluster).await.unwrap_or_default();
+    let all = match fullest {
+        Some(info) => ask_brokers(cluster, info.broker_addr_table.clone()).await,
+        None => Vec::new(),
+    };
     for broker in &all {
         let (state, what) = findings::of_registered(broker, &all);
         put("broker", Cell::text(&broker.name), &broker.address, state, what);

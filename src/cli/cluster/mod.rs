@@ -28,6 +28,7 @@ use super::show::{span, Cell, ListArgs, Listing};
 use crate::broker::admin::health::KNOWN_SLAVES;
 use crate::config::keys::nearest;
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
+use crate::proto::remoting::response;
 
 /// Arguments of `metaq cluster`.
 #[derive(Debug, Args)]
@@ -41,7 +42,7 @@ enum ClusterCommand {
     /// List brokers with their role, address and replication state
     List(BrokersArgs),
     Health(HealthArgs),
-    Config(ConfigArgs),
+    Config(Box<ConfigArgs>),
     /// Show each broker's throughput, log size and disk usage
     Stats(BrokersArgs),
     Forget(ForgetArgs),
@@ -63,7 +64,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     match args.command {
         ClusterCommand::List(args) => run_on(&args.cluster.clone(), |cluster| list(cluster, args)),
         ClusterCommand::Health(args) => run_on(&args.cluster.awaited(args.watch), |cluster| health(cluster, args)),
-        ClusterCommand::Config(args) => config::run(args),
+        ClusterCommand::Config(args) => config::run(*args),
         ClusterCommand::Stats(args) => run_on(&args.cluster.clone(), |cluster| stats(cluster, args)),
         ClusterCommand::Forget(args) => run_on(&args.cluster.clone(), |cluster| forget(cluster, args)),
         ClusterCommand::Import(args) => run_on(&args.cluster.clone(), |cluster| import(cluster, args)),
@@ -86,6 +87,14 @@ struct Broker {
 impl Broker {
     fn text(&self, key: &str) -> Option<&str> {
         self.state.as_ref().ok()?.get(key).map(String::as_str)
+    }
+
+    /// Why it has no state to show.
+    fn silence(&self) -> &'static str {
+        match self.state {
+            Err(crate::client::Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
+            _ => "does not answer",
+        }
     }
 
     /// The first of the numbers under a key: rates are those of 10 s, 1 min and 10 min.
@@ -163,8 +172,12 @@ impl Broker {
 
 /// All brokers of the routes, asked how they are.
 async fn brokers(cluster: &Cluster) -> Result<Vec<Broker>> {
+    Ok(ask_brokers(cluster, cluster.admin.clusters().await?.broker_addr_table).await)
+}
+
+async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Vec<Broker> {
     let mut brokers = Vec::new();
-    for (name, data) in cluster.admin.clusters().await?.broker_addr_table {
+    for (name, data) in table {
         for (id, address) in data.broker_addrs {
             let state = cluster.admin.broker_state(&address).await;
             // RocketMQ before 5.0 does not know the question.
@@ -173,7 +186,7 @@ async fn brokers(cluster: &Cluster) -> Result<Vec<Broker>> {
             brokers.push(Broker { cluster, name, id, address, state, replication });
         }
     }
-    Ok(brokers)
+    brokers
 }
 
 /// The name and the master's address of a broker that is called by its name or, as Apache's tools do, by an address.
@@ -246,7 +259,7 @@ pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
             rate("getTransferredTps"),
             match &broker.state {
                 Ok(_) => Cell::text("up"),
-                Err(_) => Cell::text("does not answer"),
+                Err(_) => Cell::text(broker.silence()),
             },
         ]);
     }
@@ -299,7 +312,7 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
             Cell::text(&broker.name),
             Cell::Number(broker.id),
             up.map_or(Cell::None, |up| Cell::Number(up / 1000)),
-            up.map_or(Cell::text("does not answer"), |up| Cell::text(span(up))),
+            up.map_or(Cell::text(broker.silence()), |up| Cell::text(span(up))),
             rate("putTps"),
             rate("getTransferredTps"),
             broker.today("Put"),

@@ -51,12 +51,18 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         return Err(problem.hint("turn access control on, or start with `--http-allow-changes`"));
     }
     let parameters = parameters(site, &head, body).await?;
-    if changes {
-        let user = credentials.as_ref().map_or("-", |credentials| &credentials.user);
+    let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
+    let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());
+    // Logged before it runs: the operation goes on if the client disconnects.
+    if changes && !is_dry_run {
         tracing::info!(user, peer = %peer.remote, method, path, "a change is requested over HTTP");
     }
     let connection = (servers.nameservers.clone(), ClientOptions { credentials, ..site.client.clone() });
-    run(site, operation, subject, parameters, connection).await
+    let result = run(site, operation, subject, parameters, connection).await;
+    if let (true, Err(problem)) = (changes && !is_dry_run, &result) {
+        tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
+    }
+    result
 }
 
 fn may_change_anonymously(site: &Site, peer: Peer, head: &Parts) -> bool {

@@ -30,7 +30,7 @@ pub(in crate::cli) enum Protection {
         has_exceptions: bool,
     },
     /// It has no broker, and asks one, with these options if they differ from its own TLS settings.
-    Unknown(Option<ClientOptions>),
+    Unknown(Option<Box<ClientOptions>>),
 }
 
 impl Protection {
@@ -43,7 +43,7 @@ impl Protection {
 
     pub(super) fn client(&self) -> Option<ClientOptions> {
         match self {
-            Protection::Unknown(options) => options.clone(),
+            Protection::Unknown(options) => options.as_deref().cloned(),
             Protection::Off | Protection::On { .. } => None,
         }
     }

@@ -68,6 +68,10 @@ impl Problem {
         self
     }
 
+    pub(super) fn status(&self) -> StatusCode {
+        self.status
+    }
+
     pub(super) fn into_reply(self) -> Reply {
         json_reply(self.status, &json!({ "error": self.error, "hints": self.hints }))
     }
@@ -90,7 +94,9 @@ impl From<anyhow::Error> for Problem {
             (_, EXIT_USAGE) => StatusCode::BAD_REQUEST,
             (_, EXIT_UNREACHABLE) => StatusCode::BAD_GATEWAY,
             // Commands have one exit code for what is refused and what is missing.
-            _ if says(&["not found", "is not registered", "no message", "no transaction"]) => StatusCode::NOT_FOUND,
+            _ if says(&["not found", "is not registered", "no message", "no transaction", "no dead letters"]) => {
+                StatusCode::NOT_FOUND
+            }
             _ => StatusCode::CONFLICT,
         };
         Problem { status, error: story, hints: fail::hints(&error) }

@@ -47,7 +47,7 @@ pub(in crate::cli) fn run(ConsoleArgs { http_cert, http_key, mut http, login }: 
         server_cert_path: http_cert.unwrap_or_default(),
         ..SecurityConfig::default()
     };
-    let protection = Protection::Unknown(Some(login.client_options()?));
+    let protection = Protection::Unknown(Some(Box::new(login.client_options()?)));
     let host = Host { security, folder: PathBuf::new(), names: Vec::new(), protection, exporter: None };
     serve::run(async move {
         let stop = signals::stop_requested();

@@ -365,7 +365,9 @@ async fn explained(cluster: &Cluster, topic: &str, error: anyhow::Error) -> anyh
             Ok(_) => {
                 let update = cluster.command(&words!("topic update {} --perm rw", topic));
                 let failure = Failure::refused(format!("topic `{topic}` is not writable"));
-                failure.hint(format!("{update} changes the permission")).into()
+                let drained =
+                    format!("if its brokers are drained, {} opens one again", cluster.command("broker undrain BROKER"));
+                failure.hint(format!("{update} changes the permission")).hint(drained).into()
             }
             Err(_) => cluster.no_topic(topic).await.into(),
         };

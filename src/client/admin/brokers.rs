@@ -5,6 +5,7 @@ use std::sync::MutexGuard;
 
 use super::Admin;
 use crate::client::error::Error;
+use crate::client::error::ANY_BROKER;
 use crate::client::rules::route::MASTER_ID;
 use crate::proto::body::BrokerData;
 use crate::proto::remoting::Command;
@@ -27,7 +28,7 @@ impl Admin {
     pub(crate) async fn brokers(&self) -> Result<Vec<BrokerData>, Error> {
         let brokers: Vec<_> = self.clusters().await?.broker_addr_table.into_values().collect();
         if brokers.is_empty() {
-            return Err(Error::NoBroker { broker: "any".into() });
+            return Err(Error::NoBroker { broker: ANY_BROKER.into() });
         }
         Ok(brokers)
     }

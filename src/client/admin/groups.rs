@@ -7,6 +7,7 @@ use serde::Deserialize;
 
 use super::Admin;
 use crate::client::error::Error;
+use crate::client::error::ANY_BROKER;
 use crate::client::nameservers::read_body;
 use crate::proto::body::{
     from_slice, to_vec, BrokerData, ConsumerConnection, GroupList, ProducerConnection, SubscriptionGroupConfig,
@@ -162,7 +163,7 @@ impl Admin {
         let header =
             GetConsumerRunningInfo { consumer_group: group.into(), client_id: client_id.into(), jstack_enable: false };
         let command = Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&header);
-        let mut last = Error::NoBroker { broker: "any".into() };
+        let mut last = Error::NoBroker { broker: ANY_BROKER.into() };
         for broker in self.brokers().await? {
             match self.read(&broker, &command).await {
                 Ok(answer) => return Ok(answer.body),

@@ -16,6 +16,7 @@ use super::core::Core;
 use super::owned::OwnedQueue;
 use super::seek::Sought;
 use crate::client::error::Error;
+use crate::client::error::ANY_BROKER;
 use crate::client::nameservers::read_body;
 use crate::client::remote::ANSWER_LIMIT;
 use crate::client::MessageQueue;
@@ -196,7 +197,7 @@ impl State {
         let first = self.core.client.env.rng.below(addresses.len() as u64) as usize;
         let header = GetConsumerListByGroup { consumer_group: self.core.group.as_str().into() };
         let command = Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with_ext(&header);
-        let mut last = Error::NoBroker { broker: "any".into() };
+        let mut last = Error::NoBroker { broker: ANY_BROKER.into() };
         for address in addresses.iter().cycle().skip(first).take(addresses.len()) {
             match self.core.client.ask(address, command.clone(), ANSWER_LIMIT).await {
                 Ok(answer) => return Ok(read_body::<GetConsumerListByGroupResponseBody>(&answer)?.consumer_id_list),

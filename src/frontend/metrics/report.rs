@@ -17,6 +17,15 @@ pub(crate) type Labels<'a> = &'a [(&'static str, &'a str)];
 
 const DROPPED: Name = ("metaq_dropped_series", "Series left out of this response because their metric has too many.");
 
+/// RocketMQ's manual and its OTLP exporter use these names. Its Prometheus exporter appends the unit, so boards have either.
+const WITH_UNIT: [(&str, &str); 5] = [
+    ("rocketmq_consumer_lag_latency", "milliseconds"),
+    ("rocketmq_consumer_queueing_latency", "milliseconds"),
+    ("rocketmq_rpc_latency", "milliseconds"),
+    ("rocketmq_storage_message_reserve_time", "milliseconds"),
+    ("rocketmq_storage_size", "bytes"),
+];
+
 /// Series by metric.
 #[derive(Default)]
 pub(crate) struct Report {
@@ -82,7 +91,15 @@ impl Report {
 
     pub(crate) fn into_text(mut self) -> String {
         self.gauge(DROPPED, &[], self.dropped as f64);
-        let families: Vec<MetricFamily> = self.families.into_values().collect();
+        let mut families = Vec::new();
+        for (name, family) in self.families {
+            if let Some((_, unit)) = WITH_UNIT.iter().find(|(known, _)| *known == name) {
+                let mut copy = family.clone();
+                copy.set_name(format!("{name}_{unit}"));
+                families.push(copy);
+            }
+            families.push(family);
+        }
         TextEncoder::new().encode_to_string(&families).expect("each family has a name and a series")
     }
 }

@@ -63,7 +63,7 @@ impl Status<'_> {
                 health.errors.push(BrokerError::NotAcceptingYet { until_ms: settings.send.accept_from.0 }.to_string());
             }
             if !settings.send.writable {
-                health.warnings.push("brokerPermission allows no writes".to_owned());
+                health.warnings.push("brokerPermission allows no writes, as after `broker drain`".to_owned());
             }
             if let Some(halves) = log.store.queue(TRANS_HALF_TOPIC, 0) {
                 let room = half_messages.check_room(halves.max(), settings.config.half_messages_max);

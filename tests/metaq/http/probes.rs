@@ -36,6 +36,7 @@ fn metrics_have_the_known_counts() {
         ("rocketmq_message_size_bucket", &[master, r#"le="1024""#], 7.0),
         ("rocketmq_message_size_count", &[master], 8.0),
         ("rocketmq_rpc_latency_count", &[master, "send_message"], 8.0),
+        ("rocketmq_rpc_latency_milliseconds_count", &[master, "send_message"], 8.0),
         ("rocketmq_half_messages", &[], 0.0),
         ("metaq_slaves_in_sync", &[], 1.0),
         ("metaq_registered_brokers", &[], 2.0),
