@@ -37,8 +37,8 @@ const TIMERS: &str = "let Apache RocketMQ deliver its timed messages and decide 
                       have expired from the log; or move `rocksdbstore` out of the store: timed messages may then be \
                       delivered again, and its open transactions are never committed";
 const POP: &str =
-    "let the POP consumers acknowledge their messages on Apache RocketMQ, then move `kvStore` out of the \
-                   store; messages that are not acknowledged by then are not delivered again";
+    "run `mqadmin exportPopRecord` on Apache RocketMQ, or let its POP consumers acknowledge their messages; then \
+     move `kvStore` out of the store. Messages that only `kvStore` lists as unacknowledged are not delivered again";
 const TOPIC: &str =
     "let the consumers finish this topic on Apache RocketMQ and delete it there; if this directory remains, move it \
      out of the store";
