@@ -71,6 +71,10 @@ const FIXED: &[&str] = &[
     "haTrustCertPath",
     "haPlainText",
     "proxyProtocolAddresses",
+    // Assignment by the broker, which the client library does not ask for.
+    "defaultMessageRequestMode",
+    "defaultPopShareQueueNum",
+    "serverLoadBalancerEnable",
     // Values that are only passed on to clients, and topics that are only listed.
     "regionId",
     "traceOn",

@@ -7,7 +7,7 @@ use smallvec::{smallvec, SmallVec};
 use super::{Actions, Kind, Need};
 use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::{
-    from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody,
+    from_slice, CheckClientRequestBody, HeartbeatData, JsonError, LockBatchRequestBody, QueryAssignmentRequestBody,
     SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
 };
 use crate::proto::message::receipt::Origin;
@@ -82,6 +82,10 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         UNREGISTER_CLIENT => Needs::new(),
         CHECK_CLIENT_CONFIG => one(Need::group(from_slice::<CheckClientRequestBody>(body)?.group, subscribe)),
         GET_CONSUMER_LIST_BY_GROUP => named!(GetConsumerListByGroup: group(consumer_group, read)),
+        QUERY_ASSIGNMENT => {
+            let QueryAssignmentRequestBody { consumer_group, topic, .. } = from_slice(body)?;
+            smallvec![Need::topic(topic, subscribe), Need::group(consumer_group, subscribe)]
+        }
         LOCK_BATCH_MQ | UNLOCK_BATCH_MQ => {
             let LockBatchRequestBody { consumer_group, mq_set, .. } = from_slice(body)?;
             let topics = mq_set.into_iter().map(|queue| Need::topic(queue.topic, subscribe));
@@ -250,7 +254,6 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | PUSH_REPLY_MESSAGE_TO_CLIENT
         | NOTIFY_MIN_BROKER_ID_CHANGE
         | RESET_MASTER_FLUSH_OFFSET
-        | QUERY_ASSIGNMENT
         | UPDATE_AND_CREATE_ACL_CONFIG..=GET_BROKER_CLUSTER_ACL_CONFIG
         | POP_ROLLBACK => return Err(Unfit::NotServed),
         _ => return Err(Unfit::Unlisted),

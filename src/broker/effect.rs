@@ -48,6 +48,8 @@ pub enum Effect {
     Close(ConnectionId),
     /// Write a log line and count it.
     Report(Report),
+    /// Write `messageRequestMode.json`, before the request that caused it is answered.
+    PersistModes,
 }
 
 /// Something an operator should know. The text says what happened, to whom, and with which numbers.

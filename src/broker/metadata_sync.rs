@@ -21,6 +21,8 @@ pub const PROGRESS_EVERY_MS: i64 = 1_000;
 pub const HOLD_MS: i64 = 20_000;
 /// After a failure a slave tries again after this, in ms.
 pub const RETRY_MS: u64 = 1_000;
+/// A field in the master's response to the question for changes: it has consume modes, which come with the groups.
+pub(crate) const HAS_MODES: &str = "hasModes";
 /// Large tables take their time: a slave rests so many times as long as it took to copy what changed.
 const REST_FACTOR: u64 = 10;
 /// The longest of these rests, in ms.

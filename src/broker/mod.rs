@@ -6,6 +6,7 @@
 //! for it.
 
 pub mod admin;
+pub(crate) mod assignment;
 pub mod attributes;
 pub(crate) mod changes;
 pub mod clients;
@@ -18,6 +19,7 @@ pub mod groups;
 pub mod locks;
 pub mod log_progress;
 pub mod metadata_sync;
+pub(crate) mod modes;
 pub mod modules;
 pub mod offsets;
 pub(crate) mod pop;

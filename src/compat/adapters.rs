@@ -135,6 +135,7 @@ adapter!(
         groups: given.groups,
         offsets: given.offsets,
         locks: given.locks,
+        modes: None,
         settings: given.settings,
         registrar: given.registrar.into(),
     }

@@ -147,7 +147,8 @@ impl Shared {
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
         let (extra, protection) = (ExtraConfig::default(), Protection::none(&env));
         let node = Node::new(NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection });
-        let tables = Tables::new(&node, LoadedTables { topics, groups, locks, offsets, delays });
+        let tables =
+            Tables::new(&node, LoadedTables { topics, groups, locks, offsets, delays, modes: Default::default() });
         let log = Log::new(&node, store, writer);
         let replication = Replication::new(&node, ha, replica, replica_group);
         let backend = Backend::new(node, log, tables, replication);

@@ -117,7 +117,6 @@ const BROKER: &[Refused] = &[
     // Delivery.
     unless("timerStopEnqueue", OFF, "switch that pauses the timer"),
     unless("timerStopDequeue", OFF, "switch that pauses the timer"),
-    unless("defaultMessageRequestMode", &["PULL"], "POP consumption"),
     unless("filterServerNums", &["0"], "filter servers"),
 ];
 

@@ -5,6 +5,7 @@
 
 pub(crate) mod access;
 pub(crate) mod admin;
+pub(crate) mod assignment;
 pub(crate) mod groups;
 pub(crate) mod messages;
 pub(crate) mod offsets;

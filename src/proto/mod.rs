@@ -1,6 +1,7 @@
 //! RocketMQ's wire and record formats: bytes in, values out. Nothing here waits, and nothing here knows who calls it.
 
 pub(crate) mod addresses;
+pub(crate) mod allocation;
 pub mod body;
 pub mod filter;
 pub(crate) mod foreign;

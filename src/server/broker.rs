@@ -110,7 +110,7 @@ impl BrokerHandle {
         let replication = replication.start(&config, address, writer.clone(), &root).await?;
 
         let (wall, mut effects) = (env.clock.now(), vec![Effect::PersistLocks]);
-        let loaded = LoadedTables {
+        let mut loaded = LoadedTables {
             delays: delayed::restored(&store, &config, files.delays.1, &mut effects),
             topics: TopicTable::new(topic_rules(&config), &boot_options(&config), files.topics.1, wall, &mut effects)
                 .with_role(role.clone()),
@@ -119,7 +119,11 @@ impl BrokerHandle {
                 .with_canaries(env.canaries())
                 .with_role(role.clone()),
             locks: files.locks.1,
+            modes: files.modes.1,
         };
+        // Left by a crash in a deletion, or by Apache's broker.
+        let exist = |topic: &str, group: &str| loaded.topics.get(topic).is_some() && loaded.groups.get(group).is_some();
+        loaded.modes.retain(exist, &mut effects);
         let ha_address = hosts.ha_address(&config, advertised, replication.port());
         let settings = Settings::new(config, advertised, &role);
         let node = Node::new(NodeArguments {
@@ -141,7 +145,7 @@ impl BrokerHandle {
 
         let children = Children::new(&backend, owner, root.get_cell());
         let (topics, groups, offsets, locks) = (files.topics.0, files.groups.0, files.offsets.0, files.locks.0);
-        children.start_metadata(TableFiles { topics, groups, offsets, locks }).await?;
+        children.start_metadata(TableFiles { topics, groups, offsets, locks, modes: files.modes.0 }).await?;
         // Clients are sent here once it listens, not before.
         effects.retain(|effect| *effect != Effect::Register);
         backend.tables.apply(effects).await?;

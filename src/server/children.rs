@@ -24,6 +24,7 @@ pub(super) struct TableFiles {
     pub groups: Saved,
     pub offsets: Saved,
     pub locks: Saved,
+    pub modes: Saved,
 }
 
 /// Holds the addresses of all children: those that requests need in `backend`, the others in `owner`.
@@ -54,6 +55,7 @@ impl Children {
             groups: files.groups,
             offsets: files.offsets,
             locks: files.locks,
+            modes: Some(files.modes),
             settings: SettingsFile::new(Arc::clone(&node.env.disk), node.settings().config.settings_path()),
             registrar: self.owner.registrar.clone(),
         };

@@ -11,6 +11,7 @@ use crate::actors::state::options::{is_slave, store_options};
 use crate::actors::state::{sent_lately, KnownGroup, Saved};
 use crate::broker::groups::GroupTable;
 use crate::broker::locks::QueueLocks;
+use crate::broker::modes::ModeTable;
 use crate::broker::offsets::{lower_to_ends, Lowered};
 use crate::broker::topics::{deduplication_ms, TopicTable};
 use crate::config::broker::BrokerConfig;
@@ -33,6 +34,7 @@ pub(super) struct ConfigFiles {
     pub offsets: (Saved, ConsumerOffsetSerializeWrapper),
     pub delays: (Saved, DelayOffsetSerializeWrapper),
     pub locks: (Saved, QueueLocks),
+    pub modes: (Saved, ModeTable),
     pub replica_group: KnownGroup,
 }
 
@@ -89,8 +91,10 @@ impl ConfigFiles {
         let is_new = groups.1.subscription_group_table.is_empty();
         let locks =
             QueueLocks::load(locks, is_new, config.locks_max, env.clock.monotonic_ms()).with_canaries(env.canaries());
+        let (modes_file, modes) = Saved::open(env, root)?;
+        let modes = (modes_file, ModeTable::new(modes));
         let replica_group = KnownGroup::open(env, root)?;
-        Ok(ConfigFiles { topics, groups, offsets, delays, locks: (locks_file, locks), replica_group })
+        Ok(ConfigFiles { topics, groups, offsets, delays, locks: (locks_file, locks), modes, replica_group })
     }
 
     /// No group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a crash does not

@@ -1,6 +1,7 @@
 //! A whole broker over real TCP. Names with RTY, DLY, IDX, OFF, WIR and RES are cases of field faults.
 
 mod apache_masters;
+mod assignment;
 mod bad_input;
 mod deduplication;
 mod delivery;

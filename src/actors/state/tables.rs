@@ -10,6 +10,7 @@ use crate::broker::directory::Directory;
 use crate::broker::groups::{GroupTable, GroupView};
 use crate::broker::locks::{Holder, QueueLocks};
 use crate::broker::metadata_sync::Marks;
+use crate::broker::modes::ModeTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
 use crate::broker::topics::{TopicTable, TopicView};
@@ -25,6 +26,7 @@ pub(crate) struct Tables {
     locks: Mutex<QueueLocks>,
     offsets: Mutex<OffsetTable>,
     delays: Mutex<DelayScheduler>,
+    modes: Mutex<ModeTable>,
     /// Topics, for lookups without the table's lock.
     pub topic_directory: Arc<Directory<TopicView>>,
     /// The same for groups.
@@ -43,11 +45,12 @@ pub(crate) struct LoadedTables {
     pub locks: QueueLocks,
     pub offsets: OffsetTable,
     pub delays: DelayScheduler,
+    pub modes: ModeTable,
 }
 
 impl Tables {
     pub(crate) fn new(node: &Arc<Node>, loaded: LoadedTables) -> Arc<Tables> {
-        let LoadedTables { topics, groups, locks, offsets, delays } = loaded;
+        let LoadedTables { topics, groups, locks, offsets, delays, modes } = loaded;
         let config = &node.settings().config;
         Arc::new(Tables {
             topic_directory: Arc::clone(topics.directory()),
@@ -58,6 +61,7 @@ impl Tables {
             locks: Mutex::new(locks),
             offsets: Mutex::new(offsets),
             delays: Mutex::new(delays),
+            modes: Mutex::new(modes),
             ledgers: Ledgers::default(),
             flusher: FlusherHandle::default(),
             node: Arc::clone(node),
@@ -157,11 +161,18 @@ impl Tables {
         lock(&self.delays)
     }
 
+    /// Which groups are told to consume by POP.
+    pub(crate) fn modes(&self) -> MutexGuard<'_, ModeTable> {
+        lock(&self.modes)
+    }
+
     /// How many changes each table has had that slaves copy.
     pub(crate) fn marks(&self) -> Marks {
         let mut marks =
             Marks { incarnation: self.node.incarnation, topics: self.topics().changes(), ..Marks::default() };
         marks.groups = self.groups().changes();
+        // Slaves copy the modes together with the groups.
+        marks.groups += self.modes().changes();
         marks.offsets = self.offsets().changes();
         marks.delays = self.delays().changes();
         if self.node.env.canary(Canary::SlaveMissesChanges) {

@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::md5::md5;
+use crate::proto::allocation::Strategy;
 use crate::proto::body::MessageQueue;
 
 /// Points that each member has on the ring of consistent hashing.
@@ -87,8 +88,8 @@ impl Allocation {
     /// RocketMQ's name for it.
     pub fn name(&self) -> String {
         match self {
-            Allocation::Average => "AVG".into(),
-            Allocation::AverageByCircle => "AVG_BY_CIRCLE".into(),
+            Allocation::Average => Strategy::Average.name().into(),
+            Allocation::AverageByCircle => Strategy::AverageByCircle.name().into(),
             Allocation::Config(_) => "CONFIG".into(),
             Allocation::MachineRoom(_) => "MACHINE_ROOM".into(),
             Allocation::MachineRoomNearby { inner, .. } => format!("MACHINE_ROOM_NEARBY-{}", inner.name()),
@@ -121,21 +122,14 @@ impl Allocation {
     ) -> Result<Vec<&'q MessageQueue>, AllocationError> {
         let Ok(index) = members.binary_search(&id) else { return Ok(Vec::new()) };
         Ok(match self {
-            Allocation::Average => average(queues, index, members.len()),
-            Allocation::AverageByCircle => queues.iter().skip(index).step_by(members.len()).copied().collect(),
+            Allocation::Average => Strategy::Average.share(queues, index, members.len()),
+            Allocation::AverageByCircle => Strategy::AverageByCircle.share(queues, index, members.len()),
             Allocation::Config(own) => own.iter().collect(),
             Allocation::MachineRoom(rooms) => machine_room(queues, index, members.len(), rooms),
             Allocation::MachineRoomNearby { inner, rooms } => nearby(id, queues, members, inner, &**rooms)?,
             Allocation::ConsistentHash => consistent_hash(id, queues, members),
         })
     }
-}
-
-fn average<'q>(queues: &[&'q MessageQueue], index: usize, members: usize) -> Vec<&'q MessageQueue> {
-    let (each, more) = (queues.len() / members, queues.len() % members);
-    let start = index * each + index.min(more);
-    let size = each + usize::from(index < more);
-    queues.iter().skip(start).take(size).copied().collect()
 }
 
 fn machine_room<'q>(

@@ -1,9 +1,10 @@
 //! Where a topic's queues are, seen from producers and from consumers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::proto::allocation::{numbered, readable_queues};
 use crate::proto::body::{permission, BrokerData, MessageQueue, TopicRouteData};
 
 /// The id of a broker that takes messages.
@@ -31,10 +32,7 @@ impl Route {
     pub fn new(topic: &str, mut data: TopicRouteData) -> Route {
         data.queue_datas.sort();
         data.broker_datas.sort();
-        let readable = data.queue_datas.iter().filter(|queues| permission::is_readable(queues.perm));
-        let readable = readable.flat_map(|queues| numbered(topic, &queues.broker_name, queues.read_queue_nums));
-        let readable: BTreeSet<MessageQueue> = readable.collect();
-        Route { writable: writable(topic, &data), readable: readable.into_iter().collect(), data }
+        Route { writable: writable(topic, &data), readable: readable_queues(topic, &data), data }
     }
 
     /// The route of a topic that does not exist yet, from that of its template: the broker will make at most `queues`.
@@ -75,17 +73,6 @@ fn writable(topic: &str, data: &TopicRouteData) -> Vec<MessageQueue> {
         .filter(|queues| permission::is_writable(queues.perm) && has_master(&queues.broker_name))
         .flat_map(|queues| numbered(topic, &queues.broker_name, queues.write_queue_nums))
         .collect()
-}
-
-fn numbered(topic: &str, broker: &str, count: i32) -> impl Iterator<Item = MessageQueue> + use<> {
-    /// A NameServer that says more is wrong.
-    const QUEUES_MAX: i32 = 100_000;
-    let (topic, broker) = (topic.to_owned(), broker.to_owned());
-    (0..count.clamp(0, QUEUES_MAX)).map(move |queue_id| MessageQueue {
-        topic: topic.clone(),
-        broker_name: broker.clone(),
-        queue_id,
-    })
 }
 
 /// All routes a client knows. Times are of a monotonic clock.

@@ -75,7 +75,7 @@ pub(super) const BROKER: &[&str] = &[
      waitTimeMillsInAckQueue waitTimeMillsInAdminBrokerQueue waitTimeMillsInHeartbeatQueue
      waitTimeMillsInLitePullQueue waitTimeMillsInPullQueue waitTimeMillsInSendQueue waitTimeMillsInTransactionQueue",
     // POP consumption and assignment by the broker.
-    "appendAckAsync appendCkAsync defaultPopShareQueueNum enableNotifyAfterPopOrderLockRelease
+    "appendAckAsync appendCkAsync enableNotifyAfterPopOrderLockRelease
      enableNotifyBeforePopCalculateLag enablePopBatchAck enablePopBufferMerge enablePopLog enablePopMessageThreshold
      enablePopMetrics enableRetryTopicV2 enableSkipLongAwaitingAck initPopOffsetByCheckMsgInMem
      loadBalancePollNameServerInterval maxMessageFilterNumForNotification maxPopPollingSize popCkMaxBufferSize
@@ -85,7 +85,7 @@ pub(super) const BROKER: &[&str] = &[
      popPollingMapExpireTimeSeconds popPollingMapSize popPollingSize popResponseReturnActualRetryTopic
      popReviveConcurrency popReviveMaxAttemptTimes popReviveMaxReturnSizePerRead popReviveSkipIfGroupAbsent
      priorityOrderAsc retrieveMessageFromPopRetryTopicV1 reviveAckWaitMs reviveInterval reviveMaxSlow reviveScanTime
-     serverLoadBalancerEnable skipWhenCKRePutReachMaxTimes useMessageFilterForNotification useSeparateRetryQueue",
+     skipWhenCKRePutReachMaxTimes useMessageFilterForNotification useSeparateRetryQueue",
     // Metrics, statistics and logs.
     "accountStatsEnable accountStatsPrintZeroValues autoDeleteUnusedStats commercialBaseCount commercialBigCount
      commercialEnable commercialSizePerMsg commercialTimerCount commercialTransCount diskFallRecorded

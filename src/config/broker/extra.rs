@@ -32,6 +32,16 @@ settings! {
     /// limit, only these messages are delivered again. metaq only.
     pop_open_max: usize = 1_000_000;
 
+    /// `PULL` or `POP`: how a consumer that leaves the assignment to the broker gets messages, unless `metaq group mode`
+    /// has set that for its group and topic.
+    default_message_request_mode: String = "PULL".to_owned();
+
+    /// With that default `POP`, a member also reads the queues of this many other members. 0 or less: all queues.
+    default_pop_share_queue_num: i32 = -1;
+
+    /// Divide the queues among the members that ask the broker for an assignment. If false, each gets all queues.
+    server_load_balancer_enable: bool = true;
+
     /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz` and `/readyz` on `metricsPromExporterPort`. `DISABLE`
     /// does not.
     metrics_exporter_type: String = "DISABLE".to_owned();
@@ -47,6 +57,11 @@ impl ExtraConfig {
     /// Whether `metricsExporterType` asks for a port.
     pub(crate) fn exports_metrics(&self) -> bool {
         self.metrics_exporter_type.trim().eq_ignore_ascii_case("PROM")
+    }
+
+    /// Whether `defaultMessageRequestMode` is `POP`.
+    pub(crate) fn pops_by_default(&self) -> bool {
+        self.default_message_request_mode.trim().eq_ignore_ascii_case("POP")
     }
 
     /// What `sessionThreads` comes to on so many cores.

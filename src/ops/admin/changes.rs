@@ -24,6 +24,7 @@ pub(crate) async fn delete_topic(node: &Node, tables: &Tables, topic: &str) -> R
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
     tables.topics().delete(topic, node.wall(), &mut effects)?;
+    tables.modes().retain(|of, _| of != topic, &mut effects);
     save(node, tables, effects, Effect::PersistTopics).await
 }
 
@@ -57,6 +58,7 @@ pub(crate) async fn delete_group(
     only_on_master(node, "its groups are")?;
     let mut effects = Vec::new();
     tables.groups().delete(group, with_offsets, node.wall(), &mut effects);
+    tables.modes().retain(|_, of| of != group, &mut effects);
     save(node, tables, effects, Effect::PersistGroups).await
 }
 

@@ -14,6 +14,7 @@ pub mod group;
 pub mod ha;
 pub mod heartbeat;
 pub mod json;
+pub(crate) mod modes;
 pub mod offsets;
 pub mod permission;
 pub mod queue;

@@ -31,6 +31,7 @@ pub type Field = (&'static str, Kind, bool, &'static str);
 const TOPIC: Field = ("topic", Text, true, "Orders");
 const QUEUE: Field = ("queueId", Number, true, "0");
 const GROUP: Field = ("consumerGroup", Text, true, "cg");
+const RECEIPT: Field = ("extraInfo", Text, true, "0 1 1000 1001 0 broker-a 0 0");
 
 /// What a request of a code to a broker consists of; `None` if brokers do not know the code.
 pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
@@ -82,6 +83,36 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         request::SEND_MESSAGE | request::SEND_REPLY_MESSAGE => SEND,
         request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE | request::SEND_REPLY_MESSAGE_V2 => SEND_SHORT,
         request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => PULL,
+        request::POP_MESSAGE => &[
+            GROUP,
+            TOPIC,
+            QUEUE,
+            ("maxMsgNums", Number, true, "1"),
+            // So short that a receive with an odd `pollTime` finds a message at once.
+            ("invisibleTime", Number, true, "1"),
+            ("pollTime", Number, false, "0"),
+            ("bornTime", Number, false, "0"),
+            ("initMode", Number, false, "0"),
+            ("expType", Text, false, "TAG"),
+            ("exp", Text, false, "*"),
+            ("order", Truth, false, "false"),
+            ("attemptId", Text, false, ""),
+        ],
+        request::ACK_MESSAGE => &[GROUP, TOPIC, QUEUE, RECEIPT, ("offset", Number, true, "0")],
+        request::CHANGE_MESSAGE_INVISIBLETIME => {
+            &[GROUP, TOPIC, QUEUE, RECEIPT, ("offset", Number, true, "0"), ("invisibleTime", Number, true, "1")]
+        }
+        request::PEEK_MESSAGE => &[GROUP, TOPIC, QUEUE, ("maxMsgNums", Number, false, "1")],
+        request::NOTIFICATION => &[
+            // A group that has received nothing, so that no notification waits.
+            ("consumerGroup", Text, true, "notified"),
+            TOPIC,
+            QUEUE,
+            ("pollTime", Number, false, "0"),
+            ("order", Truth, false, "false"),
+            ("attemptId", Text, false, ""),
+        ],
+        request::POLLING_INFO => &[GROUP, TOPIC, QUEUE],
         request::QUERY_MESSAGE => &[
             TOPIC,
             ("key", Text, true, "k"),
@@ -195,6 +226,8 @@ pub fn broker_request(code: i32) -> Option<(&'static [Field], Vec<u8>)> {
         request::AUTH_LIST_ACL => &[("subjectFilter", Text, false, "a"), ("resourceFilter", Text, false, "O")],
         request::GET_TIMER_CHECK_POINT
         | request::GET_TIMER_METRICS
+        | request::BATCH_ACK_MESSAGE
+        | request::QUERY_ASSIGNMENT
         | request::SET_MESSAGE_REQUEST_MODE
         | request::GET_ALL_MESSAGE_REQUEST_MODE => &[],
         request::UPDATE_AND_CREATE_TOPIC_LIST
@@ -230,6 +263,8 @@ fn broker_body(code: i32) -> Vec<u8> {
         request::AUTH_CREATE_USER | request::AUTH_UPDATE_USER => br#"{"password":"secret"}"#.to_vec(),
         request::UPDATE_BROKER_CONFIG => b"traceOn=true\n".to_vec(),
         request::SET_MESSAGE_REQUEST_MODE => br#"{"topic":"Orders","consumerGroup":"cg","mode":"PULL"}"#.to_vec(),
+        request::QUERY_ASSIGNMENT => br#"{"topic":"Orders","consumerGroup":"cg","strategyName":"AVG"}"#.to_vec(),
+        request::BATCH_ACK_MESSAGE => br#"{"acks":[{"b":"AQ==","c":"cg","r":"0","t":"Orders"}]}"#.to_vec(),
         request::HEART_BEAT => to_vec(&HeartbeatData { client_id: "c".into(), ..HeartbeatData::default() }),
         request::LOCK_BATCH_MQ | request::UNLOCK_BATCH_MQ => to_vec(&LockBatchRequestBody::default()),
         request::CHECK_CLIENT_CONFIG => {
@@ -257,6 +292,8 @@ fn has_json_body(code: i32) -> bool {
             | request::LOCK_BATCH_MQ
             | request::UNLOCK_BATCH_MQ
             | request::CHECK_CLIENT_CONFIG
+            | request::BATCH_ACK_MESSAGE
+            | request::QUERY_ASSIGNMENT
             | request::SET_MESSAGE_REQUEST_MODE
             | request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
             | request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST

@@ -1,5 +1,4 @@
-//! What the broker answers to requests of slaves and tools about the timer and about how groups consume, and which
-//! requests of RocketMQ it refuses.
+//! What the broker answers to requests of slaves and tools about the timer, and which requests of RocketMQ it refuses.
 
 use metaq::proto::body::{from_slice, KvTable};
 use metaq::proto::remoting::requests::ExchangeBrokerHaInfo;
@@ -8,24 +7,16 @@ use metaq::proto::remoting::{request, response, Command};
 use super::bad_input::broker_request;
 use super::support::{until, Broker, Client};
 
-/// Requests of RocketMQ to a broker that metaq does not know, each answered with REQUEST_CODE_NOT_SUPPORTED: POP with
-/// what belongs to it, access control, and what a master orders its slaves to do.
+/// Requests of RocketMQ to a broker that metaq does not know, each answered with REQUEST_CODE_NOT_SUPPORTED: the
+/// first access control, what a master orders its slaves to do, and the rollback of Apache's RocksDB store for POP.
 const REFUSED: &[i32] = &[
     request::UPDATE_AND_CREATE_ACL_CONFIG,
     request::DELETE_ACL_CONFIG,
     request::GET_BROKER_CLUSTER_ACL_INFO,
     request::UPDATE_GLOBAL_WHITE_ADDRS_CONFIG,
     request::GET_BROKER_CLUSTER_ACL_CONFIG,
-    request::QUERY_ASSIGNMENT,
     request::RESET_MASTER_FLUSH_OFFSET,
-    request::POP_MESSAGE,
-    request::ACK_MESSAGE,
-    request::PEEK_MESSAGE,
-    request::CHANGE_MESSAGE_INVISIBLETIME,
-    request::NOTIFICATION,
-    request::POLLING_INFO,
     request::POP_ROLLBACK,
-    request::BATCH_ACK_MESSAGE,
 ];
 
 /// Requests that go to clients or NameServers: a broker answers nothing of them.
@@ -112,32 +103,6 @@ async fn the_timer_says_how_far_it_is() {
     assert!((0..=60_000).contains(&(before.0 - read)), "read up to {read}, now is {}", before.0);
     assert_eq!((flushed, next, master_next, state), (0, 4, 4, 0));
     assert!(timestamp > 0);
-}
-
-fn set_mode(topic: &str, group: &str, mode: &str) -> Command {
-    let body = format!(r#"{{"topic":"{topic}","consumerGroup":"{group}","mode":"{mode}","popShareQueueNum":0}}"#);
-    Command::request(request::SET_MESSAGE_REQUEST_MODE).with_body(body)
-}
-
-#[tokio::test]
-async fn every_group_pulls() {
-    let broker = Broker::start("").await;
-    let client = broker.client().await;
-    client.send("Orders", "a", &[]).await;
-    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(r#"{"groupName":"cg"}"#)).await;
-    client.get(set_mode("Orders", "cg", "PULL")).await;
-    let rows = [
-        (set_mode("Orders", "cg", "POP"), response::REQUEST_CODE_NOT_SUPPORTED),
-        (set_mode("%RETRY%cg", "cg", "PULL"), response::NO_PERMISSION),
-        (set_mode("Unknown", "cg", "PULL"), response::TOPIC_NOT_EXIST),
-        (set_mode("Orders", "unknown", "PULL"), response::SUBSCRIPTION_GROUP_NOT_EXIST),
-    ];
-    for (command, code) in rows {
-        let answer = client.ask(command).await;
-        assert_eq!(answer.code, code, "{:?}", answer.remark);
-    }
-    let modes = client.get(Command::request(request::GET_ALL_MESSAGE_REQUEST_MODE)).await;
-    assert_eq!(modes.body, br#"{"messageRequestModeMap":{}}"#);
 }
 
 #[tokio::test]

@@ -25,17 +25,17 @@ use tempfile::TempDir;
 use super::support::{bodies, free_port, messages, send_command, until, Broker, Client, ClientService};
 use super::transactions::{end, send_half, COMMIT, ROLLBACK};
 
-const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
+pub(super) const SLAVE: &str = "brokerRole=SLAVE\nbrokerId=1\n";
 
 /// A NameServer, and how to start brokers that know it.
-struct Cluster {
+pub(super) struct Cluster {
     env: Env,
-    nameserver: NameServerHandle,
+    pub(super) nameserver: NameServerHandle,
     _directory: TempDir,
 }
 
 impl Cluster {
-    async fn start() -> Cluster {
+    pub(super) async fn start() -> Cluster {
         let (env, directory) = (real::env(), TempDir::new().unwrap());
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let nameserver = NameServerHandle::start(&env, NameServerSettings::default(), any_port, directory.path());
@@ -46,14 +46,14 @@ impl Cluster {
         format!("namesrvAddr={}\n{settings}", self.nameserver.address())
     }
 
-    async fn broker(&self, settings: &str) -> Broker {
+    pub(super) async fn broker(&self, settings: &str) -> Broker {
         // What the settings say themselves comes later, and counts.
         let port = format!("haListenPort={}\n{settings}", free_port());
         Broker::start(&self.settings(&port)).await
     }
 
     /// Waits until the NameServer names these members of the broker's name.
-    async fn wait_members(&self, ids: &[i64]) {
+    pub(super) async fn wait_members(&self, ids: &[i64]) {
         let asker = Client::connect(&self.env, self.nameserver.address()).await;
         until(&self.env, async || {
             let answer = asker.get(Command::request(request::GET_BROKER_CLUSTER_INFO)).await;

@@ -13,15 +13,16 @@ fn full(code: i32) -> Command {
     let mut command = send_command("Orders", "", &[]);
     command.code = code;
     let names = "topic consumerGroup group groupName producerGroup srcGroup destGroup compareGroup key clientId clientID recallHandle \
-                 statsName statsKey defaultTopic namespace value peer";
+                 statsName statsKey defaultTopic namespace value peer extraInfo";
     let numbers = "queueId offset queueOffset maxMsgNums sysFlag commitOffset suspendTimeoutMillis subVersion timestamp maxNum \
                    beginTimestamp endTimestamp delayLevel readQueueNums writeQueueNums perm index count tranStateTableOffset \
-                   commitLogOffset commitOrRollback defaultTopicQueueNums bornTimestamp flag";
+                   commitLogOffset commitOrRollback defaultTopicQueueNums bornTimestamp flag invisibleTime";
     command.ext.extend(
         names.split_whitespace().map(|name| (name, "Orders")).chain(numbers.split_whitespace().map(|name| (name, "0"))),
     );
     let body = json!({
         "consumerDataSet": [{ "groupName": "g" }],
+        "acks": [{ "c": "g", "t": "Orders" }],
         "topicConfigList": [{ "topicName": "Orders" }],
         "groupConfigList": [{ "groupName": "g" }],
     });

@@ -51,6 +51,8 @@ pub(crate) struct FlusherArguments {
     pub offsets: Saved,
     /// `queueLocks.json`
     pub locks: Saved,
+    /// `messageRequestMode.json`. A program that wires a broker up through the released API has none.
+    pub modes: Option<Saved>,
     /// Settings that requests changed.
     pub settings: SettingsFile,
     /// Who registers with the NameServers.
@@ -176,7 +178,7 @@ impl State {
     async fn commit(&mut self) {
         let mut gathered = std::mem::take(&mut self.gathered);
         self.apply(&mut gathered).await;
-        let settings = [Effect::PersistTopics, Effect::PersistGroups];
+        let settings = [Effect::PersistTopics, Effect::PersistGroups, Effect::PersistModes];
         if gathered.iter().any(|asked| settings.iter().any(|effect| asked.wants(effect))) {
             self.arguments.replication.metadata_changed.notify_waiters();
         }
@@ -213,10 +215,11 @@ impl State {
                 gathered.iter_mut().filter(|asked| asked.wants(&effect)).for_each(|asked| asked.add(saved.clone()));
             }
         }
-        if gathered.iter().any(|asked| asked.wants(&Effect::PersistLocks)) {
-            let saved = self.save_locks().await;
-            let wanting = gathered.iter_mut().filter(|asked| asked.wants(&Effect::PersistLocks));
-            wanting.for_each(|asked| asked.add(saved.clone()));
+        for (effect, is_locks) in [(Effect::PersistLocks, true), (Effect::PersistModes, false)] {
+            if gathered.iter().any(|asked| asked.wants(&effect)) {
+                let saved = if is_locks { self.save_locks().await } else { self.save_modes().await };
+                gathered.iter_mut().filter(|asked| asked.wants(&effect)).for_each(|asked| asked.add(saved.clone()));
+            }
         }
         for asked in gathered.iter_mut() {
             for effect in std::mem::take(&mut asked.effects) {
@@ -261,7 +264,11 @@ impl State {
                 }
             }
             // Saved once for all requests, before and after this step.
-            Effect::PersistTopics | Effect::PersistGroups | Effect::PersistLocks | Effect::PersistOffsets => {}
+            Effect::PersistTopics
+            | Effect::PersistGroups
+            | Effect::PersistLocks
+            | Effect::PersistOffsets
+            | Effect::PersistModes => {}
             // Done last, with the response.
             Effect::Register => {}
         }
@@ -357,10 +364,19 @@ impl State {
         Ok(())
     }
 
+    async fn save_modes(&mut self) -> Result<(), String> {
+        let unsaved = self.arguments.tables.modes().unsaved();
+        let Some((modes, change)) = unsaved else { return Ok(()) };
+        self.arguments.modes.as_mut().ok_or("this broker has no file for consume modes")?.save(&modes).await?;
+        self.arguments.tables.modes().on_saved(change);
+        Ok(())
+    }
+
     /// Saves offsets and locks, and what could not be saved before. Errors are logged, and it is tried again the next time.
     async fn save_again(&mut self) {
         let _ = self.save_offsets().await;
         let _ = self.save_locks().await;
+        let _ = self.save_modes().await;
         if self.arguments.topics.on_tick() || self.topics_unsaved {
             let _ = self.save_all_topics().await;
         }
@@ -373,6 +389,6 @@ impl State {
         let topics = self.save_all_topics().await;
         let groups = self.save_all_groups().await;
         let locks = self.save_locks().await;
-        topics.and(groups).and(locks).and(self.save_offsets().await)
+        topics.and(groups).and(locks).and(self.save_modes().await).and(self.save_offsets().await)
     }
 }

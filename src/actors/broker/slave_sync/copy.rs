@@ -6,9 +6,10 @@ use std::time::Duration;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
-use crate::broker::metadata_sync::{Marks, Tables, HOLD_MS};
+use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS};
 use crate::ha::group::ReplicaGroup;
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
     from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
     SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
@@ -42,6 +43,7 @@ pub struct Copied {
     /// With where the own log began when they were asked for.
     pub(super) expired: Option<(ExpiredQueues, PhysicalOffset)>,
     pub(super) groups: Option<SubscriptionGroupWrapper>,
+    pub(super) modes: Option<RequestModes>,
     pub(super) offsets: Option<ConsumerOffsetSerializeWrapper>,
     pub(super) progress: Option<LogProgress>,
     pub(super) timed: Option<ApacheProgress>,
@@ -81,6 +83,10 @@ pub(super) async fn copy(
         pages(node, &connection, wanted.groups, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
         pages(node, &connection, wanted.offsets || wanted.groups, request::GET_ALL_CONSUMER_OFFSET).await?,
     );
+    let modes = match marks.is_none() || answer.ext(HAS_MODES).is_some() {
+        true => table(node, &connection, wanted.groups, request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
+        false => Some(RequestModes::default()),
+    };
     let delays = table(node, &connection, wanted.delays, request::GET_ALL_DELAY_OFFSET).await?;
     let transactions = offsets.as_mut().map(take_transactions).filter(|theirs| !theirs.offset_table.is_empty());
     let progress = match delays.is_some() || transactions.is_some() {
@@ -111,6 +117,7 @@ pub(super) async fn copy(
         deleted,
         expired,
         groups,
+        modes,
         offsets,
         progress,
         timed,

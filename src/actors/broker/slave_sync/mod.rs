@@ -7,6 +7,7 @@
 mod copy;
 mod users;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
@@ -274,6 +275,7 @@ impl State {
             deleted,
             mut expired,
             groups,
+            modes,
             offsets,
             progress,
             timed,
@@ -309,7 +311,12 @@ impl State {
             tables.topics().follow(topics, anew, &mut effects);
         }
         if let Some(groups) = groups {
+            let listed: BTreeSet<String> = groups.subscription_group_table.keys().cloned().collect();
             let deleted = tables.groups().follow(groups, anew, &mut effects);
+            if let Some(modes) = modes {
+                let is_lost = |group: &str| !listed.contains(group) && tables.group_directory.get(group).is_some();
+                tables.modes().follow(modes, is_lost, &mut effects);
+            }
             // Also what is kept for a master that may have lost it. Offsets that the master still has come next.
             for group in deleted.iter().filter(|_| offsets.is_some()) {
                 tables.offsets().remove_group(group);

@@ -1,33 +1,31 @@
-//! How groups consume a topic: everybody pulls here, POP is not there yet.
+//! Assignment of queues by the broker, and whether a group pulls a topic or receives it by POP.
 
-use super::{Call, Refused};
-use crate::broker::BrokerError;
-use crate::ops::only_on_master;
-use crate::proto::body::{from_slice, MessageRequestMode, SetMessageRequestModeRequestBody};
-use crate::proto::message::names;
-use crate::proto::remoting::{request, response, Response};
+use super::{json, Call, Refused};
+use crate::broker::modes::Mode;
+use crate::frontend::Backend;
+use crate::ops::assignment;
+use crate::proto::body::{from_slice, QueryAssignmentResponseBody, SetMessageRequestModeRequestBody};
+use crate::proto::remoting::Response;
 
-/// 401. To pull is what every group does already; to pop is refused as POP itself is.
-pub fn set(call: &Call) -> Result<Response, Refused> {
-    let SetMessageRequestModeRequestBody { consumer_group, mode, topic, .. } = from_slice(&call.command.body)?;
-    only_on_master(&call.backend.node, "group modes are")?;
-    if names::is_retry_topic(&topic) {
-        let what = "retry topic is not allowed to set mode";
-        return Ok(Response::error(response::NO_PERMISSION, what));
-    }
-    if call.backend.tables.topic_directory.get(&topic).is_none() {
-        return Err(BrokerError::ResetTopicNotExist { topic }.into());
-    }
-    if call.backend.tables.group_directory.get(&consumer_group).is_none() {
-        return Err(BrokerError::ResetGroupNotExist { group: consumer_group }.into());
-    }
-    match mode {
-        MessageRequestMode::Pull => Ok(Response::success()),
-        MessageRequestMode::Pop => Ok(Response::not_supported(request::SET_MESSAGE_REQUEST_MODE)),
-    }
+/// 400. Without a list, the client keeps its queues; with an empty one, it drops them.
+pub async fn assign(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, tables, routes, .. } = &*call.backend;
+    Ok(match assignment::assign(node, tables, routes, &from_slice(&call.command.body)?).await? {
+        Some(message_queue_assignments) => json(&QueryAssignmentResponseBody { message_queue_assignments }),
+        None => Response::success().with_body("{}"),
+    })
 }
 
-/// 402, as a slave asks it: no group has a mode other than the default.
-pub fn all() -> Response {
-    Response::success().with_body(r#"{"messageRequestModeMap":{}}"#)
+/// 401
+pub async fn set(call: &Call) -> Result<Response, Refused> {
+    let set: SetMessageRequestModeRequestBody = from_slice(&call.command.body)?;
+    let mode = Mode { request: set.mode, shared_with: set.pop_share_queue_num };
+    assignment::set_mode(&call.backend.node, &call.backend.tables, (&set.topic, &set.consumer_group), mode).await?;
+    Ok(Response::success())
+}
+
+/// 402
+pub fn all(call: &Call) -> Response {
+    let modes = call.backend.tables.modes().snapshot();
+    json(&modes)
 }

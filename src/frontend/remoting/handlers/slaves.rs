@@ -10,7 +10,7 @@ use super::{Call, Refused};
 use crate::actors::broker::role::promotion::KNOWN_STATE_VERSION;
 use crate::actors::broker::slave_sync::{header, marks};
 use crate::actors::ha::FollowState;
-use crate::broker::metadata_sync::{tells_now, HOLD_MS, PROGRESS_EVERY_MS};
+use crate::broker::metadata_sync::{tells_now, HAS_MODES, HOLD_MS, PROGRESS_EVERY_MS};
 use crate::broker::BrokerError;
 use crate::frontend::Backend;
 use crate::ha::group::ReplicaGroup;
@@ -49,7 +49,8 @@ pub async fn wait_metadata_change(call: &Call) -> Result<Response, Refused> {
         if regrouped || tells_now(now.since(Some(&seen)), waited_ms) || call.connection.is_closed() {
             let min_phy_offset = backend.log.store.min().0 as i64;
             let marks = MetadataMarks { min_phy_offset, ..header(Some(now)) };
-            return Ok(Response::success().with_ext(&marks).with_body(to_vec(&group)));
+            let response = Response::success().with_ext(&marks).with_body(to_vec(&group));
+            return Ok(if backend.tables.modes().is_empty() { response } else { response.with(HAS_MODES, "true") });
         }
         let look_again = PROGRESS_EVERY_MS.min(HOLD_MS - waited_ms).max(1);
         let pause = backend.node.env.clock.sleep(Duration::from_millis(look_again as u64));

@@ -1,0 +1,66 @@
+//! Assignment of queues by the broker, and the modes that it follows.
+
+use super::only_on_master;
+use super::routes::Routes;
+use crate::actors::state::{Node, Tables};
+use crate::broker::modes::Mode;
+use crate::broker::{assignment, BrokerError, Effect};
+use crate::proto::allocation::readable_queues;
+use crate::proto::body::{MessageModel, MessageQueueAssignment, MessageRequestMode, QueryAssignmentRequestBody};
+use crate::proto::message::names;
+
+/// Sets how a group consumes a topic. That is saved when this returns.
+pub(crate) async fn set_mode(
+    node: &Node,
+    tables: &Tables,
+    (topic, group): (&str, &str),
+    mode: Mode,
+) -> Result<(), BrokerError> {
+    only_on_master(node, "group modes are")?;
+    if names::is_retry_topic(topic) {
+        return Err(BrokerError::ModeOfRetryTopic);
+    }
+    {
+        // Held until the mode is set, so that it cannot outlive a deletion.
+        let (topics, groups) = (tables.topics(), tables.groups());
+        if topics.get(topic).is_none() {
+            return Err(BrokerError::ResetTopicNotExist { topic: topic.to_owned() });
+        }
+        if groups.get(group).is_none() {
+            return Err(BrokerError::ResetGroupNotExist { group: group.to_owned() });
+        }
+        tables.modes().set(topic, group, mode)?;
+    }
+    Ok(tables.apply(vec![Effect::PersistModes]).await?)
+}
+
+/// A member's queues. `None` tells it to keep those that it has.
+///
+/// A passing lack of a route is no error: after one, some Java clients never ask a broker again.
+pub(crate) async fn assign(
+    node: &Node,
+    tables: &Tables,
+    routes: &Routes,
+    asked: &QueryAssignmentRequestBody,
+) -> Result<Option<Vec<MessageQueueAssignment>>, BrokerError> {
+    let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = asked;
+    let Ok(route) = routes.of(node, topic).await else { return Ok(None) };
+    let (queues, extra) = (readable_queues(topic, &route), node.extra());
+    let broadcasts = *message_model == MessageModel::Broadcasting;
+    let mode = match broadcasts || names::is_retry_topic(topic) {
+        true => Mode::default(),
+        false => tables.modes().get(topic, group).unwrap_or(Mode {
+            request: if extra.pops_by_default() { MessageRequestMode::Pop } else { MessageRequestMode::Pull },
+            shared_with: extra.default_pop_share_queue_num,
+        }),
+    };
+    let share = match broadcasts || !extra.server_load_balancer_enable {
+        true => Some(queues.into_iter().collect()),
+        false => {
+            let members = tables.clients().consumers.client_ids(group);
+            assignment::share(&queues, (client_id, &members), strategy_name, mode)?
+        }
+    };
+    let assigned = |message_queue| MessageQueueAssignment { attachments: None, message_queue, mode: mode.request };
+    Ok(share.map(|queues| queues.into_iter().map(assigned).collect()))
+}

@@ -1,0 +1,21 @@
+//! Which groups consume a topic by POP.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::config_files::ConfigFile;
+use super::SetMessageRequestModeRequestBody;
+
+/// `messageRequestMode.json`, and the response to GET_ALL_MESSAGE_REQUEST_MODE (402).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct RequestModes {
+    /// By topic, then by group.
+    #[serde(rename = "messageRequestModeMap")]
+    pub by_topic: BTreeMap<String, BTreeMap<String, SetMessageRequestModeRequestBody>>,
+}
+
+impl ConfigFile for RequestModes {
+    const NAME: &'static str = "messageRequestMode.json";
+}
