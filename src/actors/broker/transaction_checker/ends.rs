@@ -260,6 +260,8 @@ impl State {
             let stored = outcomes.stored(write.item);
             if let (Ok(stored), Some(ledger), Some((half, decision))) = (&stored, &mut self.ledger, write.ends) {
                 ledger.on_ended(half, decision, Place { offset: stored.queue_offset, position: stored.physical });
+                // Before the response: the producer's next half message may need the room.
+                self.half_messages.publish(ledger);
                 match decision {
                     Decision::Commit => self.node.statistics.commits.add(1),
                     Decision::Rollback => self.node.statistics.rollbacks.add(1),
@@ -276,9 +278,6 @@ impl State {
             outcome = outcome.and(stored.as_ref().map(drop).map_err(ToString::to_string));
             // Whoever asked may be gone.
             let _ = done.send(stored.and_then(|_| outcomes.are_safe()));
-        }
-        if let Some(ledger) = &self.ledger {
-            self.half_messages.publish(ledger);
         }
         self.writing.note("store commits and rollbacks", &outcome);
     }
