@@ -72,7 +72,7 @@ async fn opens_whole(version: u32, ending: &str) {
     assert!(audit.code == Some(0) && audit.says("guarantees held"), "{audit:?}");
 }
 
-fn unpack(fixture: &str) -> TempDir {
+pub fn unpack(fixture: &str) -> TempDir {
     let folder = TempDir::new().unwrap();
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(fixture);
     tar::Archive::new(GzDecoder::new(File::open(archive).unwrap())).unpack(&folder).unwrap();

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::cluster::support::{until, Broker};
+use crate::released::unpack;
 
 const HOUR: u64 = 3_600_000;
 
@@ -51,4 +52,28 @@ async fn a_group_changes_between_pop_and_pull_without_a_gap() {
     client.get(of_queue(request::UPDATE_CONSUMER_OFFSET, 0).with("commitOffset", "5")).await;
     let broker = broker.restarted().await;
     assert_eq!(offsets(&receive(&broker.client().await, pop(4, HOUR, 0)).await), [5]);
+}
+
+/// `tests/released/write_pop_store.py` says what the fixture holds.
+#[tokio::test]
+async fn a_store_of_version_4_opens_with_its_pop_state() {
+    let files = "mappedFileSizeCommitLog=16384\nmappedFileSizeConsumeQueue=400\nmaxHashSlotNum=64\nmaxIndexNum=64\n";
+    let broker = Broker::start_again(unpack("4/pop.tar.gz"), &format!("{files}fileReservedTime=876000\n")).await;
+    let client = broker.client().await;
+    for (group, is_ordered, expected) in [
+        ("cg", "false", &[(0, 1), (2, 1), (4, 0), (5, 0)][..]),
+        ("fifo", "true", &[(1, 1), (2, 1)]),
+        ("hopeless", "false", &[(1, 0), (2, 0), (3, 0), (4, 0), (5, 0)]),
+        ("pulls", "false", &[(5, 0)]),
+    ] {
+        let mut command = pop(32, HOUR, 0).with("order", is_ordered);
+        command.ext.set("consumerGroup", group);
+        let received = receive(&client, command).await;
+        let found: Vec<_> =
+            received.iter().map(|one| (one.message.queue_offset, one.message.reconsume_times)).collect();
+        assert_eq!(found, expected, "{group}");
+    }
+    assert_eq!(client.wait_messages("reader", "%DLQ%hopeless", 0).await.len(), 1);
+    let modes = client.get(Command::request(request::GET_ALL_MESSAGE_REQUEST_MODE)).await;
+    assert!(String::from_utf8_lossy(&modes.body).contains(r#""mode":"POP""#));
 }
