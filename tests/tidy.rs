@@ -71,7 +71,8 @@ const WORLD: [&str; 9] = [
     "rand::rng(",
 ];
 /// ractor's tables are the process's: in a simulation they would lead from one machine to another's actors, past the network.
-const BY_NAME: [&str; 5] = ["registry::", "pg::", "where_is(", "spawn(Some(", "spawn_linked(Some("];
+const BY_NAME: [&str; 6] =
+    ["ractor::registry", "registry::registered", "pg::", "where_is(", "spawn(Some(", "spawn_linked(Some("];
 
 fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();

@@ -145,6 +145,10 @@ impl PrivateBroker {
         arguments.push(folder.path.display().to_string());
         arguments.extend(["--nameserver".to_owned(), nameserver.to_string()]);
         arguments.extend(["--broker".to_owned(), broker.to_string()]);
+        // Several brokers run at once, so none gets the default ports. Another build may not know the flags.
+        if ground.program.is_none() {
+            arguments.extend(["--http", "127.0.0.1:0"].map(str::to_owned));
+        }
         for setting in ground.settings.iter().chain(settings) {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }

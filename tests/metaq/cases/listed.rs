@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The areas whose every case is listed, with their last numbers.
-const AREAS: [(&str, u32); 21] = [
+const AREAS: [(&str, u32); 22] = [
     ("STO", 11),
     ("DSK", 5),
     ("IDX", 6),
@@ -17,6 +17,7 @@ const AREAS: [(&str, u32); 21] = [
     ("SUB", 4),
     ("DLY", 11),
     ("TXN", 8),
+    ("ACK", 6),
     ("WIR", 6),
     ("RES", 5),
     ("REP", 8),

@@ -353,9 +353,14 @@ async fn a_table_of_offsets_larger_than_a_frame_is_copied() {
     let slave = cluster.broker(SLAVE).await;
     let copied = async || (slave.handle().shared().offsets().len() >= 2 * GROUPS).then_some(());
     until(&cluster.env, copied).await;
+    // The last page may still be on its way into the table.
     let of = |broker: &Broker| broker.handle().shared().offsets().snapshot(Millis(0));
-    let (at_master, at_slave) = (of(&master), of(&slave));
-    assert!(at_master.offset_table == at_slave.offset_table && at_master.reset_table == at_slave.reset_table);
+    let at_master = of(&master);
+    until(&cluster.env, async || {
+        let at_slave = of(&slave);
+        (at_master.offset_table == at_slave.offset_table && at_master.reset_table == at_slave.reset_table).then_some(())
+    })
+    .await;
 }
 
 /// Waits until a slave's log ends where its master's does.

@@ -27,7 +27,7 @@ fn opn_19_proxy_headers_and_tls_are_named_on_every_port() {
     assert_named(&[
         (b"PROXY TCP4 127.0.0.1 127.0.0.1 40000 10911\r\n", "PROXY protocol v1"),
         (b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0", "PROXY protocol v2"),
-        (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS"),
+        (b"\x16\x03\x01\x00\x06\x01\x00\x00\x02\x03\x03", "TLS"),
     ]);
 }
 

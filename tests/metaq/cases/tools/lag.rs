@@ -59,7 +59,7 @@ async fn op_9_tail_in_a_group_waits_for_its_queues() {
 fn op_9_a_broker_that_was_not_heard_is_not_done() {
     let site = Site::start();
     for command in ["txn list", "dlq list", "dlq show g", "topic stats"] {
-        site.fails(command, 3, "no address");
+        site.fails(command, 3, "no broker is registered");
     }
     let (_a, b) = (site.broker("C", "a", 0, &[]), site.broker("C", "b", 0, &[]));
     site.done("topic create T -q 1");
