@@ -74,6 +74,12 @@ impl Message {
         self.property(properties::TIMER_DELIVER_MS, time.0.to_string())
     }
 
+    /// Sets the priority, for a topic of type `PRIORITY`. The broker stores the message in the queue with that number, or
+    /// in its last one. A [`SimpleConsumer`](super::SimpleConsumer) receives from higher queues first.
+    pub fn priority(self, priority: u16) -> Message {
+        self.property(properties::PRIORITY, priority.to_string())
+    }
+
     /// With `true` (the default), the broker responds after the fsync and replication that its settings require. With
     /// `false` it responds as soon as it has appended the message.
     pub fn wait_stored(self, wait: bool) -> Message {

@@ -34,6 +34,7 @@
 //! | send messages | [`Client::producer`], [`Producer`] |
 //! | send atomically with a local transaction | [`ProducerBuilder::transactional`], [`TransactionProducer`] |
 //! | consume with a listener, retries and a dead-letter queue | [`Client::push_consumer`], [`PushConsumer`] |
+//! | receive and acknowledge single messages, with any number of consumers | [`Client::simple_consumer`], [`SimpleConsumer`] |
 //! | poll, with or without a consumer group | [`Client::pull_consumer`], [`Client::reader`], [`PullConsumer`] |
 //! | pull each queue on your own schedule | [`PullConsumerBuilder::scheduled`], [`ScheduledConsumer`] |
 //! | connect with TLS and credentials | [`Client::with_options`], [`ClientOptions`] |
@@ -63,6 +64,7 @@ mod requests;
 mod rules;
 mod scope;
 mod server_requests;
+mod simple;
 mod timing;
 mod trace;
 mod unpacking;
@@ -88,3 +90,4 @@ pub use producer::{
 pub use recorder::Recorder;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
 pub(crate) use scope::Scope;
+pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};

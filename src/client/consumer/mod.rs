@@ -34,6 +34,8 @@ mod stop;
 pub use super::rules::start::ConsumeFrom;
 pub use listener::{Action, OrderlyAction};
 pub use poll::{PullConsumer, PullConsumerBuilder};
+pub(super) use pull::wants;
 pub use push::{PushConsumer, PushConsumerBuilder};
 pub use scheduled::{NextPull, ScheduledConsumer};
 pub use seek::Position;
+pub(super) use setup::check_subscribed;

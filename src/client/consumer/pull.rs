@@ -161,7 +161,7 @@ pub(super) async fn pull(
 }
 
 /// Brokers compare hashes of tags; two tags may have the same (SUB-2).
-fn wants(subscription: &SubscriptionData, message: &Received) -> bool {
+pub(in crate::client) fn wants(subscription: &SubscriptionData, message: &Received) -> bool {
     subscription.expression_type != ExpressionType::Tag
         || subscription.tags_set.is_empty()
         || message.tag().is_some_and(|tag| subscription.tags_set.contains(tag))

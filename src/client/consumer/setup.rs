@@ -223,7 +223,7 @@ impl Core {
 }
 
 /// Rules for names apply to creating a topic. One that an older broker created under another name can still be read.
-fn check_subscribed(topic: &str) -> Result<(), Error> {
+pub(in crate::client) fn check_subscribed(topic: &str) -> Result<(), Error> {
     match validate_topic(topic) {
         Err(error) if error.fault == NameFault::Blank => Err(Error::Invalid(error.to_string())),
         _ => Ok(()),

@@ -38,6 +38,17 @@ pub(crate) struct BatchAck {
 }
 
 impl BatchAck {
+    /// The bit set for offsets of which none is below `start`.
+    #[cfg(feature = "client")]
+    pub(crate) fn bits_of(start: u64, offsets: &[u64]) -> String {
+        let mut bytes = Vec::new();
+        for bit in offsets.iter().map(|offset| (offset - start) as usize) {
+            bytes.resize(bytes.len().max(bit / 8 + 1), 0_u8);
+            bytes[bit / 8] |= 1 << (bit % 8);
+        }
+        BASE64_STANDARD.encode(bytes)
+    }
+
     /// `None` if the bit set is no Base64.
     pub(crate) fn offsets(&self) -> Option<impl Iterator<Item = u64> + use<'_>> {
         let bytes = BASE64_STANDARD.decode(&self.bits).ok()?;

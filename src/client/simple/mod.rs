@@ -1,0 +1,146 @@
+//! The consumer that receives and acknowledges single messages, by RocketMQ 5's POP requests.
+//!
+//! ```text
+//! receive ── takes the next source that may have messages ──> POP ──> Leased ──> ack, change_invisible
+//!               └ a source without messages: a task long-polls for a notification, which leases nothing
+//! ```
+//!
+//! A source is one topic on one broker. With only one source, the POP request itself is the long poll.
+
+mod builder;
+mod leased;
+mod member;
+mod receive;
+mod sources;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use tokio::sync::{oneshot, Notify};
+
+pub use builder::SimpleConsumerBuilder;
+pub use leased::Leased;
+
+use self::builder::{Settings, INVISIBLE_MAX};
+use self::sources::Sources;
+use super::error::Error;
+use super::instance::Shared;
+use super::rules::ranges::in_range;
+use super::rules::seats::Seat;
+use crate::env::Millis;
+use crate::proto::filter::SubscriptionData;
+
+/// How long a broker may take to store a lease or an ack. Its own limits for an fsync and for slaves are shorter.
+const STORE_LIMIT: Duration = Duration::from_secs(8);
+
+/// A consumer that acknowledges each message, like the `SimpleConsumer` of RocketMQ 5's SDKs or an SQS client. Created by
+/// [`Client::simple_consumer`](super::Client::simple_consumer).
+///
+/// A received message is invisible to the rest of the group for a while. If it is not acknowledged in that time, the
+/// broker delivers it again. After the group's `retryMaxTimes` repeats, metaq moves it to the dead-letter queue. Members own
+/// no queues, so there is no rebalancing, and a group can have more members than the topic has queues.
+///
+/// Several tasks may use one consumer at the same time. Traces and [`Recorder`](super::Recorder)s do not cover it.
+///
+/// ```no_run
+/// use std::time::Duration;
+///
+/// # async fn bill(client: metaq::client::Client) -> Result<(), metaq::client::Error> {
+/// let consumer = client.simple_consumer("billing").subscribe("Orders", "*").start().await?;
+/// loop {
+///     for mut message in consumer.receive(Duration::from_secs(10)).await? {
+///         match std::str::from_utf8(&message.body) {
+///             Ok(order) => {
+///                 println!("{order}");
+///                 consumer.ack(&message).await?;
+///             }
+///             Err(_) => consumer.change_invisible(&mut message, Duration::from_secs(60)).await?,
+///         }
+///     }
+/// }
+/// # }
+/// ```
+pub struct SimpleConsumer {
+    core: Arc<Core>,
+    seat: Seat,
+    /// Dropping it makes a task leave the group.
+    _alive: oneshot::Sender<()>,
+}
+
+/// What a consumer shares with its tasks.
+struct Core {
+    client: Arc<Shared>,
+    group: String,
+    settings: Settings,
+    subscriptions: BTreeMap<String, SubscriptionData>,
+    sources: Mutex<Sources>,
+    /// Notified when a source may have messages, or a route has changed.
+    changed: Notify,
+    has_ended: AtomicBool,
+    started_at: Millis,
+}
+
+impl Core {
+    fn sources(&self) -> MutexGuard<'_, Sources> {
+        self.sources.lock().expect("no holder panics")
+    }
+
+    fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Acquire) || self.client.is_closed()
+    }
+}
+
+impl SimpleConsumer {
+    /// Waits up to `timeout` for messages, on all masters of all subscribed topics. They come from one broker and topic
+    /// at a time. The list is empty if none came. A broker that does not respond can add 8 s to the wait.
+    ///
+    /// If the future is dropped, messages that arrive for it are made visible again. That counts as a delivery.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] at once for a missing right, an unknown group or a bad filter, if no other broker has messages.
+    /// Any other failure is retried, and returned only if all brokers are failing when `timeout` ends.
+    pub async fn receive(&self, timeout: Duration) -> Result<Vec<Leased>, Error> {
+        self.core.receive(timeout).await
+    }
+
+    /// Acknowledges a message. metaq has stored the ack as safely as a sent message when this returns.
+    ///
+    /// An ack after the invisible time may come too late: the broker reports no error, and the message is delivered again.
+    ///
+    /// # Errors
+    /// If the broker cannot be reached, or refuses. It is safe to repeat the call.
+    pub async fn ack(&self, message: &Leased) -> Result<(), Error> {
+        self.core.ack(message).await
+    }
+
+    /// Acknowledges messages, usually with one request for each broker.
+    ///
+    /// # Errors
+    /// The first failure; other messages may be acknowledged. It is safe to repeat the call.
+    pub async fn ack_all(&self, messages: &[Leased]) -> Result<(), Error> {
+        self.core.ack_all(messages).await
+    }
+
+    /// Keeps a message invisible for `time` from now, up to 12 hours: to work on it longer, or to choose when it is retried.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with code 208 if the message was acknowledged, or its invisible time is over.
+    pub async fn change_invisible(&self, message: &mut Leased, time: Duration) -> Result<(), Error> {
+        in_range("time", time, Duration::ZERO..=INVISIBLE_MAX)?;
+        self.core.change_invisible(message, time).await
+    }
+
+    /// Leaves the group. Messages that were not acknowledged come back when their invisible time ends.
+    pub async fn close(self) {
+        self.core.has_ended.store(true, Ordering::Release);
+        self.core.client.leave_consumers(&self.core.group, self.seat).await;
+    }
+}
+
+impl Drop for SimpleConsumer {
+    fn drop(&mut self) {
+        self.core.has_ended.store(true, Ordering::Release);
+    }
+}

@@ -1,0 +1,214 @@
+//! Receiving from several sources without leasing messages that nobody waits for.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use tokio::sync::oneshot;
+
+use super::sources::{Source, LOOK_EVERY};
+use super::{Core, Leased, STORE_LIMIT};
+use crate::client::consumer::wants;
+use crate::client::instance::refusal;
+use crate::client::timing::{within, Deadline};
+use crate::client::{ConsumeFrom, Error};
+use crate::proto::body::permission;
+use crate::proto::remoting::requests::{PopMessage, PopQueue};
+use crate::proto::remoting::{request, response, Command};
+
+/// The longest that a broker is asked to hold a request.
+const HOLD: Duration = Duration::from_secs(15);
+/// The pause after an error.
+const AFTER_ERROR: Duration = Duration::from_secs(1);
+/// The pause after a notification that led to no message: another member was faster, or a filter passed over it.
+const AFTER_FALSE_ALARM: Duration = Duration::from_millis(20);
+/// Refusals that last until a person does something.
+const LASTING: [i32; 5] = [
+    response::NO_PERMISSION,
+    response::SUBSCRIPTION_GROUP_NOT_EXIST,
+    response::SUBSCRIPTION_PARSE_FAILED,
+    response::REQUEST_CODE_NOT_SUPPORTED,
+    response::INVALID_PARAMETER,
+];
+
+impl Core {
+    pub(super) async fn receive(self: &Arc<Core>, timeout: Duration) -> Result<Vec<Leased>, Error> {
+        let clock = &*self.client.env.clock;
+        let (deadline, mut refused, mut late_asks) = (Deadline::after(clock, timeout), None, 0);
+        loop {
+            if self.has_ended() {
+                return Err(Error::Closed);
+            }
+            let (changed, left) = (self.changed.notified(), deadline.left(clock));
+            let (next, count) = self.next_source();
+            // When the time is over, each source is still asked once.
+            let Some(source) = next.filter(|_| late_asks < count) else {
+                if refused.is_some() || left.is_zero() {
+                    return refused.or_else(|| self.sources().failure()).map_or(Ok(Vec::new()), Err);
+                }
+                within(clock, left.min(LOOK_EVERY), changed).await;
+                continue;
+            };
+            let hold = (count == 1).then(|| left.min(HOLD));
+            match self.pop_in_task(source, hold).await {
+                Ok(messages) if !messages.is_empty() => return Ok(messages),
+                Err(error) if error.code().is_some_and(|code| LASTING.contains(&code)) => refused = Some(error),
+                Ok(_) | Err(_) => {}
+            }
+            late_asks += usize::from(deadline.left(clock).is_zero());
+        }
+    }
+
+    /// The source to ask now, and how many the routes name.
+    fn next_source(&self) -> (Option<Source>, usize) {
+        let (mut current, mut missing) = (BTreeSet::new(), Vec::new());
+        for topic in self.subscriptions.keys() {
+            let route = self.client.known_route(topic);
+            let queues = route.iter().flat_map(|route| &route.data.queue_datas);
+            let readable = queues.filter(|queues| permission::is_readable(queues.perm) && queues.read_queue_nums > 0);
+            let before = current.len();
+            current.extend(readable.map(|queues| Source { topic: topic.clone(), broker: queues.broker_name.clone() }));
+            missing.extend((current.len() == before).then_some(topic));
+        }
+        let mut sources = self.sources();
+        if !missing.is_empty() && sources.may_look(self.client.env.clock.monotonic()) {
+            missing.into_iter().for_each(|topic| self.client.refresh_soon(topic));
+        }
+        sources.set(current);
+        (sources.next(), sources.len())
+    }
+
+    /// A task outlives a caller that gives up, and gives back what the broker leases afterwards.
+    async fn pop_in_task(self: &Arc<Core>, source: Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
+        let (core, (done, result)) = (Arc::clone(self), oneshot::channel());
+        ractor::concurrency::spawn(async move {
+            if let Err(Ok(mut unwanted)) = done.send(core.pop_and_note(&source, hold).await) {
+                // If this fails, they come back after their invisible time.
+                join_all(unwanted.iter_mut().map(|message| core.change_invisible(message, Duration::ZERO))).await;
+            }
+        });
+        result.await.unwrap_or(Err(Error::Closed))
+    }
+
+    /// Without `hold`, a source that has nothing is watched from now on. So is one that fails.
+    async fn pop_and_note(self: &Arc<Core>, source: &Source, hold: Option<Duration>) -> Result<Vec<Leased>, Error> {
+        let repeated = self.sources().state(source).and_then(|state| state.attempt_id.take());
+        let fresh = || format!("{}-{:016x}", self.client.id, self.client.env.rng.next_u64());
+        let attempt_id = self.settings.is_fifo.then(|| repeated.unwrap_or_else(fresh));
+        let result = self.pop(source, hold.unwrap_or_default(), attempt_id.as_deref()).await;
+
+        let mut sources = self.sources();
+        let Some(state) = sources.state(source) else { return result };
+        let was_announced = std::mem::take(&mut state.was_announced);
+        state.failure = result.as_ref().err().cloned();
+        let pause = match &result {
+            Ok(messages) if !messages.is_empty() || hold.is_some() => return result,
+            Ok(_) if was_announced => AFTER_FALSE_ALARM,
+            Ok(_) => Duration::ZERO,
+            Err(error) => {
+                tracing::debug!(group = self.group, source.topic, source.broker, %error, "a receive failed");
+                state.attempt_id = attempt_id;
+                AFTER_ERROR
+            }
+        };
+        if !std::mem::replace(&mut state.is_watched, true) {
+            ractor::concurrency::spawn(Arc::clone(self).watch(source.clone(), pause));
+        }
+        result
+    }
+
+    async fn pop(&self, source: &Source, hold: Duration, attempt_id: Option<&str>) -> Result<Vec<Leased>, Error> {
+        let subscription = &self.subscriptions[&source.topic];
+        let header = PopMessage {
+            consumer_group: self.group.as_str().into(),
+            topic: source.topic.as_str().into(),
+            queue_id: -1,
+            max_msg_nums: self.settings.batch_size as i32,
+            invisible_time: self.settings.invisible.as_millis() as i64,
+            // Rounded up, or the last part of a millisecond would be spent on requests that do not wait.
+            poll_time: hold.as_micros().div_ceil(1_000) as i64,
+            born_time: self.client.env.clock.now().0,
+            init_mode: i32::from(self.settings.consume_from != ConsumeFrom::First),
+            exp_type: Some(subscription.expression_type.name().into()),
+            exp: Some(subscription.sub_string.as_str().into()),
+            order: self.settings.is_fifo,
+            attempt_id: attempt_id.map(Into::into),
+        };
+        let address = self.client.master(&source.broker)?;
+        let command = Command::request(request::POP_MESSAGE).with_ext(&header);
+        let answer = self.client.connections.call(&address, command, hold + STORE_LIMIT).await?;
+        let messages = match answer.code {
+            response::SUCCESS => Leased::all_in(&self.group, source, &answer)?,
+            response::POLLING_TIMEOUT | response::PULL_NOT_FOUND => return Ok(Vec::new()),
+            _ => return Err(refusal(&address, answer)),
+        };
+        let (wanted, passed_over): (Vec<_>, Vec<_>) =
+            messages.into_iter().partition(|message| wants(subscription, message));
+        // If this fails, they are delivered and passed over again.
+        let _ = self.ack_all(&passed_over).await;
+        Ok(wanted)
+    }
+
+    /// Runs until a source is worth a receive. A broker that does not respond holds up this task, and no receive.
+    async fn watch(self: Arc<Core>, source: Source, mut pause: Duration) {
+        let has_messages = loop {
+            let is_failing = self.sources().state(&source).is_some_and(|state| state.failure.is_some());
+            if is_failing {
+                self.client.refresh_soon(&source.topic);
+            }
+            if !pause.is_zero() {
+                self.client.env.clock.sleep(pause).await;
+            }
+            if self.has_ended() || self.sources().state(&source).is_none() {
+                return;
+            }
+            let asked = if is_failing { self.probe(&source).await } else { self.notification(&source).await };
+            match asked {
+                Ok(has_messages) => break has_messages,
+                Err(error) => {
+                    let mut sources = self.sources();
+                    sources.state(&source).into_iter().for_each(|state| state.failure = Some(error.clone()));
+                    pause = AFTER_ERROR;
+                }
+            }
+        };
+        if let Some(state) = self.sources().state(&source) {
+            (state.is_watched, state.was_announced) = (false, has_messages);
+        }
+        self.changed.notify_waiters();
+    }
+
+    /// Waits until the source has a message for the group, or [`HOLD`] is over.
+    async fn notification(&self, source: &Source) -> Result<bool, Error> {
+        let address = self.client.master(&source.broker)?;
+        let answer = self.client.ask(&address, self.about(request::NOTIFICATION, source), HOLD + STORE_LIMIT).await?;
+        match answer.ext("pollingFull") {
+            Some("true") => Err(Error::Busy { address }),
+            _ => Ok(answer.ext("hasMsg") == Some("true")),
+        }
+    }
+
+    /// Succeeds on any response: the next receive finds out whether the source works again.
+    async fn probe(&self, source: &Source) -> Result<bool, Error> {
+        let address = self.client.master(&source.broker)?;
+        self.client
+            .connections
+            .call(&address, self.about(request::POLLING_INFO, source), STORE_LIMIT)
+            .await
+            .map(|_| false)
+    }
+
+    fn about(&self, code: i32, source: &Source) -> Command {
+        let header = PopQueue {
+            consumer_group: self.group.as_str().into(),
+            topic: source.topic.as_str().into(),
+            queue_id: -1,
+            max_msg_nums: 1,
+            poll_time: HOLD.as_millis() as i64,
+            order: self.settings.is_fifo,
+            attempt_id: None,
+        };
+        Command::request(code).with_ext(&header).with("bornTime", self.client.env.clock.now().0.to_string())
+    }
+}
