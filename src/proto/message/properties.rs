@@ -87,6 +87,8 @@ pub const RECONSUME_TIME: &str = "RECONSUME_TIME";
 pub const MAX_RECONSUME_TIMES: &str = "MAX_RECONSUME_TIMES";
 /// Handle of a popped message; never stored from a client.
 pub const POP_CHECK_POINT: &str = "POP_CK";
+/// The priority of a message in a topic of type PRIORITY.
+pub(crate) const PRIORITY: &str = "_SYS_MSG_PRIORITY_";
 /// When a message was popped first.
 pub const FIRST_POP_TIME: &str = "1ST_POP_TIME";
 /// Messages in an inner batch.
