@@ -7,6 +7,7 @@ mod flushed_progress;
 pub(crate) mod handle;
 pub(crate) mod log_repair;
 pub(crate) mod members;
+pub(crate) mod route_lookup;
 pub(crate) mod metadata_flusher;
 pub(crate) mod pop_journal;
 pub(crate) mod promotion_record;

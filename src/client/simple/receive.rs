@@ -209,6 +209,6 @@ impl Core {
             order: self.settings.is_fifo,
             attempt_id: None,
         };
-        Command::request(code).with_ext(&header).with("bornTime", self.client.env.clock.now().0.to_string())
+        Command::request(code).with_ext(&header).with("bornTime", &self.client.env.clock.now().0.to_string())
     }
 }
