@@ -62,6 +62,11 @@ impl Book {
         self.numbered(*self.groups.get(group)?.queues.get(queue)?)
     }
 
+    /// Whether the group has a ledger in any queue of the topic.
+    pub(crate) fn consumes(&self, group: &str, topic: &str) -> bool {
+        self.groups.get(group).is_some_and(|group| group.queues.keys().any(|queue| *queue.topic == *topic))
+    }
+
     pub(crate) fn numbered(&self, number: Number) -> Option<&Ledger> {
         self.ledgers.get(&number)
     }

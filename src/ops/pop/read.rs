@@ -112,7 +112,7 @@ impl Reading {
         // Old retries and new messages can be too far apart for one response. Then they take turns at random.
         let is_apart =
             new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
-        let skips_due = is_apart && node.env.rng.next_u64() & 1 == 0;
+        let skips_due = is_apart && room.new > 0 && node.env.rng.next_u64() & 1 == 0;
         for &offset in offer.due.iter().filter(|_| !skips_due) {
             if room.is_full() || room.due == 0 {
                 break;

@@ -69,7 +69,7 @@ impl Sources {
             ids.rotate_left(first as usize);
         }
         let mut queues = Vec::with_capacity(ids.len());
-        // Nothing is added to Apache's retry topics here, so they can go first.
+        // These hold only what Apache's broker left and what an operator has redriven, so they can go first.
         for origin in [Origin::RetryV1, Origin::RetryV2] {
             let name = origin.topic(wanted.group, wanted.topic);
             // `%RETRY%a_b` can as well hold the retries of a group `a_b`.

@@ -9,10 +9,11 @@ use super::{Message, ReplyToken, Sent, Submitted, Writer};
 use crate::actors::log_writer::Appended;
 use crate::actors::state::{Node, QueueCache, Settings, Tables};
 use crate::broker::flow::SessionFlow;
-use crate::broker::send::RetryFacts;
+use crate::broker::send::{RetryFacts, SendRequest};
 use crate::broker::topics::FirstSend;
 use crate::broker::{BrokerError, Effect};
-use crate::proto::message::names;
+use crate::proto::message::receipt::Origin;
+use crate::proto::message::{names, properties};
 use crate::store::AppendBatch;
 
 /// A send that went to the log writer alone, once its topic is saved.
@@ -77,9 +78,17 @@ fn create_and_add<R: ReplyToken>(
             (true, true) => 2,
         },
     };
+    let pop_retries = group.as_ref().and_then(|(name, _)| pop_retry_topic(node, tables, name, request));
+    let message = &match &pop_retries {
+        Some(topic) => Message { request: SendRequest { topic, queue_id: 0, ..*request }, ..*message },
+        None => Message { ..*message },
+    };
     let topic = match &group {
         // A group that may not be made is the plan's refusal; no topic is left behind for it.
         Some((name, None)) => return Err(BrokerError::SendGroupNotExist { group: (*name).to_owned() }),
+        _ if pop_retries.is_some() => {
+            tables.topics().ensure(message.request.topic, 1, false, 0, node.wall(), effects)?
+        }
         _ => tables.topics().create_on_send(first_send, node.wall(), effects)?,
     };
     let retry = group.as_ref().map(|(name, view)| RetryFacts {
@@ -90,7 +99,21 @@ fn create_and_add<R: ReplyToken>(
     sends.add(writer, settings, &mut queues, message, (&topic, retry), reply)?;
     ensure_dead_letter_topic(node, tables, &sends.records, effects)?;
     tables.topics().ensure_saved(effects);
+    if let (Some(_), Some((name, _))) = (&pop_retries, &group) {
+        // Receives that wait do not know the queue yet.
+        tables.ledgers.signal(name).notify_waiters();
+    }
     Ok(())
+}
+
+/// A redriven dead letter is a first delivery in the group's retry topic, which POP consumers do not read. If the group
+/// consumes the message's topic by POP, this is the topic that they do read.
+fn pop_retry_topic(node: &Node, tables: &Tables, group: &str, request: &SendRequest<'_>) -> Option<String> {
+    let origin =
+        properties::find(request.properties, properties::RETRY_TOPIC).filter(|_| request.reconsume_times == 0)?;
+    let pops =
+        tables.ledgers.read(|book| book.consumes(group, origin))? && !tables.locks().holds_any(group, node.now());
+    pops.then(|| Origin::RetryV2.topic(group, origin).into_owned())
 }
 
 /// A message that goes to the dead letters needs their topic in the routes.

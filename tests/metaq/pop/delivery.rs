@@ -109,6 +109,14 @@ async fn a_message_that_had_its_last_delivery_becomes_one_dead_letter() {
     let dead = client.wait_messages("other", "%DLQ%cg", 0).await;
     assert_eq!((bodies(&dead), dead[0].reconsume_times), (vec!["bad"], 2));
     assert_eq!([dead[0].property("RETRY_TOPIC"), dead[0].property("KEYS")], [Some(TOPIC), Some("k")]);
+
+    // As `metaq dlq redrive` does it.
+    let redrive = client.send("%RETRY%cg", "again", &[("RETRY_TOPIC", TOPIC)]);
+    let (again, _) = join(receive(&client, pop(1, HOUR, 15_000)), redrive).await;
+    assert_eq!((&*again[0].message.body, &*again[0].message.topic), ("again", "%RETRY%cg+Orders"));
+    ack(&client, &again[0]).await;
+    assert_eq!(lag(&client).await, (0, 0));
+    assert_eq!(client.ask(change(&again[0], 0)).await.code, response::NO_MESSAGE, "it is acknowledged");
 }
 
 #[tokio::test]

@@ -14,7 +14,8 @@ fn assert_named(beginnings: &[(&[u8], &str)]) {
             let address = format!("peer={} ", peer.0.local_addr().unwrap());
             peer.write(&beginning[..2]);
             peer.write(&beginning[2..]);
-            assert!(peer.is_closed(), "{name} on {port}");
+            // A TLS alert of seven bytes may come first.
+            assert!((0..=7).any(|_| peer.is_closed()), "{name} on {port}");
             let is_named = |line: &str| line.contains(&address) && line.contains(name);
             eventually(&format!("{name} on {port}"), || server.log().lines().any(is_named));
         }
