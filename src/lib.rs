@@ -58,3 +58,5 @@ mod compat;
 mod sync;
 
 pub use server::Embedded;
+#[doc(hidden)]
+pub use server::PopProbe;

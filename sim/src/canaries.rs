@@ -14,6 +14,7 @@ use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
+use crate::scenarios::pop::{checkers as pop, inside};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -241,6 +242,24 @@ pub const ALL: &[Planted] = &[
     ),
     row(Canary::ClientSeeksAlone, "client_seek", &["a group is where it was told to be"]),
     row(Canary::StaleRouteKept, "promotion_clients", &["a healed cluster works"]),
+    row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
+    row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),
+    row(Canary::PopLeaseEarly, "pop_power_cut", &[pop::INVISIBLE]),
+    row(Canary::PopHandleUnchecked, "pop_calm", &[pop::HANDLE, pop::INVISIBLE]),
+    row(Canary::PopTokenWithoutEpoch, "pop_old_handle", &[pop::HANDLE]),
+    row(Canary::PopGapNotOpened, "pop_lost_record", &[pop::ACCOUNTED]),
+    row(Canary::PopDeadLetterUnchecked, "pop_dead_letters", &[pop::ACCOUNTED]),
+    row(Canary::RetentionTakesPopJournal, "pop_retention", &[pop::ACKED, pop::INVISIBLE]),
+    row(Canary::PopOneAttemptMore, "pop_calm", &[pop::ATTEMPTS]),
+    row(Canary::PopChangeWakesNobody, "pop_calm", &[pop::PROMPT]),
+    row(Canary::PopOffsetPassesOpen, "pop_calm", &[pop::ACCOUNTED]),
+    row(Canary::PopStatesNotRewritten, "pop_calm", &[inside::BOUNDED]),
+    row(Canary::PopAcksNotReplayed, "pop_calm", &[inside::REPLAYED]),
+    row(Canary::PopCancelKeepsLease, "pop_rules", &[pop::DOCUMENTED]),
+    row(Canary::PopFifoNotBlocked, "pop_crashes", &[pop::FIFO]),
+    row(Canary::PopFifoTrustsClock, "pop_fifo_promotion", &[pop::FIFO, pop::INVISIBLE]),
+    row(Canary::CutOffMasterLocks, "pop_fifo_promotion", &[pop::FIFO]),
+    row(Canary::PromotedLocksAtOnce, "pop_fifo_promotion", &[pop::FIFO]),
 ];
 
 /// What reports a run that differs from itself.

@@ -417,6 +417,7 @@ fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
             Ok(running) => running,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
+        world.set_pop_probe(node, running.pop_probe());
         world.note(node, "broker serves", &[], "");
         world.history().add(node, Event::Up(world.name(node).as_str().into()));
         if let Some(reason) = failure_before_stop(&running, asked_to_stop).await {

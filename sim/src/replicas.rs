@@ -25,7 +25,7 @@ use crate::history::Message;
 use crate::inspect::{same_log, Segments};
 use crate::world::{Life, NodeId, World};
 
-const LOG: &str = "/data/store/commitlog";
+pub(crate) const LOG: &str = "/data/store/commitlog";
 /// How often an operator looks at slaves.
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 

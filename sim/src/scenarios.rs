@@ -27,6 +27,8 @@ mod groups;
 mod library;
 #[path = "../scenarios/nameserver/mod.rs"]
 mod nameserver;
+#[path = "../scenarios/pop/mod.rs"]
+pub(crate) mod pop;
 #[path = "../scenarios/promotion/mod.rs"]
 mod promotion;
 #[path = "../scenarios/replication/mod.rs"]
@@ -116,6 +118,7 @@ pub const SUBJECTS: &[Subject] = &[
     timers::SUBJECT,
     transactions::SUBJECT,
     groups::SUBJECT,
+    pop::SUBJECT,
     library::SUBJECT,
     access::SUBJECT,
     swarm::SUBJECT,
@@ -127,6 +130,7 @@ pub(crate) const MARKS: &[&[&str]] = &[
     groups::MARKS,
     library::MARKS,
     nameserver::MARKS,
+    pop::MARKS,
     promotion::MARKS,
     replication::MARKS,
     store::MARKS,

@@ -75,6 +75,8 @@ const FIXED: &[&str] = &[
     "defaultMessageRequestMode",
     "defaultPopShareQueueNum",
     "serverLoadBalancerEnable",
+    // The scenario `pop_rules` sets it by request.
+    "popOpenMax",
     // Values that are only passed on to clients, and topics that are only listed.
     "regionId",
     "traceOn",

@@ -36,6 +36,7 @@ use std::sync::Arc;
 pub use crate::env::ConnectionId;
 pub use effect::{Effect, Report};
 pub use errors::BrokerError;
+pub use pop::PopSnapshot;
 
 /// One queue of one topic on this broker.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -281,6 +281,24 @@ pub enum Canary {
     PopDeadLetterUnchecked,
     /// Retention deletes segments that hold States of the POP journal.
     RetentionTakesPopJournal,
+    /// A receipt handle fits a delivery of another epoch that has the same time.
+    PopTokenWithoutEpoch,
+    /// A POP message gets one delivery more than its group allows.
+    PopOneAttemptMore,
+    /// Waiting receives are not told of a shorter invisible time.
+    PopChangeWakesNobody,
+    /// A POP group's offset passes its open messages.
+    PopOffsetPassesOpen,
+    /// The POP journal grows without new States, and so does a replay.
+    PopStatesNotRewritten,
+    /// A replay passes over acks.
+    PopAcksNotReplayed,
+    /// A cancelled receive keeps its messages invisible.
+    PopCancelKeepsLease,
+    /// A FIFO queue gives out its next batch while one is out.
+    PopFifoNotBlocked,
+    /// A promoted broker ends FIFO leases by its own wall clock.
+    PopFifoTrustsClock,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

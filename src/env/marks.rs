@@ -27,6 +27,7 @@ pub const MARKS: &[&str] = &[
     "a waiting pull was woken",
     "a waiting pull lost its right",
     "a late commit was left out",
+    "a dead letter of a POP message is written",
     "a crash took the dead letter of a POP message",
     "a receive was cancelled after its lease",
     "a receive repeated its attempt id",

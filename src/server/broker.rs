@@ -278,9 +278,8 @@ async fn listen(
     Ok((listener, old_clients))
 }
 
-#[cfg(test)]
 impl BrokerHandle {
-    pub(super) fn backend(&self) -> &Backend {
+    pub(super) fn backend(&self) -> &Arc<Backend> {
         &self.backend
     }
 }

@@ -6,6 +6,7 @@ mod embedded;
 mod identity;
 mod modules;
 mod opening;
+mod probe;
 pub(crate) mod replication;
 mod security;
 
@@ -13,6 +14,7 @@ pub use broker::BrokerHandle;
 pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;
+pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use security::{new_secret, share_with_nameserver};
 

@@ -30,6 +30,7 @@ pub use inside::SimFaults;
 pub use net::NetFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
+pub(crate) use wire::FramesOf;
 pub use wire::WireFault;
 
 use crate::marks;

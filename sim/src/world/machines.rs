@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures::channel::oneshot;
+use metaq::PopProbe;
 
 use super::{Life, NodeId, World};
 use crate::disk::{Choose, Drive};
@@ -121,6 +122,16 @@ impl World {
         self.change(node, |n| n.stop = Some(stop));
     }
 
+    /// The broker on this machine serves, and shows its POP state.
+    pub(crate) fn set_pop_probe(&self, node: NodeId, probe: PopProbe) {
+        self.change(node, |n| n.pop_probe = Some(probe));
+    }
+
+    /// `None` while no broker serves on this machine.
+    pub(crate) fn pop_probe(&self, node: NodeId) -> Option<PopProbe> {
+        self.with(node, |n| n.pop_probe.clone())
+    }
+
     /// Asks a process to stop, as SIGTERM does; false if it cannot be asked or was already.
     pub fn ask_to_stop(&self, node: NodeId) -> bool {
         let stop = self.change(node, |n| n.stop.take());
@@ -172,8 +183,9 @@ impl World {
     }
 
     fn end_life(&self, node: NodeId) {
-        let machine = self.with(node, |n| {
+        let machine = self.change(node, |n| {
             n.life.end();
+            n.pop_probe = None;
             n.machine
         });
         self.0.runtime.kill(machine);

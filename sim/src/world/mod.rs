@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures::channel::oneshot;
 use madsim::runtime::Handle;
 use metaq::env::{Canary, Env};
+use metaq::PopProbe;
 
 pub(crate) use current::current_machine;
 
@@ -105,6 +106,8 @@ struct Node {
     program: Option<Program>,
     /// Asks what runs here to stop; there while it can be asked.
     stop: Option<oneshot::Sender<()>>,
+    /// Shows the POP state of the broker that runs here.
+    pop_probe: Option<PopProbe>,
     /// True once it has stopped as it was asked to.
     stopped: bool,
     /// Faults that are on and allow its process to end or to refuse to start.
@@ -244,6 +247,7 @@ impl World {
                 pauses: 0,
                 program: None,
                 stop: None,
+                pop_probe: None,
                 stopped: false,
                 excuses: 0,
                 excused_life: None,

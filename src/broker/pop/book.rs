@@ -1,17 +1,19 @@
 //! All ledgers of a broker, and the changes that the journal has not taken yet. `now` is monotonic time.
 
 mod leases;
+mod snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(crate) use leases::{Burial, Handle, Pick, Terms, Validity};
+pub use snapshot::PopSnapshot;
 
 use super::checkpoints::{state_bytes, Checkpoints};
 use super::ledger::{Moment, Open, Stand};
 use super::{Ledger, Number, Op, Place, Token, Turn};
 use crate::broker::{ConnectionId, QueueKey};
-use crate::env::{Canaries, Millis};
+use crate::env::{Canaries, Canary, Millis};
 use crate::proto::PhysicalOffset;
 
 #[derive(Debug, Default)]
@@ -46,6 +48,12 @@ pub(crate) struct Book {
 impl Book {
     pub(crate) fn new(epoch: i32, canaries: Canaries) -> Book {
         Book { epoch, canaries, ..Book::default() }
+    }
+
+    /// With small segments, States are written again sooner: after a quarter of a segment.
+    pub(crate) fn fit_to_segments(&mut self, segment_bytes: u64) {
+        self.checkpoints.segment_bytes =
+            Some(segment_bytes).filter(|_| !self.canaries.has(Canary::PopStatesNotRewritten));
     }
 
     /// How many ledgers it has.
@@ -193,7 +201,8 @@ impl Book {
     /// The oldest open offsets of the ledgers that have changed since the last call.
     pub(crate) fn take_moved(&mut self) -> Vec<(Number, u64)> {
         let moved = std::mem::take(&mut self.moved).into_iter();
-        moved.filter_map(|number| Some((number, self.numbered(number)?.oldest()))).collect()
+        let offset = if self.canaries.has(Canary::PopOffsetPassesOpen) { Ledger::next } else { Ledger::oldest };
+        moved.filter_map(|number| Some((number, offset(self.numbered(number)?)))).collect()
     }
 
     /// Whether the journal lacks a change.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Number, Op};
 use crate::proto::PhysicalOffset;
 
-/// A State is written again once the journal behind it has this size, and twice that of all States.
+/// A State is written again once the journal behind it has this size or a quarter of a segment, and twice that of all States.
 const REPLAYED_BYTES_MIN: u64 = 4 << 20;
 /// The bytes of States that one turn writes again, unless it is a single one.
 const REWRITTEN_BYTES_MAX: u64 = 256 << 10;
@@ -43,6 +43,8 @@ pub(super) struct Checkpoints {
     pub replay_from: Option<u64>,
     /// The bytes of the journal, see [`Place::bytes`].
     pub bytes: u64,
+    /// The size of the log's segments, once it is known.
+    pub segment_bytes: Option<u64>,
 }
 
 /// About the bytes of the States of so many ledgers with so many open messages.
@@ -82,7 +84,7 @@ impl Checkpoints {
         bytes_of: impl Fn(Number) -> u64,
     ) -> BTreeSet<Number> {
         let (mut due, mut bytes) = (std::mem::take(&mut self.unsaved), 0);
-        let replayed_max = REPLAYED_BYTES_MIN.max(2 * all_bytes);
+        let replayed_max = REPLAYED_BYTES_MIN.min(self.segment_bytes.unwrap_or(u64::MAX) / 4).max(2 * all_bytes);
         for (place, number) in &self.by_age {
             let is_old = place.position < unwanted || self.bytes - place.bytes > replayed_max;
             if !is_old || bytes >= REWRITTEN_BYTES_MAX {

@@ -12,6 +12,7 @@ mod replay;
 #[cfg(test)]
 mod tests;
 
+pub use book::PopSnapshot;
 pub(crate) use book::{Book, Burial, Handle, Pick, Terms, Validity};
 pub(crate) use checkpoints::{Place, Turn};
 pub(crate) use journal::{bury_record, decode, records, JournalError, Op};

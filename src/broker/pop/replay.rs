@@ -32,6 +32,7 @@ pub(crate) struct Replay {
 impl Replay {
     /// For the master of `epoch`. `is_promoted`: another broker wrote the journal.
     pub(crate) fn new(epoch: i32, is_promoted: bool, now: Millis, canaries: Canaries) -> Replay {
+        let is_promoted = is_promoted && !canaries.has(Canary::PopFifoTrustsClock);
         Replay { book: Book::new(epoch, canaries.clone()), partial: None, now, is_promoted, canaries }
     }
 
@@ -51,6 +52,7 @@ impl Replay {
                         ledger.apply(&op, moment);
                     }
                 }
+                Op::Ack { .. } if self.canaries.has(Canary::PopAcksNotReplayed) => {}
                 Op::Drop { number } => self.book.remove(number),
                 Op::Lease { number, from, .. } if !self.close_gap(number, from) => {}
                 _ => self.book.with(op.number(), |ledger| ledger.apply(&op, moment)),

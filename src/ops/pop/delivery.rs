@@ -6,7 +6,7 @@ use super::read::Found;
 use crate::actors::state::{Node, Tables};
 use crate::broker::flow::Permit;
 use crate::broker::pop::{Hide, Number, Terms, Token, HELD_AFTER_LOSS_MS};
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::proto::message::encode::raise_reconsume_times;
 use crate::proto::message::receipt::{revive_queue_of, Origin, Receipt};
 use crate::proto::message::{record, BodyCrc, RecordView};
@@ -105,6 +105,9 @@ impl Drop for Delivery {
     fn drop(&mut self) {
         let Some(Lease { node, tables, terms, .. }) = self.lease.take() else { return };
         crate::sometimes!("a receive was cancelled after its lease");
+        if node.env.canary(Canary::PopCancelKeepsLease) {
+            return;
+        }
         let _ = tables.ledgers.change(|book| {
             for batch in &self.batches {
                 book.release(batch.number, (self.token, &batch.offsets), &terms, node.now());

@@ -149,8 +149,11 @@ impl<'a> Receive<'a> {
             id.hash(&mut hasher);
             hasher.finish()
         });
-        let attempts_max = sources.group.retry_max_times().max(0) as u32 + 1;
-        Ok((sources, Terms { hide: self.wanted.hide, is_ordered: self.wanted.is_ordered, attempts_max, attempt }))
+        let env = &self.popper.node.env;
+        let attempts_max =
+            sources.group.retry_max_times().max(0) as u32 + 1 + u32::from(env.canary(Canary::PopOneAttemptMore));
+        let is_ordered = self.wanted.is_ordered && !env.canary(Canary::PopFifoNotBlocked);
+        Ok((sources, Terms { hide: self.wanted.hide, is_ordered, attempts_max, attempt }))
     }
 
     /// It also sends the messages that have had their last delivery to the dead letters.

@@ -113,7 +113,8 @@ impl Actor for PopJournal {
 }
 
 impl State {
-    fn on_loaded(&mut self, book: crate::broker::pop::Book) {
+    fn on_loaded(&mut self, mut book: crate::broker::pop::Book) {
+        book.fit_to_segments(self.parts.log.store.options().segment_size);
         self.pin(book.needed_from());
         (self.is_safe, self.published) = (false, FlushedProgress::new());
         self.published.on_written(self.parts.log.store.end());
@@ -175,6 +176,7 @@ impl State {
         if turn.ops.is_empty() && letters.is_empty() && (self.is_safe || !is_awaited) {
             return Ok(());
         }
+        crate::sometimes!(!letters.is_empty(), "a dead letter of a POP message is written");
         let (appended, own) = match self.batch(&turn, &letters) {
             Ok((batch, own)) => {
                 (log.writer.append_regardless(batch).await.map_err(|_| failed("the log writer has stopped")), own)

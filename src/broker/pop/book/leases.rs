@@ -188,7 +188,9 @@ impl Book {
         let ledger =
             self.get(group, &handle.queue).filter(|ledger| handle.offset < ledger.next()).ok_or(Validity::Stale)?;
         let open = ledger.get(handle.offset).ok_or(Validity::Done)?;
-        let is_latest = open.token == handle.token || self.canaries.has(Canary::PopHandleUnchecked);
+        let is_latest = open.token == handle.token
+            || self.canaries.has(Canary::PopHandleUnchecked)
+            || self.canaries.has(Canary::PopTokenWithoutEpoch) && open.token.pop_time == handle.token.pop_time;
         match open.stand {
             Stand::Acked => Err(Validity::Done),
             Stand::Leased | Stand::Held(_) if is_latest && now < open.deadline => Ok(ledger.number),
@@ -215,7 +217,9 @@ impl Book {
     pub(crate) fn change(&mut self, group: &str, handle: &Handle, hidden_ms: u64, now: Millis) -> Validity {
         self.check(group, handle, now).map_or_else(std::convert::identity, |number| {
             self.record(Op::Change { number, offset: handle.offset, hidden_ms }, Moment::Live { now, holder: None });
-            self.wake(number);
+            if !self.canaries.has(Canary::PopChangeWakesNobody) {
+                self.wake(number);
+            }
             Validity::Valid
         })
     }

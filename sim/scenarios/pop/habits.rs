@@ -1,0 +1,100 @@
+//! A consumer that does everything with its handles that an application may do, also too late or too often.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::consumer::{Ask, Consumer, Handle};
+use crate::random::Stream;
+
+const POLL_MS: u64 = 1_000;
+const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(400);
+
+enum Deed {
+    /// So many more times after a failure.
+    Ack(Vec<Handle>, u32),
+    Change(Handle, u64),
+}
+
+/// What a consumer is going to do, by time.
+#[derive(Default)]
+struct Agenda {
+    deeds: BTreeMap<(Duration, u64), Deed>,
+    added: u64,
+}
+
+impl Agenda {
+    fn add(&mut self, at: Duration, deed: Deed) {
+        self.added += 1;
+        self.deeds.insert((at, self.added), deed);
+    }
+
+    /// Draws the fate of each message of a batch that came at `now`.
+    fn plan(&mut self, batch: Vec<Handle>, (now, invisible_ms): (Duration, u64), poison: u64, random: &mut Stream) {
+        let (after, mut at_once) = (|millis| now + Duration::from_millis(millis), Vec::new());
+        for handle in batch {
+            let ack = || Deed::Ack(vec![handle.clone()], 2);
+            let change = |hide_ms| Deed::Change(handle.clone(), hide_ms);
+            match random.below(30) {
+                _ if handle.message.is_multiple_of(poison) => self.add(now, change(random.below(200))),
+                // ACK-1: it is forgotten.
+                0 => {}
+                // ACK-2.
+                1 | 2 => (0..3).for_each(|time| self.add(after(time * 20), ack())),
+                // A failure, as a push consumer reports it.
+                3..=5 => self.add(after(random.below(300)), change(random.below(400))),
+                // Slow work: the ack comes after the first deadline.
+                6 | 7 => {
+                    self.add(after(200), change(invisible_ms + 500));
+                    self.add(after(invisible_ms + 200), ack());
+                }
+                // The ack meets the deadline.
+                8 => self.add(after(invisible_ms - random.below(8)), ack()),
+                // Somebody else has the message by then.
+                9 | 10 => {
+                    self.add(now, change(0));
+                    self.add(after(random.between(20, 200)), if random.chance(500) { ack() } else { change(50) });
+                }
+                11..=14 => self.add(after(random.below(400)), ack()),
+                _ => at_once.push(handle),
+            }
+        }
+        self.add(now, Deed::Ack(at_once, 2));
+    }
+}
+
+/// Works until the group stops, and leaves open what it holds then. It never acknowledges a multiple of `poison`.
+pub(super) async fn work(mut consumer: Consumer, poison: u64, mut random: Stream) {
+    let (world, is_ordered) = (consumer.group.world.clone(), consumer.group.seen().terms.is_ordered);
+    let (messages_max, invisible_ms) = (*random.pick(&[1, 4, 32]), *random.pick(&[1_500, 2_000, 3_000]));
+    let (mut agenda, mut attempt_id) = (Agenda::default(), random.draw());
+    while !consumer.group.is_stopping.load(Ordering::Relaxed) {
+        if random.chance(50) {
+            consumer.follow_routes();
+            consumer.note_offsets().await;
+        }
+        let next = agenda.deeds.keys().next().map_or(Duration::MAX, |(at, _)| *at);
+        let wait_ms = next.saturating_sub(world.now()).as_millis().min(POLL_MS.into()) as u64;
+        if let Some((_, deed)) = (wait_ms == 0).then(|| agenda.deeds.pop_first()).flatten() {
+            match deed {
+                Deed::Change(handle, hide_ms) => drop(consumer.change(&handle, hide_ms).await),
+                Deed::Ack(handles, tries) => {
+                    if !consumer.ack(&handles).await && tries > 0 {
+                        agenda.add(world.now() + PAUSE_AFTER_ERROR, Deed::Ack(handles, tries - 1));
+                    }
+                }
+            }
+            continue;
+        }
+        // As Java's client, it repeats the attempt id until it gets messages.
+        let ask = Ask { queue: -1, messages_max, invisible_ms, wait_ms, attempt_id: is_ordered.then_some(attempt_id) };
+        match consumer.receive(ask).await {
+            Some(batch) if batch.is_empty() => {}
+            Some(batch) => {
+                agenda.plan(batch, (world.now(), invisible_ms), poison, &mut random);
+                attempt_id = random.draw();
+            }
+            None => world.sleep(PAUSE_AFTER_ERROR).await,
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! POP consumers: receives, acks and changes of the invisible time, under faults.
+//!
+//! [`consumer`] records what clients saw in a [`seen::Seen`], and [`checkers`] judge that against INV-POP-1 to 6, 8 and 9.
+//! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`bench::Bench::end`].
+
+mod bench;
+pub(crate) mod checkers;
+mod consumer;
+mod habits;
+pub(crate) mod inside;
+mod journal;
+mod load;
+mod promotions;
+mod rules;
+mod seen;
+#[cfg(test)]
+mod tests;
+
+use super::Subject;
+
+pub const SUBJECT: Subject = Subject {
+    name: "pop",
+    about: "POP consumers",
+    scenarios: &[
+        (load::CALM, 3),
+        (rules::RULES, 2),
+        (rules::FIFO, 2),
+        (load::CRASHES, 6),
+        (load::DEAD_LETTERS, 3),
+        (journal::POWER_CUT, 2),
+        (journal::LOST_RECORD, 2),
+        (journal::RETENTION, 4),
+        (promotions::OLD_HANDLE, 1),
+        (promotions::RESET, 4),
+        (promotions::ONE_HOLDER, 1),
+        (load::SWARM, 6),
+    ],
+};
+
+/// The marks that only these scenarios reach.
+pub const MARKS: &[&str] = &[
+    "a POP message came again",
+    "a replay was compared with open messages",
+    "an ack won against its deadline",
+    "a receive won against an ack",
+    "a receive met a read error",
+    "an ack and its repetition waited for a power cut",
+    "a record of the POP journal rotted",
+    "retention deleted the first State of a ledger",
+    "two messages had handles that differ only in the epoch",
+    "a slave was promoted right after a POP group had begun anew",
+    "two masters gave out one FIFO queue in turn",
+    "an ack for the old master's lease reached the new one",
+];

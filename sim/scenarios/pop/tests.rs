@@ -1,0 +1,188 @@
+//! The checkers on histories that they must reject, and on ones that they must accept.
+
+use std::time::Duration;
+
+use super::checkers::{judge, ACCOUNTED, ACKED, ATTEMPTS, CONFIRMED, FIFO, HANDLE, INVISIBLE, PROMPT};
+use super::inside::same_lines;
+use super::seen::{Call, Delivery, Seen, Terms, Use};
+use crate::world::NodeId;
+
+const OLD: NodeId = NodeId(1);
+const NEW: NodeId = NodeId(2);
+const INVISIBLE_MS: u64 = 5_000;
+
+/// One queue whose message n lies at offset n. Each request takes a millisecond.
+struct Story {
+    seen: Seen,
+    broker: NodeId,
+    life: u64,
+}
+
+impl Story {
+    fn call(&self, at_ms: u64) -> Call {
+        let (asked, answered) = (Duration::from_millis(at_ms), Some(Duration::from_millis(at_ms + 1)));
+        let is_replicated = self.seen.terms.is_sync_master;
+        Call { broker: self.broker, asked, answered, life: Some(self.life), is_replicated }
+    }
+
+    /// Deliveries are numbered in the order of these calls.
+    fn receive(&mut self, at_ms: u64, offsets: &[u64], attempts: u32) -> &mut Story {
+        let (call, receive) = (self.call(at_ms), self.seen.receives.len());
+        let (token, invisible) = ((self.broker == NEW, 0, at_ms as i64), Duration::from_millis(INVISIBLE_MS));
+        self.seen.receives.push(call);
+        for &offset in offsets {
+            let (message, queue, uses) = (offset, 0, Vec::new());
+            self.seen.deliveries.push(Delivery {
+                call,
+                receive,
+                message,
+                queue,
+                offset,
+                attempts,
+                token,
+                invisible,
+                uses,
+            });
+            self.seen.stored.insert((0, offset), offset);
+        }
+        self
+    }
+
+    fn uses(&mut self, at_ms: u64, delivery: usize, hide_ms: Option<u64>, is_accepted: bool) -> &mut Story {
+        let (call, hide) = (self.call(at_ms), hide_ms.map(Duration::from_millis));
+        self.seen.deliveries[delivery].uses.push(Use { call, hide, is_accepted });
+        self
+    }
+
+    fn ack(&mut self, at_ms: u64, delivery: usize) -> &mut Story {
+        self.uses(at_ms, delivery, None, true)
+    }
+
+    fn with(&mut self, change: fn(&mut Seen)) -> &mut Story {
+        change(&mut self.seen);
+        self
+    }
+
+    fn fifo(&mut self) -> &mut Story {
+        self.with(|seen| seen.terms.is_ordered = true)
+    }
+
+    fn restart(&mut self) -> &mut Story {
+        self.life += 1;
+        self
+    }
+
+    fn promote(&mut self) -> &mut Story {
+        (self.broker, self.seen.replaced) = (NEW, Some(OLD));
+        self
+    }
+
+    /// The first message is received and acknowledged.
+    fn done(&mut self) -> &mut Story {
+        self.receive(0, &[0], 1).ack(10, 0)
+    }
+
+    /// It comes for the second time, and is acknowledged.
+    fn again(&mut self, at_ms: u64) -> &mut Story {
+        let delivery = self.seen.deliveries.len();
+        self.receive(at_ms, &[0], 2).ack(at_ms + 10, delivery)
+    }
+}
+
+type Tell = fn(&mut Story) -> &mut Story;
+
+fn verdict(tell: Tell) -> Option<&'static str> {
+    let mut story = Story { seen: Seen::default(), broker: OLD, life: 1 };
+    judge(&tell(&mut story).seen).err().map(|violation| violation.checker)
+}
+
+fn sync_master(seen: &mut Seen) {
+    seen.terms.is_sync_master = true;
+}
+
+fn lose_first_use(seen: &mut Seen) {
+    let first = &mut seen.deliveries[0].uses[0];
+    (first.call.answered, first.is_accepted) = (None, false);
+}
+
+#[test]
+fn broken_promises_are_named() {
+    let stories: &[(Tell, &str)] = &[
+        (|s| s.receive(0, &[0], 1), ACCOUNTED),
+        (|s| s.done().with(|seen| seen.stored.extend([((0, 1), 1)])), ACCOUNTED),
+        (|s| s.done().with(|seen| seen.starts.extend([(0, 1)])), ACCOUNTED),
+        (|s| s.receive(0, &[0], 1).with(|seen| seen.published.push((seen.receives[0], 0, 1))).again(6_000), ACCOUNTED),
+        (|s| s.done().again(6_000), ACKED),
+        (|s| s.done().restart().again(6_000), ACKED),
+        (|s| s.with(sync_master).done().promote().again(6_000), ACKED),
+        (|s| s.done().with(|seen| seen.dead_letters.push(0)), ACKED),
+        (|s| s.receive(0, &[0], 1).again(4_000), INVISIBLE),
+        (|s| s.receive(0, &[0], 1).uses(10, 0, Some(9_000), true).again(6_000), INVISIBLE),
+        (|s| s.receive(0, &[0], 1).again(6_000).uses(7_000, 0, Some(0), true), HANDLE),
+        (|s| s.receive(0, &[0], 1).uses(10, 0, Some(0), false), HANDLE),
+        (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 2).ack(6_010, 0), HANDLE),
+        (|s| s.receive(0, &[0], 1).ack(6_000, 0), HANDLE),
+        (|s| s.again(0), ATTEMPTS),
+        (|s| s.receive(0, &[0], 1).receive(6_000, &[0], 1).ack(6_010, 1), ATTEMPTS),
+        (|s| s.with(|seen| seen.terms.attempts_max = 1).receive(0, &[0], 1).again(6_000), ATTEMPTS),
+        (|s| s.receive(0, &[0], 1).with(|seen| seen.dead_letters.push(0)), ATTEMPTS),
+        (
+            |s| s.receive(0, &[0], 1).with(|seen| (seen.terms.attempts_max, seen.dead_letters) = (1, vec![0, 0])),
+            ATTEMPTS,
+        ),
+        (|s| s.fifo().receive(0, &[0], 1).receive(10, &[1], 1).ack(20, 0).ack(20, 1), FIFO),
+        (|s| s.fifo().receive(0, &[0], 1).receive(6_000, &[1], 1).ack(6_010, 1).again(7_000), FIFO),
+        (|s| s.fifo().receive(0, &[1, 0], 1).ack(10, 0).ack(10, 1), FIFO),
+        (|s| s.done().with(|seen| seen.stored.clear()), CONFIRMED),
+        (
+            |s| {
+                s.with(|seen| seen.terms.is_calm = true)
+                    .receive(0, &[0], 1)
+                    .receive(1_000, &[], 0)
+                    .with(waits)
+                    .again(6_000)
+            },
+            PROMPT,
+        ),
+    ];
+    fn waits(seen: &mut Seen) {
+        seen.receives[1].answered = Some(Duration::from_millis(5_500));
+    }
+    for (index, (tell, checker)) in stories.iter().enumerate() {
+        assert_eq!(verdict(*tell), Some(*checker), "story {index}");
+    }
+}
+
+#[test]
+fn what_a_correct_broker_may_do_is_accepted() {
+    let stories: &[Tell] = &[
+        |s| s.done().ack(20, 0),
+        |s| s.receive(0, &[0], 1).again(5_000),
+        |s| s.receive(0, &[0], 1).ack(4_999, 0),
+        |s| s.receive(0, &[0], 1).ack(4_999, 0).again(5_001),
+        |s| s.done().with(lose_first_use),
+        |s| s.done().with(lose_first_use).again(6_000),
+        |s| s.receive(0, &[0], 1).uses(10, 0, Some(0), true).with(lose_first_use).again(20),
+        |s| s.with(|seen| seen.terms.keeps_journal = false).done().restart().again(100),
+        |s| s.done().promote().again(100),
+        |s| s.with(sync_master).receive(0, &[0], 1).promote().again(4_100),
+        |s| s.receive(0, &[0], 1).with(|seen| (seen.terms.attempts_max, seen.dead_letters) = (1, vec![0])),
+        |s| s.fifo().receive(0, &[0, 1], 1).ack(10, 1).receive(6_000, &[0, 1], 2).ack(6_010, 2).ack(6_010, 3),
+        |s| s.receive(0, &[0], 1).with(|seen| (seen.stored, seen.expired_below) = ([].into(), [(0, 1)].into())),
+        |s| {
+            s.with(|seen| seen.terms = Terms { is_filtered: true, ..seen.terms })
+                .done()
+                .with(|seen| seen.stored.extend([((0, 1), 1)]))
+        },
+    ];
+    for (index, tell) in stories.iter().enumerate() {
+        assert_eq!(verdict(*tell), None, "story {index}");
+    }
+}
+
+#[test]
+fn a_replay_may_have_neither_more_nor_less() {
+    let lines = ["a".to_owned(), "b".to_owned()];
+    assert!(same_lines(&lines, &lines).is_ok());
+    assert!(same_lines(&lines, &lines[..1]).is_err() && same_lines(&lines[1..], &lines).is_err());
+}

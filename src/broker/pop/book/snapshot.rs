@@ -1,0 +1,51 @@
+//! What the simulator's checkers see of a [`Book`].
+
+use super::Book;
+use crate::broker::pop::journal::Hidden;
+use crate::broker::pop::Op;
+use crate::env::Millis;
+
+/// A master's POP state at one moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PopSnapshot {
+    /// One line for each ledger and each open message, without deadlines. A replay gives the same lines (INV-POP-7).
+    pub lines: Vec<String>,
+    /// The number of ledgers.
+    pub ledgers: usize,
+    /// The open messages of all ledgers.
+    pub open: usize,
+    /// Whether the journal lacks a change.
+    pub is_ahead: bool,
+    /// The journal records that a start would replay (INV-POP-10).
+    pub replayed_records: u64,
+    /// The length of the book's `Debug` text, which grows with every collection in it (INV-POP-10).
+    pub size: usize,
+}
+
+impl Book {
+    /// `end` is the journal's next offset.
+    pub(crate) fn snapshot(&self, end: u64) -> PopSnapshot {
+        let (mut ops, mut lines) = (Vec::new(), Vec::new());
+        self.iter().for_each(|ledger| ledger.state(Millis(0), &mut ops));
+        for op in ops {
+            let Op::Open { number, messages } = op else {
+                lines.push(format!("{op:?}"));
+                continue;
+            };
+            lines.extend(messages.iter().map(|listed| {
+                let stand = if listed.hidden == Hidden::Acked { "acknowledged" } else { "open" };
+                let (offset, attempts, token) = (listed.offset, listed.attempts, listed.token);
+                format!("ledger {number}: offset {offset} is {stand} after {attempts} attempts, {token:?}")
+            }));
+        }
+        PopSnapshot {
+            lines,
+            ledgers: self.len(),
+            open: self.open(),
+            is_ahead: self.is_ahead() || self.dying > 0,
+            replayed_records: end.saturating_sub(self.checkpoints.replay_from.unwrap_or(end)),
+            size: format!("{self:?}").len(),
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! Lets the simulator's checkers look at a broker's POP state.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use super::BrokerHandle;
+use crate::broker::PopSnapshot;
+use crate::frontend::Backend;
+use crate::proto::message::system;
+
+/// Reads the POP state of a broker without keeping the broker alive.
+#[derive(Clone)]
+pub struct PopProbe(Weak<Backend>);
+
+impl BrokerHandle {
+    #[doc(hidden)]
+    pub fn pop_probe(&self) -> PopProbe {
+        PopProbe(Arc::downgrade(self.backend()))
+    }
+}
+
+impl PopProbe {
+    /// `None` unless the broker runs and has been the master.
+    pub fn snapshot(&self) -> Option<PopSnapshot> {
+        let backend = self.0.upgrade()?;
+        let end = backend.log.store.stored_end(system::POP_JOURNAL_TOPIC, 0) as u64;
+        backend.tables.ledgers.read(|book| book.snapshot(end))
+    }
+
+    /// How many journal records were acknowledged to consumers although too few slaves had them.
+    pub fn unreplicated(&self) -> Option<u64> {
+        Some(self.0.upgrade()?.tables.ledgers.unreplicated.load(Ordering::Relaxed))
+    }
+}
