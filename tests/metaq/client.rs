@@ -12,6 +12,7 @@ mod options;
 mod ordering;
 mod polling;
 mod producing;
+mod receiving;
 mod requesting;
 mod scheduling;
 mod scripted;

@@ -55,7 +55,7 @@ pub struct GroupSettings {
     /// Allow the group to start at a queue's minimum offset (consumeFromMinEnable)
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub from_min: Option<bool>,
-    /// Consume in order (consumeMessageOrderly); affects only POP consumers
+    /// Consume in order (consumeMessageOrderly); affects only the gRPC SDKs
     #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
     pub orderly: Option<bool>,
     /// Notify consumers when one joins or leaves, which triggers a rebalance (notifyConsumerIdsChangedEnable)

@@ -1,6 +1,7 @@
 //! `metaq group`: consumer groups, how far they are, and moving them.
 
 mod change;
+mod mode;
 mod reset;
 mod watch;
 
@@ -12,6 +13,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use self::change::{create, refuse_system_group, update, CreateGroup, UpdateGroup};
+use self::mode::{mode, ModeArgs};
 use self::reset::{reset, ResetArgs};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::{tell, words};
@@ -42,6 +44,7 @@ enum GroupCommand {
     Create(CreateGroup),
     /// Change a group's settings on every broker; omitted options keep their values
     Update(UpdateGroup),
+    Mode(ModeArgs),
     /// List the connected clients of a producer group
     Producers(ProducersArgs),
     Reset(ResetArgs),
@@ -75,6 +78,9 @@ pub struct ShowGroup {
 }
 
 /// Show a group's lag in each queue
+///
+/// The lag includes messages in flight: received and not acknowledged, or pulled
+/// and not committed.
 ///
 ///   metaq group lag billing --watch                     see if it catches up
 ///   metaq group lag billing --watch --exit-when-done    wait until the lag is 0
@@ -160,6 +166,7 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         GroupCommand::Producers(args) => run_on(&args.cluster.clone(), |cluster| producers(cluster, args)),
         GroupCommand::Create(args) => run_on(&args.cluster.clone(), |cluster| create(cluster, args)),
         GroupCommand::Update(args) => run_on(&args.cluster.clone(), |cluster| update(cluster, args)),
+        GroupCommand::Mode(args) => run_on(&args.cluster.clone(), |cluster| mode(cluster, args)),
         GroupCommand::Reset(args) => run_on(&args.cluster.clone(), |cluster| reset(cluster, args)),
         GroupCommand::Clone(args) => run_on(&args.cluster.clone(), |cluster| clone(cluster, args)),
         GroupCommand::Delete(args) => run_on(&args.cluster.clone(), |cluster| delete(cluster, args)),
@@ -252,6 +259,7 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<ExitCode> {
     let mut details = Details::default()
         .fact("group", "group", Cell::text(&args.group))
         .fact("lag", "lag", Cell::Number(lag.total()))
+        .fact("inFlight", "in flight", Cell::Number(lag.in_flight()))
         .fact("perSecond", "per second", Cell::Rate(lag.consume_tps))
         .fact("topics", "topics", Cell::texts(topics))
         .fact("model", "model", members.as_ref().map_or(Cell::None, |members| Cell::text(model(members))))
@@ -313,7 +321,8 @@ pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<ExitCode> {
     cluster.screen.list(&lag_list(&cluster, &lag, &expired), &args.list)?;
     if !args.list.json.json && args.list.format.is_none() {
         let (total, tps) = (lag.total(), lag.consume_tps);
-        tell!("total lag: {}, consuming {tps:.1}/s", count(total, "message"));
+        let in_flight = if lag.in_flight() > 0 { format!(", {} in flight", lag.in_flight()) } else { String::new() };
+        tell!("total lag: {}{in_flight}, consuming {tps:.1}/s", count(total, "message"));
         tell_expired(&expired);
     }
     Ok(ExitCode::SUCCESS)
@@ -333,6 +342,7 @@ fn lag_list(cluster: &Cluster, lag: &GroupLag, expired: &Expired) -> Listing {
         ("end", "END"),
         ("committed", "COMMITTED"),
         ("lag", "LAG"),
+        ("inFlight", if lag.in_flight() == 0 { "" } else { "IN FLIGHT" }),
         ("lastConsumed", ""),
         ("behindMs", ""),
         ("behind", "BEHIND"),
@@ -351,6 +361,7 @@ fn lag_list(cluster: &Cluster, lag: &GroupLag, expired: &Expired) -> Listing {
             Cell::Number(offsets.broker_offset),
             Cell::Number(offsets.consumer_offset - expired),
             Cell::Number(waits),
+            Cell::Number(GroupLag::in_flight_of(offsets)),
             Cell::time(offsets.last_timestamp),
             behind.map_or(Cell::None, Cell::Number),
             behind.map_or(Cell::None, |behind| Cell::text(span(behind))),

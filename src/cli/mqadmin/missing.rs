@@ -3,7 +3,7 @@
 /// Names, separated by spaces, and what to say of them.
 const MISSING: &[(&str, &str)] = &[
     ("updateStaticTopic remappingStaticTopic", "metaq has no static topics"),
-    ("setConsumeMode exportPopRecord", "metaq has no POP consumption: every group pulls"),
+    ("exportPopRecord", "metaq keeps the state of POP consumers in its commit log, not in RocksDB"),
     (
         "getSyncStateSet getControllerMetaData getControllerConfig updateControllerConfig electMaster cleanBrokerMetadata \
          getBrokerEpoch",

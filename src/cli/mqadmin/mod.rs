@@ -69,6 +69,8 @@ enum Mqadmin {
     ConsumerProgress(ConsumerProgress),
     /// Runs `group create --replace`
     UpdateSubGroup(UpdateSubGroup),
+    /// Runs `group mode`
+    SetConsumeMode(SetConsumeMode),
     /// Runs `group producers`
     ProducerConnection(ProducerConnection),
     /// Runs `cluster config`
@@ -144,6 +146,7 @@ impl Mqadmin {
             Mqadmin::UpdateTopic(UpdateTopic { brokers, .. })
             | Mqadmin::UpdateTopicPerm(UpdateTopic { brokers, .. })
             | Mqadmin::UpdateSubGroup(UpdateSubGroup { brokers, .. })
+            | Mqadmin::SetConsumeMode(SetConsumeMode { brokers, .. })
             | Mqadmin::DeleteSubGroup(DeleteSubGroup { brokers, .. }) => is_open(brokers),
             Mqadmin::Server(command) => command.changed_brokers().is_some_and(is_open),
             Mqadmin::Access(command) => command.changed_brokers().is_some_and(is_open),
@@ -243,6 +246,12 @@ fn words(command: Mqadmin) -> Result<Words> {
             let words = words.option("--orderly", args.orderly).option("--notify", args.notify);
             let words = words.option("--retries", args.retries).option("--retry-queues", args.retry_queues);
             words.option("--read-from", args.read_from).option("--read-slowly-from", args.read_slowly_from)
+        }
+        Mqadmin::SetConsumeMode(args) => {
+            let mode = args.mode.trim().to_lowercase();
+            let share = args.share.filter(|share| *share > 0 && mode == "pop");
+            let words = Words::new("group mode").trimmed_name(&args.group).trimmed_name(&args.topic).name(mode);
+            words.option("--share", share).brokers(args.brokers)
         }
         Mqadmin::ProducerConnection(args) => Words::new("group producers").name(args.group).name(args.topic),
         Mqadmin::GetBrokerConfig(args) => Words::new("cluster config").name(args.broker).cluster(args.cluster),

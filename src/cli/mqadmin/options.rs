@@ -96,6 +96,21 @@ pub struct ProducerConnection {
 }
 
 #[derive(Debug, Args)]
+pub struct SetConsumeMode {
+    #[arg(short = 't', long = "topicName")]
+    pub topic: String,
+    #[arg(short = 'g', long = "groupName")]
+    pub group: String,
+    /// PULL or POP
+    #[arg(short = 'm', long = "mode")]
+    pub mode: String,
+    #[arg(short = 'q', long = "popShareQueueNum", allow_negative_numbers = true)]
+    pub share: Option<i32>,
+    #[command(flatten)]
+    pub brokers: Brokers,
+}
+
+#[derive(Debug, Args)]
 pub struct UpdateSubGroup {
     #[arg(short = 'g', long = "groupName")]
     pub group: String,

@@ -72,6 +72,9 @@ pub struct SendArgs {
     /// Deliver at a time: `18:30`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
     #[arg(long, value_name = "TIME", conflicts_with = "delay", value_parser = delivery_time)]
     pub at: Option<When>,
+    /// Priority in a topic of type `priority`: POP consumers receive higher ones first. It chooses the queue
+    #[arg(long, value_name = "N", conflicts_with_all = ["delay", "at", "ordered", "queue"])]
+    pub priority: Option<u16>,
     /// Choose the queue by the first key, which keeps messages with the same key in order
     #[arg(long)]
     pub ordered: bool,
@@ -189,6 +192,9 @@ fn template(args: &SendArgs) -> Result<Message> {
             return Err(Failure::usage(format!("`--property {property}` is not NAME=VALUE")).into());
         };
         message = message.property(name, value);
+    }
+    if let Some(priority) = args.priority {
+        message = message.priority(priority);
     }
     if let Some(delay) = &args.delay {
         message = delayed(message, delay)?;

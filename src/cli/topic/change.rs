@@ -40,6 +40,9 @@ pub struct CreateTopic {
     /// Ordered topic: pin its queue list, which favours order over availability (see `metaq topic order`)
     #[arg(short = 'o', long)]
     pub order: bool,
+    /// Kind of messages (the attribute `message.type`); without one, a topic takes all kinds but `priority`
+    #[arg(long = "type", value_name = "TYPE", ignore_case = true)]
+    pub message_type: Option<MessageType>,
     /// Topic attribute; repeatable. For example, `deduplication.window=600000` drops duplicate sends for ten minutes
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
@@ -68,6 +71,9 @@ pub struct UpdateTopic {
     /// Permission (perm)
     #[arg(long)]
     pub perm: Option<Permission>,
+    /// Kind of messages (the attribute `message.type`)
+    #[arg(long = "type", value_name = "TYPE", ignore_case = true)]
+    pub message_type: Option<MessageType>,
     /// Add or change a topic attribute; repeatable
     #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
     pub attributes: Vec<(String, String)>,
@@ -106,6 +112,29 @@ pub enum Permission {
     None,
 }
 
+/// The kind of messages that a topic is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum MessageType {
+    /// Plain messages
+    Normal,
+    /// Messages that are ordered by a message group
+    Fifo,
+    /// Delayed messages
+    Delay,
+    /// Transactional messages
+    Transaction,
+    /// Messages with a priority; each queue holds one priority
+    Priority,
+    /// Plain, ordered, delayed and transactional messages
+    Mixed,
+}
+
+impl MessageType {
+    fn attribute(self) -> (String, String) {
+        ("message.type".to_owned(), format!("{self:?}").to_uppercase())
+    }
+}
+
 /// As many queues as a broker takes.
 fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
     clap::value_parser!(i32).range(1..=i64::from(QUEUES_MAX))
@@ -138,6 +167,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
     config.read_queue_nums = args.read_queues.unwrap_or(args.queues);
     config.order = args.order;
     config.attributes.extend(args.attributes);
+    config.attributes.extend(args.message_type.map(MessageType::attribute));
     cluster.admin.put_topic(&config).await?;
     let brokers = cluster.admin.brokers().await?.into_iter().filter(|broker| broker.broker_addrs.contains_key(&0));
     let brokers: Vec<_> = brokers.map(|broker| broker.broker_name).collect();
@@ -153,7 +183,7 @@ pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
 /// `metaq topic update`
 pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
     let nothing = args.queues.is_none() && args.read_queues.is_none() && args.perm.is_none();
-    if nothing && args.attributes.is_empty() {
+    if nothing && args.attributes.is_empty() && args.message_type.is_none() {
         return Err(Failure::usage("no change was requested")
             .hint("pass an option such as `--queues N` or `--perm rw`")
             .into());
@@ -170,6 +200,7 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<ExitCode> {
             config.perm = config.perm & !(permission::READ | permission::WRITE) | perm.bits();
         }
         config.attributes.extend(args.attributes.iter().cloned());
+        config.attributes.extend(args.message_type.map(MessageType::attribute));
         cluster.admin.put_topic_on(&master, &config).await?;
         wait_for_routes(&cluster, &config, std::slice::from_ref(&broker)).await;
         if let Some(queues) = fixed_now.as_mut().and_then(|fixed| fixed.get_mut(&broker)) {

@@ -25,6 +25,15 @@ impl GroupLag {
     pub fn total(&self) -> i64 {
         self.queues.values().map(|queue| (queue.broker_offset - queue.consumer_offset).max(0)).sum()
     }
+
+    /// The part of the lag that consumers have: received and not acknowledged, or pulled and not committed.
+    pub fn in_flight(&self) -> i64 {
+        self.queues.values().map(GroupLag::in_flight_of).sum()
+    }
+
+    pub(crate) fn in_flight_of(queue: &OffsetWrapper) -> i64 {
+        (queue.pull_offset.min(queue.broker_offset) - queue.consumer_offset).max(0)
+    }
 }
 
 /// By queue, the messages that retention deleted before a group consumed them.

@@ -5,6 +5,7 @@ mod groups;
 mod lag;
 mod members;
 mod messages;
+mod modes;
 mod nameservers;
 mod offsets;
 mod order;

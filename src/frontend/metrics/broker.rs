@@ -1,5 +1,7 @@
 //! Metrics of the broker as a whole.
 
+use std::sync::atomic::Ordering;
+
 use super::report::{Name, Report};
 use crate::frontend::Backend;
 use crate::ha::replicas::SlaveId;
@@ -28,6 +30,10 @@ const SLAVE_LAG: Name = ("metaq_replication_lag_bytes", "Bytes of the log that a
 const SLAVE_LAG_TIME: Name = ("metaq_replication_lag_seconds", "How long a connected slave has been behind.");
 const IN_SYNC: Name = ("metaq_slaves_in_sync", "Slaves that are in sync with this master.");
 const KNOWN: Name = ("metaq_slaves_known", "Slaves that this master remembers.");
+const POP_OPEN: Name = ("metaq_pop_open_messages", "Messages that POP consumers have received and not acknowledged.");
+const POP_OPEN_MAX: Name = ("metaq_pop_open_messages_limit", "popOpenMax; one group may have a tenth of it.");
+const POP_UNREPLICATED: Name =
+    ("metaq_pop_unreplicated_total", "Records of receives and acks that were confirmed while too few slaves had them.");
 const USED: Name = ("metaq_budget_used", "What is used of a budget.");
 const LIMIT: Name = ("metaq_budget_limit", "The size of a budget.");
 const REFUSALS: Name = ("metaq_budget_refusals_total", "Requests that did not fit a budget.");
@@ -36,6 +42,7 @@ pub(super) fn add(report: &mut Report, backend: &Backend) {
     messages(report, backend);
     storage(report, backend);
     replication(report, backend);
+    pop(report, backend);
     budgets(report, backend);
 }
 
@@ -103,6 +110,15 @@ fn replication(report: &mut Report, backend: &Backend) {
         let Some(behind) = slave.behind else { continue };
         report.gauge(SLAVE_LAG, &[("slave", &name)], behind as f64);
         report.gauge(SLAVE_LAG_TIME, &[("slave", &name)], slave.behind_ms as f64 / 1e3);
+    }
+}
+
+/// Only a master has current ledgers.
+fn pop(report: &mut Report, Backend { node, tables, .. }: &Backend) {
+    if tables.is_master() {
+        report.gauge(POP_OPEN, &[], tables.ledgers.read(|book| book.open()).unwrap_or(0) as f64);
+        report.gauge(POP_OPEN_MAX, &[], node.extra().pop_open_max as f64);
+        report.counter(POP_UNREPLICATED, &[], tables.ledgers.unreplicated.load(Ordering::Relaxed) as f64);
     }
 }
 

@@ -13,12 +13,13 @@ use crate::proto::remoting::version;
 
 const MESSAGES_IN: Name = ("rocketmq_messages_in_total", "Messages stored.");
 const BYTES_IN: Name = ("rocketmq_throughput_in_total", "Bytes of the stored records.");
-const MESSAGES_OUT: Name = ("rocketmq_messages_out_total", "Messages that consumers pulled.");
+const MESSAGES_OUT: Name = ("rocketmq_messages_out_total", "Messages that consumers pulled or received.");
 const BYTES_OUT: Name = ("rocketmq_throughput_out_total", "Bytes of the pulled records.");
 const DEAD_LETTERS: Name = ("rocketmq_send_to_dlq_messages_total", "Messages sent back to the dead-letter queue.");
 const LAG: Name = ("rocketmq_consumer_lag_messages", "Messages that the group has not committed.");
 const LAG_AGE: Name = ("rocketmq_consumer_lag_latency", "Age of the oldest uncommitted message, in ms.");
-const IN_FLIGHT: Name = ("rocketmq_consumer_inflight_messages", "Messages pulled and not committed.");
+const IN_FLIGHT: Name =
+    ("rocketmq_consumer_inflight_messages", "Messages delivered and not committed or acknowledged.");
 const READY: Name = ("rocketmq_consumer_ready_messages", "Messages not pulled yet.");
 const READY_AGE: Name = ("rocketmq_consumer_queueing_latency", "Age of the oldest message not pulled yet, in ms.");
 const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");
@@ -95,7 +96,11 @@ fn connections(report: &mut Report, backend: &Backend) {
         *producers.entry(kind(producer.connection)).or_default() += 1;
     }
     for (group, info) in clients.consumers.names().filter_map(|group| Some((group, clients.consumers.info(group)?))) {
-        let mode = if info.consume_type == ConsumeType::ConsumePassively { "push" } else { "pull" };
+        let mode = match info.consume_type {
+            ConsumeType::ConsumePassively => "push",
+            ConsumeType::ConsumeActively => "pull",
+            ConsumeType::ConsumePop => "pop",
+        };
         for member in info.members {
             *consumers.entry((Arc::clone(group), mode, kind(member.connection))).or_default() += 1;
         }

@@ -11,7 +11,7 @@ import { go, heading, POLL_MS } from "./view.js";
 /** @import {Column} from "./table.js" */
 /** @import {View} from "./view.js" */
 /** @typedef {{topic: string, broker: string, queue: number, end: number, committed: number, lag: number,
- *   behindMs: number | null, behind: string | null, expired: number}} QueueLag */
+ *   inFlight: number, behindMs: number | null, behind: string | null, expired: number}} QueueLag */
 /** @typedef {{id: string, address: string, language: string, version: string}} Member */
 /** @typedef {{topic: string, tags: string, kind: string}} Subscription */
 /** @typedef {{perSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
@@ -88,6 +88,7 @@ export function groupPage(view, _, group) {
     { title: "End", key: "end", kind: "number wide" },
     { title: "Expired", key: "expired", kind: "number wide" },
     { title: "Behind", key: "behindMs", kind: "number wide", cell: (row) => row.behind },
+    { title: "In flight", key: "inFlight", kind: "number wide" },
     { title: "Lag", key: "lag", kind: "number" },
   ], { empty: "The group has consumed nothing yet." });
   /** @type {Table<Member>} */
@@ -112,8 +113,8 @@ export function groupPage(view, _, group) {
       const lag = sum(lags, (row) => row.lag);
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
-      fill(tiles, tile("Lag", number(lag)), tile("Behind", slowest?.behind ?? "–"),
-        tile("Messages per second", number(details.perSecond)), tile("Members", number(details.members.length)));
+      fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
+        tile("Behind", slowest?.behind ?? "–"), tile("Messages per second", number(details.perSecond)), tile("Members", number(details.members.length)));
       fill(settings, facts([
         ["Model", details.model],
         ["May consume", details.consumeEnabled !== null && (details.consumeEnabled ? "yes" : "no")],
