@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache's own NameServer, broker and tools, and a small runner for the tools. -->
+<!-- Apache's own NameServer, broker, proxy and tools, and a small runner for the tools. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>metaq.interop</groupId>
@@ -27,6 +27,11 @@
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-tools</artifactId>
+      <version>${rocketmq.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.rocketmq</groupId>
+      <artifactId>rocketmq-proxy</artifactId>
       <version>${rocketmq.version}</version>
     </dependency>
   </dependencies>

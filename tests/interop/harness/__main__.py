@@ -9,13 +9,15 @@ import threading
 import time
 from pathlib import Path
 
-from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, security, toolchain
+from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, sdk, security, toolchain
 from .cluster import ApacheCluster, MetaqCluster
 from .report import Report
 
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
-GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security"]
+GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
+# These follow the drivers, which end long before the other groups do.
+AFTER_DRIVERS = ["grpc", "pop"]
 
 
 def main():
@@ -45,7 +47,9 @@ def parse():
         prog="tests/interop/run", description="Foreign clients against metaq, and against Apache's cluster."
     )
     parser.add_argument("--require", action="store_true", help="a skip is a failure")
-    parser.add_argument("--full", action="store_true", help="run against Apache's cluster and then against metaq")
+    parser.add_argument(
+        "--full", action="store_true", help="run against Apache's cluster, then against metaq with the slow checks too"
+    )
     parser.add_argument("--target", choices=["metaq", "apache"], default="metaq", help="the cluster to test")
     parser.add_argument("--only", action="append", metavar="NAME", help="one of: " + ", ".join(names) + " (repeatable)")
     parser.add_argument("--metaq", type=Path, default=toolchain.REPOSITORY / "target/release/metaq", metavar="PATH")
@@ -83,7 +87,11 @@ class Target:
             self.classpath = toolchain.apache()
             self.java.argv = self.java.make()
 
-        lanes = [lambda: self.guard("cluster", lambda: self.run_drivers(chosen)), lambda: self.run_groups(groups)]
+        def clients():
+            self.guard("cluster", lambda: self.run_drivers(chosen))
+            self.run_groups([g for g in groups if g in AFTER_DRIVERS])
+
+        lanes = [clients, lambda: self.run_groups([g for g in groups if g not in AFTER_DRIVERS])]
         if self.name == "apache":
             for lane in lanes:  # its Java processes would be too many at once
                 lane()
@@ -126,6 +134,8 @@ class Target:
             "processes": self.run_processes,
             "migration": self.run_migration,
             "security": self.run_security,
+            "grpc": self.run_grpc,
+            "pop": self.run_pop,
         }
         for group in groups:
             self.guard(group, actions[group])
@@ -162,6 +172,15 @@ class Target:
     def run_security(self):
         if self.name == "metaq":
             security.run(self.report, self.options.metaq.resolve(), self.classpath, self.directory / "security")
+
+    def run_grpc(self):
+        if self.name == "metaq":
+            sdk.grpc.run(self.report, self.options.metaq.resolve(), self.directory / "grpc")
+
+    def run_pop(self):
+        if self.name == "metaq":
+            binary, directory = self.options.metaq.resolve(), self.directory / "pop"
+            sdk.pop.run(self.report, binary, self.classpath, directory, self.options.full)
 
     def run_processes(self):
         directory = self.directory / "processes"

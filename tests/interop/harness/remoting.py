@@ -9,6 +9,7 @@ GET_CONSUMER_OFFSET = 14
 UPDATE_TOPIC = 17
 UPDATE_CONFIG = 25
 GET_RUNTIME_INFO = 28
+GET_MAX_OFFSET = 30
 GET_ALL_OFFSETS = 43
 GET_ROUTE = 105
 GET_CLUSTER = 106
@@ -80,7 +81,12 @@ def consumed(broker, group, topic, queues):
     return total
 
 
-def create_topic(broker, topic, queues):
+def stored(broker, topic, queues):
+    """How many messages a topic's queues have taken."""
+    return sum(int(call(broker, GET_MAX_OFFSET, {"topic": topic, "queueId": q})[0]["offset"]) for q in range(queues))
+
+
+def create_topic(broker, topic, queues, **more):
     fields = {
         "topic": topic,
         "defaultTopic": "TBW102",
@@ -90,11 +96,12 @@ def create_topic(broker, topic, queues):
         "topicFilterType": "SINGLE_TAG",
         "topicSysFlag": 0,
         "order": "false",
+        **more,
     }
     call(broker, UPDATE_TOPIC, fields)
 
 
-def create_group(broker, group, retries):
+def create_group(broker, group, retries, **more):
     config = {
         "groupName": group,
         "consumeEnable": True,
@@ -105,6 +112,7 @@ def create_group(broker, group, retries):
         "brokerId": 0,
         "whichBrokerWhenConsumeSlowly": 1,
         "notifyConsumerIdsChangedEnable": True,
+        **more,
     }
     call(broker, UPDATE_GROUP, body=json.dumps(config).encode())
 

@@ -11,6 +11,9 @@ HERE = Path(__file__).resolve().parent.parent
 REPOSITORY = HERE.parent.parent
 APACHE_VERSION = "5.3.3"
 PYTHON_CLIENT = "rocketmq==0.4.4"  # its wheel carries the C++ client as a shared library
+JAVA_SDK_VERSION = "5.2.0"
+PYTHON_SDK = "rocketmq-python-client==5.1.2"
+NODE_SDK = "rocketmq-client-nodejs@1.0.8"
 
 
 def cache():
@@ -44,6 +47,10 @@ def apache():
     return java(HERE / "apache", APACHE_VERSION)
 
 
+def java_sdk():
+    return java(HERE / "sdk", JAVA_SDK_VERSION)
+
+
 def rust():
     """Compiles the Rust driver; returns the binary.
 
@@ -62,17 +69,29 @@ def go():
     return binary
 
 
-def python():
-    """Makes a virtual environment that has the C++ client; returns its interpreter."""
-    out = cache() / "python"
+def python(name="python", package=PYTHON_CLIENT):
+    """Makes a virtual environment that has one client; returns its interpreter."""
+    out = cache() / name
 
     def build():
         _run([sys.executable, "-m", "venv", str(out / "venv")], HERE)
         pip = [str(out / "venv/bin/python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-        _run(pip + [PYTHON_CLIENT], HERE)
+        _run(pip + ["--no-compile", package], HERE)
 
-    _once(out, [], build, salt=PYTHON_CLIENT + sys.version)
+    _once(out, [], build, salt=package + sys.version)
     return out / "venv/bin/python"
+
+
+def python_sdk():
+    return python("python-sdk", PYTHON_SDK)
+
+
+def node_sdk():
+    """Installs the SDK for Node; returns the folder for NODE_PATH."""
+    out = cache() / "node-sdk"
+    npm = ["npm", "install", "--prefix", str(out), "--ignore-scripts", "--no-audit", "--no-fund"]
+    _once(out, [], lambda: _run(npm + [NODE_SDK], HERE), salt=NODE_SDK)
+    return out / "node_modules"
 
 
 def _once(out, sources, build, salt=""):

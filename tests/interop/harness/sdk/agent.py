@@ -1,0 +1,169 @@
+"""A process that makes calls of one client library on the harness's behalf. The agents are in sdk/.
+
+Both ways a line is a JSON object. A request has `id`, `op`, the `client`'s name and the arguments; its answer has the
+same `id`, and `result` or `error`. Requests run side by side. `producer`, `simple` and `push` start a client, with
+`seconds` as its request timeout; the other operations are `Client`'s methods.
+
+A listener or transaction checker reports each message as {`client`, `message`}. It refuses a body that begins with
+"refuse", and on the first attempt one that begins with "once". An agent ends when its standard input does.
+"""
+
+import itertools
+import json
+import os
+import subprocess
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import Future
+from pathlib import Path
+from typing import Any
+
+from .. import toolchain
+from ..cluster import java_argv
+from ..process import wait_until
+
+SOURCES = toolchain.HERE / "sdk"
+REQUEST_SECONDS = 10
+DEADLINE_SECONDS = 60
+# The least that a receive may ask for.
+INVISIBLE_SECONDS = 10
+
+# topic, body, tag, keys, properties, group, at (ms), priority, lite; once received also id, attempt, handle, and
+# `came`, the time of its arrival here.
+Message = dict[str, Any]
+
+
+class Failed(Exception):
+    """The library raised an error."""
+
+
+def command(name: str, home: Path) -> tuple[list[str], dict[str, str]]:
+    """Builds or installs an agent; returns its command and environment."""
+    if name == "python":
+        return [str(toolchain.python_sdk()), str(SOURCES / "loopback.py"), str(SOURCES / "agent.py")], {}
+    if name == "node":
+        return ["node", str(SOURCES / "agent.cjs")], {"NODE_PATH": str(toolchain.node_sdk())}
+    main = {"java": "interop.GrpcAgent", "remoting": "interop.RemotingAgent"}[name]
+    properties = ["rocketmq.client.rebalance.waitInterval=1000"]
+    return java_argv(toolchain.java_sdk(), home, main, heap="384m", properties=properties), {}
+
+
+class Agent:
+    def __init__(self, name: str, directory: Path):
+        self.name = name
+        self.home = directory / name
+        self.home.mkdir(parents=True, exist_ok=True)
+        argv, env = command(name, self.home)
+        self._numbers = itertools.count()
+        self._waiting: dict[int, Future] = {}
+        self._told: dict[str, list[Message]] = {}
+        self._lock = threading.Lock()
+        with open(self.home / "agent.log", "w") as log:
+            self._process = subprocess.Popen(
+                argv,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                encoding="utf-8",
+                cwd=self.home,
+                env={**os.environ, "HOME": str(self.home), **env},
+            )
+        threading.Thread(target=self._read, daemon=True).start()
+
+    def __enter__(self) -> "Agent":  # noqa: PYI034 (Python 3.9 has no Self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._process.kill()
+        self._process.wait()
+
+    def start(self, kind: str, **arguments: object) -> "Client":
+        name = f"client-{next(self._numbers)}"
+        client = Client(self, name, self._told.setdefault(name, []))
+        client.call(kind, seconds=REQUEST_SECONDS, **arguments)
+        return client
+
+    def ask(self, **request: object) -> Future:
+        number, answer = next(self._numbers), Future()
+        self._waiting[number] = answer
+        with self._lock:
+            print(json.dumps({"id": number, **request}), file=self._process.stdin, flush=True)
+        return answer
+
+    def _read(self) -> None:
+        for line in self._process.stdout:
+            if not line.startswith('{"'):  # the library's own output
+                continue
+            said = json.loads(line)
+            if "client" in said:
+                self._told[said["client"]].append({**said["message"], "came": time.time()})
+            elif "error" in said:
+                self._waiting.pop(said["id"]).set_exception(Failed(said["error"]))
+            else:
+                self._waiting.pop(said["id"]).set_result(said.get("result"))
+        for answer in list(self._waiting.values()):
+            answer.set_exception(RuntimeError(f"the agent ended; see {self.home / 'agent.log'}"))
+
+
+class Client:
+    """One producer or consumer of an agent."""
+
+    def __init__(self, agent: Agent, name: str, told: list[Message]):
+        self.agent = agent
+        self.name = name
+        self.told = told  # what its listener or checker has seen, in order
+
+    def call(self, op: str, **arguments: object) -> Any:
+        answer = self.agent.ask(op=op, client=self.name, **arguments)
+        ended = threading.Event()
+        answer.add_done_callback(lambda _: ended.set())
+        if not ended.wait(DEADLINE_SECONDS):
+            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for `{op}` of {self.agent.name}")
+        return answer.result()
+
+    def send(self, topic: str, body: str, transaction: str = "", **fields: object) -> Message:
+        """Returns the message with its id and recall handle. A transaction is "commit", "rollback" or "open"."""
+        message = {"topic": topic, "body": body, **fields}
+        return {**message, **self.call("send", message=message, transaction=transaction or None)}
+
+    def recall(self, sent: Message) -> str:
+        return self.call("recall", topic=sent["topic"], handle=sent["handle"])
+
+    def receive(self, count: int, seconds: int = INVISIBLE_SECONDS) -> list[Message]:
+        return [{**message, "came": time.time()} for message in self.call("receive", count=count, seconds=seconds)]
+
+    def ack(self, message: Message) -> None:
+        self.call("ack", handle=message["handle"])
+
+    def change(self, message: Message, seconds: int) -> None:
+        self.call("change", handle=message["handle"], seconds=seconds)
+
+    def close(self) -> Future:
+        """Does not wait: a push consumer may sit out its long poll first."""
+        return self.agent.ask(op="close", client=self.name)
+
+    def take(self, count: int, ack: bool = True, seconds: int = DEADLINE_SECONDS) -> list[Message]:
+        """Receives until it has at least so many messages, each invisible for `seconds`."""
+        taken: list[Message] = []
+
+        def enough() -> bool:
+            for message in self.receive(min(count - len(taken), 32), seconds):
+                taken.append(message)
+                if ack:
+                    self.ack(message)
+            return len(taken) >= count
+
+        _await_count(enough, taken, count)
+        return taken
+
+    def await_told(self, count: int) -> list[Message]:
+        _await_count(lambda: len(self.told) >= count, self.told, count)
+        return list(self.told)
+
+
+def _await_count(enough: Callable[[], bool], messages: list[Message], count: int) -> None:
+    try:
+        wait_until(enough, DEADLINE_SECONDS, f"{count} messages")
+    except TimeoutError as late:
+        raise TimeoutError(f"{late}; {len(messages)} came: {[m['body'][:20] for m in messages]}") from None

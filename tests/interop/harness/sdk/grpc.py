@@ -1,0 +1,167 @@
+"""The group `grpc`: the official SDKs against metaq's gRPC port."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from .. import remoting, toolchain
+from ..cluster import START_SECONDS, MetaqBroker, MetaqNameServer, java_argv
+from ..process import Child, free_port
+from ..report import Report
+from ..security.scene import ACL_2, ADMIN, Cli, expect, secret
+from . import kill, messages
+from .agent import DEADLINE_SECONDS, SOURCES, Agent
+from .scene import (
+    QUEUES,
+    SETTINGS,
+    GrpcUp,
+    Scene,
+    Site,
+    bodies,
+    expect_equal,
+    expect_refusal,
+    expect_whole,
+    play,
+    side_by_side,
+)
+
+NAME = "grpc"
+NEEDS = {"java": ["java", "mvn"], "python": [], "node": ["node", "npm"]}
+PAGE = toolchain.REPOSITORY / "docs/grpc.md"
+
+
+def run(report: Report, binary: Path, directory: Path) -> None:
+    with ExitStack() as stack:
+        started = side_by_side(*(partial(start_agent, report, name, directory) for name in NEEDS))
+        agents = [stack.enter_context(agent) for agent in started if agent]
+        partner = stack.enter_context(Agent("remoting", directory))
+        parts = Parts(report, binary, directory, agents, partner, stack)
+        side_by_side(parts.one, parts.acl, parts.kill)
+        side_by_side(parts.two, parts.examples)
+
+
+def start_agent(report: Report, name: str, directory: Path) -> Agent | None:
+    absent = toolchain.missing(*NEEDS[name])
+    if absent:
+        report.skip("metaq", NAME, name, absent)
+        return None
+    try:
+        return Agent(name, directory)
+    except (RuntimeError, OSError) as problem:
+        report.fail("metaq", NAME, f"{name}-build", problem)
+        return None
+
+
+class Parts:
+    """Each part has servers of its own, which live until the agents have ended."""
+
+    def __init__(
+        self, report: Report, binary: Path, directory: Path, agents: list[Agent], partner: Agent, stack: ExitStack
+    ):
+        self.report = report
+        self.binary = binary
+        self.directory = directory
+        self.agents = agents
+        self.partner = partner
+        self.stack = stack
+
+    def up(self, part: str) -> GrpcUp:
+        up = GrpcUp(self.binary, self.directory / part)
+        self.stack.callback(up.kill)
+        return up
+
+    def one(self) -> None:
+        site = self.up("one").start().site
+        play(self.report, NAME, "one", site, self.agents, self.partner, messages.ALL)
+
+    def two(self) -> None:
+        """Only broker-a has the port, and only broker-b the topics, so that every call is forwarded."""
+        nameserver = MetaqNameServer(self.binary, self.directory / "two/nameserver")
+        port = free_port()
+        nameservers = [nameserver.address]
+        near = MetaqBroker(self.binary, self.directory / "two/a", nameservers, "broker-a", grpcServerPort=port)
+        far = MetaqBroker(self.binary, self.directory / "two/b", nameservers, "broker-b", **SETTINGS)
+        for node in (nameserver, near, far):
+            self.stack.callback(node.kill)
+            node.start()
+        site = Site(f"127.0.0.1:{port}", nameserver.address, [far.address])
+        both = replace(site, brokers=[near.address, far.address])
+        side_by_side(
+            lambda: play(self.report, NAME, "two", site, self.agents, self.partner, messages.ALL),
+            lambda: play(self.report, NAME, "two", both, self.agents, self.partner, [spread]),
+        )
+
+    def kill(self) -> None:
+        kill.run(self.report, NAME, self.up("kill").start(), self.agents, self.partner)
+
+    def acl(self) -> None:
+        up = SecuredGrpcUp(self.binary, self.directory / "acl")
+        self.stack.callback(up.kill)
+        admin = Cli(self.binary, up.start().nameserver, ADMIN)
+        for user, *rights in [("writer", "Pub", "Topic:T_*"), ("reader", "Sub", "Topic:T_*", "Group:G_*")]:
+            admin.create_user(user)
+            admin.run("acl", "grant", user, *rights)
+
+        def credentials(scene: Scene) -> None:
+            topic = scene.topic
+            admin.run("topic", "create", topic, "--queues", "1")
+            writer, reader = ({"user": user, "secret": secret(user)} for user in ("writer", "reader"))
+            sent = scene.start("producer", **writer).send(topic, "kept")
+            for stranger in ({}, {**writer, "secret": "wrong"}):
+                expect_refusal("40100", lambda s=stranger: scene.start("producer", **s).send(topic, "refused"))
+            expect_refusal("", lambda: scene.start("producer", **reader).send(topic, "refused"))
+            expect_refusal("", lambda: scene.start("simple", **writer).receive(1))
+            expect_whole(scene.start("simple", **reader).take(1), [sent])
+            expect_whole(scene.start("push", group=f"{scene.group}_push", **reader).await_told(1), [sent])
+            expect_equal(admin.bodies(topic), ["kept"], "the topic")
+
+        play(self.report, NAME, "acl", up.site, self.agents, self.partner, [credentials])
+
+    def examples(self) -> None:
+        """The programs of docs/grpc.md, as they stand there but for the port."""
+        up = self.up("examples").start()
+        Cli(self.binary, up.nameserver).run("topic", "create", "Orders")
+        for agent in self.agents:
+            if agent.name in ("java", "python"):
+                self.report.run("metaq", NAME, f"example-{agent.name}", partial(example, agent, up.site))
+
+
+class SecuredGrpcUp(GrpcUp):
+    def __init__(self, binary: Path, directory: Path):
+        super().__init__(binary, directory)
+        self.settings.update(ACL_2)
+
+    def wait_ready(self) -> None:
+        """Its NameServer may answer nothing that is unsigned."""
+        self.child.wait_for("\nready", START_SECONDS)
+
+
+def spread(scene: Scene) -> None:
+    """A topic on both brokers: both get messages, and a push consumer gets all of them."""
+    topic, producer = scene.make_topic(), scene.start("producer")
+    sent = [producer.send(topic, f"m{i}") for i in range(4 * QUEUES)]
+    shares = [remoting.stored(broker, topic, QUEUES) for broker in scene.site.brokers]
+    expect(all(shares), f"the brokers got {shares} messages")
+    consumer = scene.start("push")
+    scene.await_settled()
+    expect_equal(sorted(bodies(consumer.told)), sorted(bodies(sent)), "bodies")
+
+
+def example(agent: Agent, site: Site) -> None:
+    (text,) = re.findall(rf"```{agent.name}\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    home = agent.home / "example"
+    home.mkdir()
+    if agent.name == "java":
+        file = home / "Orders.java"
+        argv = java_argv(toolchain.java_sdk(), home, str(file))
+    else:
+        file = home / "orders.py"
+        argv = [str(toolchain.python_sdk()), str(SOURCES / "loopback.py"), str(file)]
+    file.write_text(text.replace("127.0.0.1:8081", site.endpoint))
+    child = Child(file.name, argv, str(home / "output.log"), env={"HOME": str(home)}, cwd=home)
+    code = child.wait(DEADLINE_SECONDS)
+    expect(code == 0 and "received a book\n" in child.output(), f"{file.name} ended with {code}: {child.tail()}")

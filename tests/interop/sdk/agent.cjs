@@ -1,0 +1,116 @@
+// The gRPC SDK for Node, in its default of plain text.
+// Makes the calls that the harness asks for; harness/sdk/agent.py describes the protocol.
+const { randomUUID } = require("node:crypto");
+const { createInterface } = require("node:readline");
+const { ConsumeResult, FilterExpression, Producer, PushConsumer, SimpleConsumer } = require("rocketmq-client-nodejs");
+
+// The package exports neither enum.
+const FilterType = { TAG: 1, SQL: 2 };
+const Resolution = { COMMIT: 1, ROLLBACK: 2 };
+
+const clients = new Map();
+const received = new Map();
+
+/** @param {object} line */
+function say(line) {
+  console.log(JSON.stringify(line));
+}
+
+/** @param {import("rocketmq-client-nodejs").MessageView} view */
+function letter(view) {
+  if (view.corrupted) throw new Error(`the digest of ${view.messageId} is wrong`);
+  return {
+    topic: view.topic,
+    body: view.body.toString(),
+    tag: view.tag,
+    keys: view.keys,
+    properties: Object.fromEntries(view.properties),
+    group: view.messageGroup,
+    at: view.deliveryTimestamp?.getTime(),
+    priority: view.priority,
+    id: view.messageId,
+    attempt: view.deliveryAttempt,
+  };
+}
+
+/**
+ * @param {string} client
+ * @param {import("rocketmq-client-nodejs").MessageView} view
+ */
+function refuses(client, view) {
+  const message = letter(view);
+  say({ client, message });
+  return message.body.startsWith("refuse") || (message.body.startsWith("once") && message.attempt === 1);
+}
+
+/**
+ * @param {typeof Producer | typeof SimpleConsumer | typeof PushConsumer} Kind
+ * @param {Record<string, any>} request
+ */
+async function start(Kind, { client, endpoint, user, secret, seconds, topic, group, filter = "*", sql }) {
+  const started = new Kind({
+    endpoints: endpoint,
+    namespace: "",
+    sessionCredentials: user && { accessKey: user, accessSecret: secret },
+    requestTimeout: seconds * 1000,
+    topics: [topic],
+    checker: { check: async (view) => (refuses(client, view) ? Resolution.ROLLBACK : Resolution.COMMIT) },
+    consumerGroup: group,
+    subscriptions: new Map([[topic, new FilterExpression(filter, sql ? FilterType.SQL : FilterType.TAG)]]),
+    awaitDuration: 5000,
+    messageListener: { consume: (view) => (refuses(client, view) ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS) },
+  });
+  await started.startup();
+  clients.set(client, started);
+}
+
+/**
+ * @param {Producer} producer
+ * @param {Record<string, any>} request
+ */
+async function send(producer, { message, transaction: end }) {
+  const transaction = end && producer.beginTransaction();
+  const receipt = await producer.send({
+    topic: message.topic,
+    body: Buffer.from(message.body),
+    tag: message.tag,
+    keys: message.keys,
+    properties: new Map(Object.entries(message.properties ?? {})),
+    messageGroup: message.group,
+    deliveryTimestamp: message.at && new Date(message.at),
+    priority: message.priority,
+    liteTopic: message.lite,
+  }, transaction);
+  if (end === "commit" || end === "rollback") await transaction[end]();
+  return { id: receipt.messageId, handle: receipt.recallHandle };
+}
+
+/** @param {import("rocketmq-client-nodejs").MessageView} view */
+function keep(view) {
+  const handle = randomUUID();
+  received.set(handle, view);
+  return { ...letter(view), handle };
+}
+
+const OPERATIONS = {
+  producer: (_, request) => start(Producer, request),
+  simple: (_, request) => start(SimpleConsumer, request),
+  push: (_, request) => start(PushConsumer, request),
+  send,
+  recall: async (client, { topic, handle }) => (await client.recallMessage(topic, handle)).messageId,
+  receive: async (client, { count, seconds }) => (await client.receive(count, seconds * 1000)).map(keep),
+  ack: (client, { handle }) => client.ack(received.get(handle)),
+  change: (client, { handle, seconds }) => client.changeInvisibleDuration(received.get(handle), seconds * 1000),
+  close: (client) => client.shutdown(),
+};
+
+createInterface({ input: process.stdin })
+  .on("line", async (line) => {
+    const request = JSON.parse(line);
+    try {
+      say({ id: request.id, result: await OPERATIONS[request.op](clients.get(request.client), request) });
+    } catch (problem) {
+      say({ id: request.id, error: `${problem} (code ${problem.code})` });
+    }
+  })
+  .on("close", () => process.exit(0));

@@ -1,0 +1,132 @@
+"""The gRPC SDK for Python, in its default of plain text. Start it through loopback.py.
+
+Makes the calls that the harness asks for; harness/sdk/agent.py describes the protocol.
+"""
+
+import json
+import os
+import sys
+import threading
+import uuid
+from typing import Any
+
+import rocketmq
+from rocketmq.grpc_protocol import FilterType
+
+Json = dict[str, Any]
+
+clients: dict[str, Any] = {}
+received: dict[str, rocketmq.Message] = {}
+output = threading.Lock()
+
+
+def say(line: Json) -> None:
+    with output:
+        print(json.dumps(line), flush=True)
+
+
+def letter(message: rocketmq.Message) -> Json:
+    if message.corrupted:
+        raise ValueError(f"the digest of {message.message_id} is wrong")
+    return {
+        "topic": message.topic,
+        "body": message.body.decode(),
+        "tag": message.tag,
+        "keys": list(message.keys),
+        "properties": message.properties,
+        "group": message.message_group,
+        "at": message.delivery_timestamp,
+        "priority": message.priority,
+        "id": message.message_id,
+        "attempt": message.delivery_attempt,
+    }
+
+
+class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
+    def __init__(self, client: str):
+        self.client = client
+        self.seen: set[str] = set()  # the SDK does not count the attempts at a FIFO message
+
+    def refuses(self, message: rocketmq.Message) -> bool:
+        say({"client": self.client, "message": letter(message)})
+        first = message.delivery_attempt == 1 and message.message_id not in self.seen
+        self.seen.add(message.message_id)
+        return message.body.startswith(b"refuse") or message.body.startswith(b"once") and first
+
+    def consume(self, message: rocketmq.Message) -> rocketmq.ConsumeResult:
+        return rocketmq.ConsumeResult.FAILURE if self.refuses(message) else rocketmq.ConsumeResult.SUCCESS
+
+    def check(self, message: rocketmq.Message) -> int:
+        resolution = rocketmq.TransactionResolution
+        return resolution.ROLLBACK if self.refuses(message) else resolution.COMMIT
+
+
+def start(request: Json) -> None:
+    credentials = rocketmq.Credentials(request.get("user"), request.get("secret"))
+    config = rocketmq.ClientConfiguration(request["endpoint"], credentials, request_timeout=request["seconds"])
+    callbacks = Callbacks(request["client"])
+    if request["op"] == "producer":
+        client = rocketmq.Producer(config, [request["topic"]], callbacks)
+    else:
+        kind = FilterType.SQL if request.get("sql") else FilterType.TAG
+        subscription = {request["topic"]: rocketmq.FilterExpression(request["filter"], kind)}
+        if request["op"] == "simple":
+            client = rocketmq.SimpleConsumer(config, request["group"], subscription, await_duration=5)
+        else:
+            client = rocketmq.PushConsumer(
+                config, request["group"], callbacks, subscription, consumption_thread_count=4
+            )
+    client.startup()
+    clients[request["client"]] = client
+
+
+def send(producer: rocketmq.Producer, request: Json) -> Json:
+    fields, message = request["message"], rocketmq.Message()
+    message.topic, message.body = fields["topic"], fields["body"].encode()
+    for key in fields.get("keys", []):
+        message.keys = key  # the setter adds
+    for key, value in fields.get("properties", {}).items():
+        message.add_property(key, value)
+    for ours, theirs in {"tag": "tag", "group": "message_group", "priority": "priority", "lite": "lite_topic"}.items():
+        if ours in fields:
+            setattr(message, theirs, fields[ours])
+    if "at" in fields:
+        message.delivery_timestamp = fields["at"] // 1000
+    end = request.get("transaction")
+    transaction = producer.begin_transaction() if end else None
+    receipt = producer.send(message, transaction)
+    if end in ("commit", "rollback"):
+        getattr(transaction, end)()
+    return {"id": receipt.message_id, "handle": receipt.recall_handle}
+
+
+def keep(message: rocketmq.Message) -> Json:
+    handle = str(uuid.uuid4())
+    received[handle] = message
+    return {**letter(message), "handle": handle}
+
+
+OPERATIONS = {
+    "producer": lambda _, request: start(request),
+    "simple": lambda _, request: start(request),
+    "push": lambda _, request: start(request),
+    "send": send,
+    "recall": lambda client, request: client.recall_message(request["topic"], request["handle"]),
+    "receive": lambda client, request: [keep(m) for m in client.receive(request["count"], request["seconds"]) or []],
+    "ack": lambda client, request: client.ack(received[request["handle"]]),
+    "change": lambda client, request: client.change_invisible_duration(received[request["handle"]], request["seconds"]),
+    "close": lambda client, _: client.shutdown(),
+}
+
+
+def answer(request: Json) -> None:
+    try:
+        say({"id": request["id"], "result": OPERATIONS[request["op"]](clients.get(request["client"]), request)})
+    except Exception as problem:  # noqa: BLE001 (the harness judges it)
+        say({"id": request["id"], "error": f"{type(problem).__name__}: {problem}"})
+
+
+if __name__ == "__main__":
+    for line in sys.stdin:
+        threading.Thread(target=answer, args=(json.loads(line),)).start()
+    os._exit(0)  # some client threads are no daemons

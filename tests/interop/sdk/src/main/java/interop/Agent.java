@@ -1,0 +1,93 @@
+package interop;
+
+import com.google.gson.Gson;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+
+/** Makes the calls that the harness asks for. harness/sdk/agent.py describes the protocol. */
+abstract class Agent {
+    private static final Gson JSON = new Gson();
+    private static final PrintStream OUT = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+
+    static final class Request {
+        long id;
+        String op;
+        String client;
+        String endpoint;
+        String user;
+        String secret;
+        String group;
+        String topic;
+        String filter;
+        boolean sql;
+        boolean assigned;
+        Letter message;
+        String transaction;
+        String handle;
+        int count;
+        int seconds;
+    }
+
+    /** A message, sent or received. */
+    static final class Letter {
+        String topic;
+        String body;
+        String tag;
+        List<String> keys = List.of();
+        Map<String, String> properties = Map.of();
+        String group;
+        Long at;
+        Integer priority;
+        String lite;
+        String id;
+        int attempt;
+        String handle;
+
+        byte[] bytes() {
+            return body.getBytes(StandardCharsets.UTF_8);
+        }
+
+        boolean refused() {
+            return body.startsWith("refuse") || body.startsWith("once") && attempt == 1;
+        }
+    }
+
+    abstract Object perform(Request request) throws Exception;
+
+    static void tell(String client, Letter message) {
+        OUT.println(JSON.toJson(Map.of("client", client, "message", message)));
+    }
+
+    void serve() throws IOException {
+        ExecutorService pool = Executors.newCachedThreadPool();
+        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line; (line = in.readLine()) != null; ) {
+            Request request = JSON.fromJson(line, Request.class);
+            pool.execute(() -> answer(request));
+        }
+        // Some client threads are no daemons.
+        Runtime.getRuntime().halt(0);
+    }
+
+    private void answer(Request request) {
+        Map<String, Object> answer = new HashMap<>(Map.of("id", request.id));
+        try {
+            answer.put("result", perform(request));
+        } catch (Throwable problem) {
+            StringBuilder text = new StringBuilder(problem.toString());
+            for (Throwable cause = problem.getCause(); cause != null; cause = cause.getCause()) {
+                text.append("; ").append(cause);
+            }
+            answer.put("error", text.toString());
+        }
+        OUT.println(JSON.toJson(answer));
+    }
+}

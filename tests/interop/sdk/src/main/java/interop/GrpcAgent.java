@@ -1,0 +1,168 @@
+package interop;
+
+import java.io.Closeable;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
+import org.apache.rocketmq.client.apis.ClientException;
+import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.FilterExpression;
+import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
+import org.apache.rocketmq.client.apis.consumer.PushConsumer;
+import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
+import org.apache.rocketmq.client.apis.message.Message;
+import org.apache.rocketmq.client.apis.message.MessageBuilder;
+import org.apache.rocketmq.client.apis.message.MessageView;
+import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.apis.producer.SendReceipt;
+import org.apache.rocketmq.client.apis.producer.Transaction;
+import org.apache.rocketmq.client.apis.producer.TransactionResolution;
+
+/** The gRPC SDK, with its default of TLS. */
+public final class GrpcAgent extends Agent {
+    private final ClientServiceProvider provider = ClientServiceProvider.loadService();
+    private final Map<String, Closeable> clients = new ConcurrentHashMap<>();
+    private final Map<String, MessageView> received = new ConcurrentHashMap<>();
+
+    public static void main(String[] none) throws Exception {
+        new GrpcAgent().serve();
+    }
+
+    @Override
+    Object perform(Request request) throws Exception {
+        Closeable client = clients.get(request.client);
+        Duration time = Duration.ofSeconds(request.seconds);
+        switch (request.op) {
+            case "producer" -> clients.put(request.client, producer(request));
+            case "simple" -> clients.put(request.client, simple(request));
+            case "push" -> clients.put(request.client, push(request));
+            case "send" -> {
+                return send((Producer) client, request);
+            }
+            case "recall" -> {
+                return ((Producer) client).recallMessage(request.topic, request.handle).getMessageId().toString();
+            }
+            case "receive" -> {
+                return ((SimpleConsumer) client).receive(request.count, time).stream().map(this::keep).toList();
+            }
+            case "ack" -> ((SimpleConsumer) client).ack(received.get(request.handle));
+            case "change" -> ((SimpleConsumer) client).changeInvisibleDuration(received.get(request.handle), time);
+            case "close" -> clients.remove(request.client).close();
+            default -> throw new IllegalArgumentException("no such operation: " + request.op);
+        }
+        return null;
+    }
+
+    private static ClientConfiguration configuration(Request request) {
+        ClientConfigurationBuilder builder = ClientConfiguration.newBuilder()
+            .setEndpoints(request.endpoint)
+            .setRequestTimeout(Duration.ofSeconds(request.seconds));
+        if (request.user != null) {
+            builder.setCredentialProvider(new StaticSessionCredentialsProvider(request.user, request.secret));
+        }
+        return builder.build();
+    }
+
+    private static Map<String, FilterExpression> subscription(Request request) {
+        FilterExpressionType type = request.sql ? FilterExpressionType.SQL92 : FilterExpressionType.TAG;
+        return Map.of(request.topic, new FilterExpression(request.filter, type));
+    }
+
+    private Producer producer(Request request) throws ClientException {
+        return provider.newProducerBuilder()
+            .setClientConfiguration(configuration(request))
+            .setTopics(request.topic)
+            .setTransactionChecker(view -> {
+                Letter letter = letter(view);
+                tell(request.client, letter);
+                return letter.refused() ? TransactionResolution.ROLLBACK : TransactionResolution.COMMIT;
+            })
+            .build();
+    }
+
+    private SimpleConsumer simple(Request request) throws ClientException {
+        return provider.newSimpleConsumerBuilder()
+            .setClientConfiguration(configuration(request))
+            .setConsumerGroup(request.group)
+            .setSubscriptionExpressions(subscription(request))
+            .setAwaitDuration(Duration.ofSeconds(5))
+            .build();
+    }
+
+    private PushConsumer push(Request request) throws ClientException {
+        return provider.newPushConsumerBuilder()
+            .setClientConfiguration(configuration(request))
+            .setConsumerGroup(request.group)
+            .setSubscriptionExpressions(subscription(request))
+            .setConsumptionThreadCount(4)
+            .setMessageListener(view -> {
+                Letter letter = letter(view);
+                tell(request.client, letter);
+                return letter.refused() ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+            })
+            .build();
+    }
+
+    private Map<String, String> send(Producer producer, Request request) throws ClientException {
+        Message message = message(request.message);
+        Transaction transaction = request.transaction == null ? null : producer.beginTransaction();
+        SendReceipt receipt = transaction == null ? producer.send(message) : producer.send(message, transaction);
+        if ("commit".equals(request.transaction)) {
+            transaction.commit();
+        } else if ("rollback".equals(request.transaction)) {
+            transaction.rollback();
+        }
+        return Map.of("id", receipt.getMessageId().toString(), "handle", receipt.getRecallHandle());
+    }
+
+    private Message message(Letter letter) {
+        MessageBuilder builder = provider.newMessageBuilder().setTopic(letter.topic).setBody(letter.bytes());
+        builder.setKeys(letter.keys.toArray(String[]::new));
+        letter.properties.forEach(builder::addProperty);
+        if (letter.tag != null) {
+            builder.setTag(letter.tag);
+        }
+        if (letter.group != null) {
+            builder.setMessageGroup(letter.group);
+        }
+        if (letter.at != null) {
+            builder.setDeliveryTimestamp(letter.at);
+        }
+        if (letter.priority != null) {
+            builder.setPriority(letter.priority);
+        }
+        if (letter.lite != null) {
+            builder.setLiteTopic(letter.lite);
+        }
+        return builder.build();
+    }
+
+    private Letter keep(MessageView view) {
+        Letter letter = letter(view);
+        letter.handle = UUID.randomUUID().toString();
+        received.put(letter.handle, view);
+        return letter;
+    }
+
+    private static Letter letter(MessageView view) {
+        Letter letter = new Letter();
+        letter.topic = view.getTopic();
+        letter.body = StandardCharsets.UTF_8.decode(view.getBody()).toString();
+        letter.tag = view.getTag().orElse(null);
+        letter.keys = List.copyOf(view.getKeys());
+        letter.properties = view.getProperties();
+        letter.group = view.getMessageGroup().orElse(null);
+        letter.at = view.getDeliveryTimestamp().orElse(null);
+        letter.priority = view.getPriority().orElse(null);
+        letter.id = view.getMessageId().toString();
+        letter.attempt = view.getDeliveryAttempt();
+        return letter;
+    }
+}
