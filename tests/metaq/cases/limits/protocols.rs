@@ -6,9 +6,11 @@ use super::support::{eventually, Peer, Server};
 
 /// Each connection is closed, and the line about it has `name`.
 fn assert_named(beginnings: &[(&[u8], &str)]) {
-    let data = TempDir::new().unwrap();
-    let server = Server::start(data.path(), 1024, &[]);
-    for port in [server.nameserver, server.broker, server.broker_port(-2), server.broker_port(1)] {
+    // A server for each port, since it logs a failed handshake only every few seconds.
+    for index in 0..4 {
+        let data = TempDir::new().unwrap();
+        let server = Server::start(data.path(), 1024, &[]);
+        let port = [server.nameserver, server.broker, server.broker_port(-2), server.broker_port(1)][index];
         for (beginning, name) in beginnings {
             let mut peer = Peer::connect(port);
             let address = format!("peer={} ", peer.0.local_addr().unwrap());
@@ -19,8 +21,8 @@ fn assert_named(beginnings: &[(&[u8], &str)]) {
             let is_named = |line: &str| line.contains(&address) && line.contains(name);
             eventually(&format!("{name} on {port}"), || server.log().lines().any(is_named));
         }
+        assert!(!server.log().contains("exceeds the limit"));
     }
-    assert!(!server.log().contains("exceeds the limit"));
 }
 
 #[test]
