@@ -45,12 +45,15 @@ const FIXED: &[&str] = &[
     "metricsExporterType",
     "metricsPromExporterHost",
     "metricsPromExporterPort",
+    "grpcServerPort",
     "listenPort",
     "haListenPort",
     "namesrvAddr",
     "storePathRootDir",
     "storePathCommitLog",
     "filterModulesDir",
+    // A check of one gRPC request.
+    "maxDelayTimeMills",
     // A simulation has one thread.
     "sessionThreads",
     "kvConfigPath",

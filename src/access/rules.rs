@@ -104,6 +104,17 @@ impl Caller {
         }
     }
 
+    /// What signs a request that is passed on for it, so that another broker grants it no more than its own rights.
+    pub(crate) fn credentials(&self) -> Option<Credentials> {
+        let (user, secret) = match &self.who {
+            Who::Trusted | Who::Anonymous | Who::User(_, Proof::Address) => return None,
+            Who::Member(credentials) => (&credentials.user, &credentials.secret),
+            Who::User(user, Proof::Secret) => (&user.name, &user.secret),
+            Who::User(user, Proof::PreviousSecret) => (&user.name, user.previous_secret.as_ref()?),
+        };
+        Some(Credentials { user: user.clone(), secret: secret.clone() })
+    }
+
     pub(crate) fn is_super(&self) -> bool {
         match &self.who {
             Who::Trusted | Who::Member(_) => true,

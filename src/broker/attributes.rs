@@ -71,7 +71,7 @@ pub struct Attribute {
     pub key: &'static str,
     /// May be changed after creation.
     pub changeable: bool,
-    /// Its values; none named: a whole number from 0, for `reserve.time` from -1.
+    /// Its values; none named: a whole number from 0, for `reserve.time` from -1, for `priority.factor` up to 100.
     pub values: &'static [&'static str],
 }
 
@@ -82,7 +82,7 @@ pub const TOPIC_ATTRIBUTES: [Attribute; 5] = [
     Attribute {
         key: "message.type",
         changeable: true,
-        values: &["UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED"],
+        values: &["UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "PRIORITY", "MIXED"],
     },
     Attribute { key: RESERVE_TIME, changeable: true, values: &[] },
     Attribute { key: DEDUPLICATION_WINDOW, changeable: true, values: &[] },
@@ -95,15 +95,17 @@ pub(crate) const RESERVE_TIME: &str = "reserve.time";
 /// RocketMQ's brokers refuse it.
 pub const DEDUPLICATION_WINDOW: &str = "deduplication.window";
 
+/// In what percentage of a group's receives the queues of a PRIORITY topic are read from the highest down.
+const PRIORITY_FACTOR: &str = "priority.factor";
+
 /// The attributes of groups.
-pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: "priority.factor", changeable: true, values: &[] }];
+pub const GROUP_ATTRIBUTES: [Attribute; 1] = [Attribute { key: PRIORITY_FACTOR, changeable: true, values: &[] }];
 
 /// Why the broker does not act on this attribute value; `None` if it does, or if the value means nothing.
 fn why_unserved(key: &str, value: &str) -> Option<&'static str> {
     match (key, value) {
         ("cleanup.policy", "COMPACTION") => Some("there is no compaction, retention deletes messages by age"),
         ("queue.type", "BatchCQ") => Some("every queue is a SimpleCQ, which also takes batches"),
-        ("message.type", "PRIORITY") | ("priority.factor", _) => Some("messages are not delivered by priority"),
         ("message.type", "LITE") => Some("there are no lite topics"),
         (DEDUPLICATION_WINDOW, _) if value.parse().is_ok_and(|ms: i64| ms > WINDOW_MS_MAX) => {
             Some("the longest window is 604800000 ms (one week)")
@@ -117,8 +119,9 @@ const _: () = assert!(WINDOW_MS_MAX == 604_800_000, "the text above names the li
 impl Attribute {
     fn check(&self, value: &str) -> Result<(), AttributeError> {
         let min = if self.key == RESERVE_TIME { -1 } else { 0 };
+        let max = if self.key == PRIORITY_FACTOR { 100 } else { i64::MAX };
         let fits = match self.values {
-            [] => value.parse::<i64>().is_ok_and(|number| number >= min),
+            [] => value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number)),
             values => values.contains(&value),
         };
         match why_unserved(self.key, value) {

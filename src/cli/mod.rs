@@ -22,6 +22,7 @@ mod promote;
 mod secure;
 mod send;
 mod serve;
+mod serve_grpc;
 mod settings;
 mod show;
 #[cfg(feature = "tokio")]
@@ -98,6 +99,8 @@ enum Command {
         #[arg(long)]
         secure: bool,
         #[command(flatten)]
+        grpc: serve_grpc::GrpcArgs,
+        #[command(flatten)]
         http: HttpArgs,
     },
     /// Start a NameServer
@@ -112,6 +115,8 @@ enum Command {
     Broker {
         #[command(flatten)]
         args: BrokerArgs,
+        #[command(flatten)]
+        grpc: serve_grpc::GrpcArgs,
         #[command(flatten)]
         http: HttpArgs,
     },
@@ -234,10 +239,10 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { args, secure, http } => serve::up(args, secure, http),
+        Command::Up { args, secure, grpc, http } => serve::up(args, secure, grpc, http),
         Command::Nameserver { args, http } => serve::nameserver(args, http),
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
-        Command::Broker { args, http } => serve::broker(args, http),
+        Command::Broker { args, grpc, http } => serve::broker(args, grpc, http),
         Command::Console(args) => http::run_console(args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),

@@ -13,13 +13,14 @@ use futures::future::LocalBoxFuture;
 use super::console::{say, start_logging, tell};
 use super::http::{Host, Http, HttpArgs, Protection};
 use super::secure::{self, Administrator};
+use super::serve_grpc::{self, GrpcArgs};
 use super::settings::{self, Given};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
 use crate::actors::state::KnownGroup;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
-use crate::env::{real, Env};
+use crate::env::{real, Env, Listener};
 use crate::server::{share_with_nameserver, BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
@@ -29,7 +30,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: Given<UpArgs>, secure: bool, http: HttpArgs) -> Result<ExitCode> {
+pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
@@ -59,12 +60,14 @@ pub fn up(args: Given<UpArgs>, secure: bool, http: HttpArgs) -> Result<ExitCode>
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
         let http = Http::start(&env, http, broker_address.port() != 0, host).await?;
+        let default_for = Some(broker_address).filter(|address| address.port() != 0);
+        let grpc = grpc.listen(&env, &mut configs[0].extra, default_for).await?;
         let settings = settings::nameserver_in(&args.data)?;
         let nameserver = NameServerHandle::start_with(&env, settings, &security, nameserver_address, &args.data)
             .await
             .context("the NameServer did not start")?;
         let mut members = Vec::new();
-        let started = start_members(&env, configs, broker_address, &nameserver, &mut members).await;
+        let started = start_members(&env, configs, broker_address, grpc, &nameserver, &mut members).await;
         if let Err(error) = started {
             // What is not stopped in order is recovered at the next start.
             let _ = stop_members(members).await;
@@ -81,6 +84,7 @@ pub fn up(args: Given<UpArgs>, secure: bool, http: HttpArgs) -> Result<ExitCode>
         for slave in slaves {
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
+        serve_grpc::announce(broker);
         http.announce(reachable(nameserver.address()).to_string(), true, &members);
         let flags = match administrator {
             Some(administrator) => {
@@ -163,6 +167,8 @@ fn member_config(
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
         config.broker_role = BrokerRole::Slave;
+        // The master's port serves the whole group, also after a promotion.
+        settings.extra.grpc_server_port = 0;
     }
     if id > 0 {
         config.store_path_root_dir = data.display().to_string();
@@ -185,13 +191,14 @@ async fn start_members(
     env: &Env,
     configs: Vec<BrokerSettings>,
     address: SocketAddr,
+    mut grpc: Option<Box<dyn Listener>>,
     nameserver: &NameServerHandle,
     members: &mut Vec<BrokerHandle>,
 ) -> Result<()> {
     for mut settings in configs {
         settings.config.namesrv_addr = reachable(nameserver.address()).to_string();
         let address = SocketAddr::new(address.ip(), settings.config.listen_port);
-        let member = BrokerHandle::start_with(env, settings, address).await?;
+        let member = BrokerHandle::start_with_grpc(env, settings, address, grpc.take()).await?;
         // The next one asks for its master at once, and who is told that all is ready for a route.
         member.registered().await;
         members.push(member);
@@ -254,8 +261,9 @@ pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCod
 }
 
 /// `metaq broker`
-pub fn broker(args: BrokerArgs, http: HttpArgs) -> Result<ExitCode> {
+pub fn broker(args: BrokerArgs, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
     let mut settings = settings::broker(&args)?;
+    grpc.apply(&mut settings.extra)?;
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
@@ -285,9 +293,11 @@ pub fn broker(args: BrokerArgs, http: HttpArgs) -> Result<ExitCode> {
             address.set_ip(OwnHosts::resolve(&env, &settings.config).await?.wildcard(&env));
         }
         let http = Http::start(&env, http, false, Host::of_broker(&settings, address)?).await?;
-        let broker = BrokerHandle::start_with(&env, settings, address).await?;
+        let grpc = grpc.listen(&env, &mut settings.extra, None).await?;
+        let broker = BrokerHandle::start_with_grpc(&env, settings, address, grpc).await?;
         print_broker(&broker);
         settings::announce_store(&root, is_new);
+        serve_grpc::announce(&broker);
         http.announce(nameservers.clone(), false, std::slice::from_ref(&broker));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");

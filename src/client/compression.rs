@@ -1,18 +1,15 @@
 //! Bodies that travel compressed.
 
-use std::io::{self, Read, Write};
+use std::io::Write;
 
-use flate2::read::ZlibDecoder;
 use flate2::write::ZlibEncoder;
-use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder as Lz4Decoder, FrameEncoder as Lz4Encoder, FrameInfo};
-use ruzstd::decoding::{FrameDecoder as ZstdDecoder, StreamingDecoder};
+use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder as Lz4Encoder, FrameInfo};
 use ruzstd::encoding::{compress_to_vec, CompressionLevel};
 
+pub use crate::proto::message::packed::UnpackError;
+pub(super) use crate::proto::message::packed::{unpack_within, UNPACKED_MAX};
 use crate::proto::message::sys_flag::{self, Compression};
 
-/// The longest body that is unpacked: a small one may claim to become anything. A Zstandard frame that wants its reader to
-/// look back further is not unpacked either.
-pub(super) const UNPACKED_MAX: u64 = 64 * 1024 * 1024;
 /// Java's level for zlib.
 const LEVEL: u32 = 5;
 
@@ -49,25 +46,6 @@ impl CompressionType {
     }
 }
 
-/// Why a body was not decompressed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum UnpackError {
-    /// The compressed data is corrupt.
-    #[error("the compressed body is corrupt: {0}")]
-    Damaged(String),
-    /// It would exceed 64 MiB.
-    #[error("the body decompresses to more than {UNPACKED_MAX} bytes")]
-    TooLong,
-    /// The compression type is unknown.
-    #[error("the body has the unknown compression type {0}")]
-    UnknownType(u8),
-    /// The other results of the same query have used up its 256 MiB of unpacked bodies.
-    /// [`Received::unpacked`](super::Received::unpacked) unpacks this one. Consumers never get it.
-    #[error("the body is still compressed, because other results used up the memory limit for decompression")]
-    Deferred,
-}
-
 /// The packed form of a body and its sysFlag bits; `None` if packing makes it no smaller.
 pub(super) fn pack(kind: CompressionType, body: &[u8]) -> Option<(Vec<u8>, i32)> {
     let room = Vec::with_capacity(body.len() / 2);
@@ -87,42 +65,6 @@ pub(super) fn pack(kind: CompressionType, body: &[u8]) -> Option<(Vec<u8>, i32)>
         CompressionType::Zstd => compress_to_vec(body, CompressionLevel::Fastest),
     };
     (packed.len() < body.len()).then(|| (packed, kind.flags()))
-}
-
-/// The body as its producer made it, if that has at most `max` bytes.
-pub(super) fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
-    match Compression::of(flags) {
-        Compression::None => Ok(body.to_vec()),
-        Compression::Zlib => read_all(ZlibDecoder::new(body), max),
-        Compression::Lz4 => read_all(Lz4Decoder::new(body.chain(CutShort)), max),
-        Compression::Zstd => {
-            let mut decoder = ZstdDecoder::new();
-            decoder.set_max_window_size(UNPACKED_MAX);
-            let damaged = |error: ruzstd::decoding::errors::FrameDecoderError| UnpackError::Damaged(error.to_string());
-            read_all(StreamingDecoder::new_with_decoder(body, decoder).map_err(damaged)?, max)
-        }
-        Compression::Unknown(number) => Err(UnpackError::UnknownType(number)),
-    }
-}
-
-fn read_all(decoder: impl Read, max: u64) -> Result<Vec<u8>, UnpackError> {
-    let mut unpacked = Vec::new();
-    let read = decoder.take(max + 1).read_to_end(&mut unpacked);
-    read.map_err(|error| UnpackError::Damaged(error.to_string()))?;
-    if unpacked.len() as u64 > max {
-        return Err(UnpackError::TooLong);
-    }
-    Ok(unpacked)
-}
-
-/// What stands behind the bytes of an LZ4 frame. Their decoder takes an end of its input between two blocks for the end of
-/// the frame, so half a body would pass for a whole one.
-struct CutShort;
-
-impl Read for CutShort {
-    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
-        Err(io::Error::other("it is truncated before its last block"))
-    }
 }
 
 #[cfg(test)]

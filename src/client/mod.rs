@@ -51,6 +51,8 @@ mod compression;
 mod connections;
 mod consumer;
 mod error;
+#[doc(hidden)]
+pub mod grpc;
 mod instance;
 mod keys;
 mod members;

@@ -1,5 +1,6 @@
 //! The protocols that clients speak to a broker.
 
+pub(crate) mod grpc;
 pub(crate) mod metrics;
 pub(crate) mod remoting;
 
@@ -36,7 +37,9 @@ pub(crate) struct Backend {
     pub role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
-    /// The memory that they share, once the broker listens.
+    /// The clients of the gRPC port.
+    grpc: Arc<grpc::Clients>,
+    /// The memory that all connections share, once the broker listens.
     budget: OnceLock<Arc<Budget>>,
 }
 
@@ -44,6 +47,7 @@ impl Backend {
     /// The handles of actors are not bound yet.
     pub(crate) fn new(node: Arc<Node>, log: Arc<Log>, tables: Arc<Tables>, replication: Arc<Replication>) -> Arc<Self> {
         let remoting = Arc::<remoting::Connections>::default();
+        let grpc = Arc::new(grpc::Clients::new(&node));
         Arc::new(Backend {
             node,
             log,
@@ -56,7 +60,8 @@ impl Backend {
             transactions: TransactionHandle::default(),
             maintenance: MaintenanceHandle::default(),
             role: RoleHandle::default(),
-            peers: Peers::new(vec![Arc::clone(&remoting) as _]),
+            peers: Peers::new(vec![Arc::clone(&remoting) as _, Arc::clone(&grpc) as _]),
+            grpc,
             remoting,
             budget: OnceLock::new(),
         })

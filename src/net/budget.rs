@@ -63,10 +63,10 @@ pub struct Budget {
 }
 
 /// One session's part of it.
-pub(super) struct SessionBudget {
+pub(crate) struct SessionBudget {
     server: Arc<Budget>,
     unwritten: Charge,
-    pub room: FrameRoom,
+    pub(super) room: FrameRoom,
     writing: Progress,
     reading: Progress,
 }
@@ -110,7 +110,7 @@ impl Budget {
         self.unwritten.is_half_full() || self.room.is_short()
     }
 
-    pub(super) fn for_session(self: &Arc<Self>) -> SessionBudget {
+    pub(crate) fn for_session(self: &Arc<Self>) -> SessionBudget {
         self.sessions.fetch_add(1, Ordering::Relaxed);
         SessionBudget {
             server: Arc::clone(self),
@@ -179,7 +179,12 @@ impl SessionBudget {
     }
 
     /// Ends a turn with `unwritten` bytes in a buffer of `capacity`.
-    pub fn hold_output(&mut self, capacity: usize, unwritten: usize, cx: &mut Context<'_>) -> Result<(), Stalled> {
+    pub(super) fn hold_output(
+        &mut self,
+        capacity: usize,
+        unwritten: usize,
+        cx: &mut Context<'_>,
+    ) -> Result<(), Stalled> {
         self.unwritten.set(capacity);
         let is_short = self.is_short_of_output();
         if capacity > 0 && is_short {
@@ -196,7 +201,7 @@ impl SessionBudget {
     }
 
     /// Ends a turn with the input `partial`. `is_delayed` says that the server, not the peer, keeps the session from reading.
-    pub fn hold_input(&mut self, partial: &[u8], is_delayed: bool, cx: &mut Context<'_>) -> Result<(), Stalled> {
+    pub(super) fn hold_input(&mut self, partial: &[u8], is_delayed: bool, cx: &mut Context<'_>) -> Result<(), Stalled> {
         self.room.hold(partial.len());
         let is_short = !partial.is_empty() && self.server.room.is_short();
         if is_short {

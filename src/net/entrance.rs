@@ -63,6 +63,18 @@ impl Entrance {
 
     /// Lets a connection in. It waits only for a load balancer's header: the first read starts TLS if the peer does.
     pub(crate) async fn admit(self: &Arc<Self>, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
+        self.admit_at(stream, Port::Clients).await
+    }
+
+    /// The same at a port that speaks HTTP/2, which the handshake has to say.
+    pub(crate) async fn admit_http2(
+        self: &Arc<Self>,
+        stream: Box<dyn Stream>,
+    ) -> Result<Box<dyn Stream>, EntranceError> {
+        self.admit_at(stream, Port::Http2).await
+    }
+
+    async fn admit_at(self: &Arc<Self>, stream: Box<dyn Stream>, port: Port) -> Result<Box<dyn Stream>, EntranceError> {
         let peer = stream.peer_addr()?;
         let stream: Box<dyn Stream> = match self.proxies.contains(peer.ip()) {
             true => Box::new(self.behind_proxy(stream).await.inspect_err(|error| self.log(peer, error))?),
@@ -72,7 +84,7 @@ impl Entrance {
             return Ok(stream);
         }
         let addresses = (stream.peer_addr()?, stream.local_addr()?);
-        Ok(Box::new(Undecided { addresses, state: State::Unread(stream, Arc::clone(self)) }))
+        Ok(Box::new(Undecided { addresses, port, state: State::Unread(stream, Arc::clone(self)) }))
     }
 
     /// Lets a connection in at the replication port, and says whether its address is `listed` or its certificate a member's.
@@ -124,7 +136,7 @@ impl Entrance {
         let _permit = self.handshakes.try_acquire().map_err(|_| busy)?;
         let accept = async {
             let acceptor = self.tls.acceptor().await.map_err(EntranceError::NoCertificate)?;
-            acceptor.accept(Box::new(stream), port).await.map_err(EntranceError::Handshake)
+            acceptor.accept(Box::new(stream), port).await.map_err(failed_handshake)
         };
         self.in_time(Box::pin(accept), "the TLS handshake timed out").await
     }
@@ -156,6 +168,16 @@ impl Entrance {
     }
 }
 
+/// Go's gRPC SDK sends its whole list of endpoints as the server's name, and rustls refuses that.
+fn failed_handshake(error: io::Error) -> EntranceError {
+    let illegal_name =
+        "the TLS server name is not a host name; give a gRPC client one address or a DNS name, not a list";
+    match error.to_string().contains("ServerName") {
+        true => EntranceError::Refused(illegal_name),
+        false => EntranceError::Handshake(error),
+    }
+}
+
 fn not_tls(beginning: &[u8]) -> EntranceError {
     let plain = "the peer does not use TLS, but tls.server.mode is enforcing";
     EntranceError::Refused(foreign::refusal(beginning).unwrap_or(plain))
@@ -165,6 +187,7 @@ fn not_tls(beginning: &[u8]) -> EntranceError {
 struct Undecided {
     /// The peer's and the own.
     addresses: (SocketAddr, SocketAddr),
+    port: Port,
     state: State,
 }
 
@@ -197,12 +220,11 @@ impl Undecided {
     /// Whether the first bytes are plain text that is let in.
     fn decide(&mut self, first: &[u8]) -> bool {
         let State::Unread(stream, entrance) = std::mem::replace(&mut self.state, State::Refused) else { return false };
-        let (peer, _) = self.addresses;
+        let ((peer, _), port) = (self.addresses, self.port);
         if first[0] == TLS_HANDSHAKE {
             let stream = Prefixed::new(stream, first.to_vec());
             self.state = State::Handshake(Box::pin(async move {
-                let accepted =
-                    entrance.handshake(stream, Port::Clients).await.inspect_err(|error| entrance.log(peer, error));
+                let accepted = entrance.handshake(stream, port).await.inspect_err(|error| entrance.log(peer, error));
                 accepted.map(|(stream, _)| stream).map_err(io::Error::other)
             }));
         } else if entrance.mode == TlsMode::Enforcing {

@@ -25,7 +25,7 @@ const SAY_EVERY: Duration = Duration::from_secs(10);
 static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
 
 /// A name no other connection of this process has had.
-pub(super) fn next_connection_id() -> ConnectionId {
+pub(crate) fn next_connection_id() -> ConnectionId {
     ConnectionId(NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed))
 }
 

@@ -23,12 +23,12 @@ impl SessionThreads {
         Ok(SessionThreads { threads })
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.threads.is_empty()
     }
 
     /// Runs a session on the thread that has the fewest. It stays there.
-    pub(super) fn spawn(&self, session: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, session: impl Future<Output = ()> + Send + 'static) {
         let (thread, sessions) =
             self.threads.iter().min_by_key(|(_, sessions)| Arc::strong_count(sessions)).expect("there are threads");
         let counted = Arc::clone(sessions);

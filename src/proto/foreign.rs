@@ -10,7 +10,9 @@ pub(crate) fn refusal(bytes: &[u8]) -> Option<&'static str> {
         b"\r\n\r\n" => "the peer sent a PROXY protocol v2 header, but proxyProtocolAddresses does not list it",
         // A handshake record of SSL 3.0 to TLS 1.3.
         [0x16, 3, 0..=4, _] => "the peer began a TLS handshake, but tls.server.mode is disabled",
-        b"PRI " => "the peer speaks HTTP/2 or gRPC, which is not supported; use a client of the remoting protocol",
+        b"PRI " => {
+            "the peer speaks HTTP/2 or gRPC, which this port does not serve; connect to a broker's gRPC port (--grpc)"
+        }
         b"GET " | b"HEAD" | b"POST" | b"PUT " | b"DELE" | b"CONN" | b"OPTI" | b"TRAC" | b"PATC" => {
             "the peer sent an HTTP request, but this port does not serve HTTP"
         }

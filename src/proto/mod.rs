@@ -5,6 +5,8 @@ pub(crate) mod allocation;
 pub mod body;
 pub mod filter;
 pub(crate) mod foreign;
+#[doc(hidden)]
+pub mod grpc;
 pub mod ha;
 pub mod message;
 pub mod pages;

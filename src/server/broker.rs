@@ -28,6 +28,7 @@ use crate::broker::Effect;
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
+use crate::frontend::grpc::GrpcPort;
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::remoting::service::BrokerService;
 use crate::frontend::Backend;
@@ -43,6 +44,7 @@ pub struct BrokerHandle {
     facade: Arc<Shared>,
     listener: ListenerHandle,
     old_clients: Option<ListenerHandle>,
+    grpc: Option<GrpcPort>,
     children: Children,
     replication: RunningReplication,
     root: ActorRef<RoleMessage>,
@@ -63,6 +65,20 @@ impl BrokerHandle {
     /// # Errors
     /// Whatever keeps it from serving, named.
     pub async fn start_with(env: &Env, settings: BrokerSettings, address: SocketAddr) -> Result<Self> {
+        BrokerHandle::start_with_grpc(env, settings, address, None).await
+    }
+
+    /// [`BrokerHandle::start_with`] that serves gRPC clients on `grpc`, if that is given, in place of `grpcServerPort`.
+    ///
+    /// # Errors
+    /// Whatever keeps it from serving, named.
+    #[doc(hidden)]
+    pub async fn start_with_grpc(
+        env: &Env,
+        settings: BrokerSettings,
+        address: SocketAddr,
+        grpc: Option<Box<dyn Listener>>,
+    ) -> Result<Self> {
         let env = &env.with_own_failures();
         settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let (env, protection, membership) = security::open(env, &settings).await?;
@@ -80,6 +96,12 @@ impl BrokerHandle {
         // are told. What connects meanwhile waits to be accepted.
         let listener = env.net.listen(address).await.with_context(|| format!("cannot listen on {address}"))?;
         let address = listener.local_addr()?;
+        let grpc = match (grpc, SocketAddr::new(address.ip(), extra.grpc_server_port)) {
+            (None, at) if at.port() != 0 => {
+                Some(env.net.listen(at).await.with_context(|| format!("cannot listen on {at} (grpcServerPort)"))?)
+            }
+            (given, _) => given,
+        };
         let modules = modules::load(&*env.disk, &config.filter_modules_dir)?;
         let advertised = hosts.advertised(env, address);
         let own = as_written(&config.broker_ip1, advertised);
@@ -159,10 +181,10 @@ impl BrokerHandle {
         }
         children.start_writers(files.delays.0).await?;
 
-        let (listener, old_clients) = listen(env, &backend, listener).await?;
+        let (listener, old_clients, grpc) = listen(env, &backend, listener, grpc).await?;
         owner.registrar.register();
         let facade = Arc::new(Shared::over(&backend, owner));
-        Ok(BrokerHandle { backend, facade, listener, old_clients, children, replication, root, failure })
+        Ok(BrokerHandle { backend, facade, listener, old_clients, grpc, children, replication, root, failure })
     }
 
     /// The address it listens on.
@@ -178,6 +200,11 @@ impl BrokerHandle {
     /// Where old clients, which use the port two below, are served; `None` if that port was taken.
     pub fn old_clients_address(&self) -> Option<SocketAddr> {
         self.old_clients.as_ref().map(ListenerHandle::address)
+    }
+
+    /// Where gRPC clients are served; `None` without such a port.
+    pub fn grpc_address(&self) -> Option<SocketAddr> {
+        self.grpc.as_ref().map(GrpcPort::address)
     }
 
     /// Completes once its NameServers have been told of it, as it is now.
@@ -233,6 +260,9 @@ impl BrokerHandle {
     /// What could not be saved; the next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
         self.children.owner.registrar.unregister(DRAIN_LIMIT).await;
+        if let Some(grpc) = &self.grpc {
+            grpc.drain(DRAIN_LIMIT).await;
+        }
         self.listener.drain(DRAIN_LIMIT).await;
         if let Some(old_clients) = &self.old_clients {
             old_clients.drain(DRAIN_LIMIT).await;
@@ -247,12 +277,13 @@ impl BrokerHandle {
     }
 }
 
-/// The main listener, and one two ports below for clients of RocketMQ before 4.5.
+/// The main listener, one two ports below for clients of RocketMQ before 4.5, and the gRPC port.
 async fn listen(
     env: &Env,
     backend: &Arc<Backend>,
     listener: Box<dyn Listener>,
-) -> Result<(ListenerHandle, Option<ListenerHandle>)> {
+    grpc: Option<Box<dyn Listener>>,
+) -> Result<(ListenerHandle, Option<ListenerHandle>, Option<GrpcPort>)> {
     let config = &backend.node.settings().config;
     let options = ListenerOptions {
         connections_max: config.sessions_max,
@@ -263,8 +294,9 @@ async fn listen(
         large_frame_bytes_max: config.in_flight_bytes_per_broker,
     };
     let threads = backend.node.extra().session_thread_count(env.net.cores());
-    let threads = SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?;
-    let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(threads));
+    let threads = Arc::new(SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?);
+    let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
+    let grpc = grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads)).transpose()?;
     let listener = ListenerHandle::serve(env, listener, Arc::clone(&service), options).await?;
     let address = listener.address();
     let below = SocketAddr::new(address.ip(), address.port().saturating_sub(2));
@@ -275,7 +307,7 @@ async fn listen(
             None
         }
     };
-    Ok((listener, old_clients))
+    Ok((listener, old_clients, grpc))
 }
 
 impl BrokerHandle {

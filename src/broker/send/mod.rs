@@ -115,12 +115,12 @@ impl SendRules {
         random: u64,
         wall: impl FnOnce() -> Millis,
     ) -> Result<SendPlan<'a>, BrokerError> {
-        let queue_id = self.check_topic(request, topic, random)?;
+        let mut queue_id = self.check_topic(request, topic, random)?;
         let found = Found::scan(request.properties);
         let dead_letter = self.is_dead_letter(request, retry)?;
         // A consumer that retries a stored message sends it with the properties it has.
         if found.unserved.is_some() && !names::is_retry_topic(request.topic) {
-            found.check_served()?;
+            queue_id = scan::queue_by_priority(request.properties, topic.write_queues())?;
         }
         if topic.is_compaction() && found.keys.is_none() {
             return Err(BrokerError::Unstorable { what: "a compacted topic needs KEYS" });

@@ -18,9 +18,19 @@ pub(super) const RESERVED: [&str; 5] = [
     properties::TRANSACTION_PREPARED_QUEUE_OFFSET,
 ];
 
-/// Properties by which RocketMQ 5.4 and 5.5 choose a message's queue.
-const PRIORITY: &str = "_SYS_MSG_PRIORITY_";
-const LITE_TOPIC: &str = "__LITE_TOPIC";
+const NO_LITE_TOPICS: &str = "the property __LITE_TOPIC is not supported";
+
+/// The queue that a message's priority chooses among so many `queues`. For a text that [`Found::unserved`] marks.
+#[cold]
+pub(super) fn queue_by_priority(text: &str, queues: i32) -> Result<i32, BrokerError> {
+    if properties::find(text, properties::LITE_TOPIC).is_some() {
+        return Err(BrokerError::Unstorable { what: NO_LITE_TOPICS });
+    }
+    match properties::find_number::<i32>(text, properties::PRIORITY) {
+        Some(priority @ 0..) => Ok(priority.min(queues - 1)),
+        _ => Err(BrokerError::Unstorable { what: "the property _SYS_MSG_PRIORITY_ is not a number from 0" }),
+    }
+}
 
 /// What one pass over a property text finds.
 #[derive(Debug)]
@@ -36,7 +46,7 @@ pub(super) struct Found<'a> {
     pub(super) has_timer: bool,
     pub(super) timer: TimerAsk<'a>,
     pub(super) has_reserved: bool,
-    /// Why it is refused, if it asks for a feature that this broker lacks.
+    /// Why it is refused in a batch, if it has a priority or a lite topic.
     pub(super) unserved: Option<&'static str>,
     /// It holds a property that the broker stamps.
     pub(super) stamped: bool,
@@ -80,8 +90,10 @@ impl<'a> Found<'a> {
                 properties::TRANSACTION_PREPARED => found.transaction = value.eq_ignore_ascii_case("true"),
                 properties::PRODUCER_GROUP => found.has_group = true,
                 properties::KEYS => found.keys = Some(value),
-                PRIORITY => found.unserved = Some("the property _SYS_MSG_PRIORITY_ is not supported"),
-                LITE_TOPIC => found.unserved = Some("the property __LITE_TOPIC is not supported"),
+                properties::PRIORITY => {
+                    found.unserved = Some("the property _SYS_MSG_PRIORITY_ is not supported in a batch")
+                }
+                properties::LITE_TOPIC => found.unserved = Some(NO_LITE_TOPICS),
                 _ if RESERVED.contains(&name) => found.has_reserved = true,
                 properties::MSG_REGION | properties::TRACE_ON | properties::CLUSTER => found.stamped = true,
                 _ if name.starts_with("TIMER_") => found.take_timer(name, value),

@@ -147,7 +147,7 @@ impl PrivateBroker {
         arguments.extend(["--broker".to_owned(), broker.to_string()]);
         // Several brokers run at once, so none gets the default ports. Another build may not know the flags.
         if ground.program.is_none() {
-            arguments.extend(["--http", "127.0.0.1:0"].map(str::to_owned));
+            arguments.extend(["--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"].map(str::to_owned));
         }
         for setting in ground.settings.iter().chain(settings) {
             arguments.extend(["--set".to_owned(), setting.clone()]);

@@ -10,6 +10,7 @@ use crate::config::{keys, security, values};
 /// Keys that take effect at once when a request changes them; the others do at the next start.
 pub(crate) const RUNTIME_KEYS: &[&str] = &[
     "popOpenMax",
+    "maxDelayTimeMills",
     "defaultMessageRequestMode",
     "defaultPopShareQueueNum",
     "serverLoadBalancerEnable",

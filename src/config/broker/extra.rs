@@ -13,7 +13,7 @@ settings! {
     #[non_exhaustive]
     ExtraConfig;
 
-    /// Address that all three ports listen on.
+    /// Address that all of its ports listen on.
     bind_address: String = "0.0.0.0".to_owned();
 
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
@@ -41,6 +41,12 @@ settings! {
 
     /// Divide the queues among the members that ask the broker for an assignment. If false, each gets all queues.
     server_load_balancer_enable: bool = true;
+
+    /// Port for the gRPC clients of RocketMQ 5, at `bindAddress`; 0: none. `--grpc` overrides it.
+    grpc_server_port: u16 = 0;
+
+    /// How far ahead, in ms, the delivery time of a message from a gRPC client may be. `timerMaxDelaySec` applies too.
+    max_delay_time_mills: u64 = 86_400_000;
 
     /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz` and `/readyz` on `metricsPromExporterPort`. `DISABLE`
     /// does not.

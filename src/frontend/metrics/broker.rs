@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::report::{Name, Report};
-use crate::frontend::Backend;
+use crate::frontend::{grpc, Backend};
 use crate::ha::replicas::SlaveId;
 use crate::ops::admin::runtime::earliest_store_time;
 use crate::proto::message::system::TRANS_HALF_TOPIC;
@@ -128,6 +128,7 @@ fn budgets(report: &mut Report, backend: &Backend) {
     let mut budgets = vec![
         ("send_bytes", node.flow.used(), config.in_flight_bytes_per_broker),
         ("request_bytes", node.other_flow.used(), config.in_flight_request_bytes_per_broker),
+        ("grpc_request_bytes", backend.grpc.requests.used(), grpc::Clients::request_bytes_max(node)),
         ("long_polls", backend.long_polls.waiting(), config.parked_pulls_max),
         ("half_messages", open_transactions(backend), config.half_messages_max),
         ("topics", backend.tables.topics().len(), config.topics_max),

@@ -29,7 +29,7 @@ pub struct BrokerService {
     budget: Arc<Budget>,
     /// The lookup caches of all connections.
     cached: Arc<Gauge>,
-    threads: SessionThreads,
+    threads: Arc<SessionThreads>,
 }
 
 /// One connection and the handles it has looked up.
@@ -98,11 +98,16 @@ impl BrokerService {
         };
         let budget = Budget::new(&backend.node.env.clock, bounds);
         backend.budget.get_or_init(|| Arc::clone(&budget));
-        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: SessionThreads::default() }
+        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: Arc::default() }
     }
 
-    pub(crate) fn on_threads(self, threads: SessionThreads) -> Self {
+    pub(crate) fn on_threads(self, threads: Arc<SessionThreads>) -> Self {
         BrokerService { threads, ..self }
+    }
+
+    /// The memory for responses and the count of connections, which the gRPC port shares.
+    pub(crate) fn shared_budget(&self) -> Arc<Budget> {
+        Arc::clone(&self.budget)
     }
 
     /// Serves a request that has passed the gate, if there is one.

@@ -38,6 +38,8 @@ pub(crate) struct ServerOptions {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Port {
     Clients,
+    /// Clients of gRPC.
+    Http2,
     Replication,
 }
 
@@ -73,6 +75,8 @@ impl ServerTls {
 /// One version of them.
 pub(crate) struct Acceptor {
     clients: Arc<ServerConfig>,
+    /// The same with ALPN.
+    http2: Arc<ServerConfig>,
     /// It also asks for the certificates of members.
     replication: Arc<ServerConfig>,
     members: Option<Arc<dyn ClientCertVerifier>>,
@@ -103,13 +107,22 @@ impl Acceptor {
             Ok::<_, String>(Arc::new(config))
         };
         let both = [&clients[..], &members].concat();
-        Ok(Acceptor { clients: config(&clients)?, replication: config(&both)?, members: verifier(&members, true)? })
+        let clients = config(&clients)?;
+        let mut http2 = ServerConfig::clone(&clients);
+        http2.alpn_protocols = vec![b"h2".to_vec()];
+        Ok(Acceptor {
+            clients,
+            http2: Arc::new(http2),
+            replication: config(&both)?,
+            members: verifier(&members, true)?,
+        })
     }
 
     /// Runs the handshake, and says whether the peer has a member's certificate.
     pub(crate) async fn accept(&self, stream: Box<dyn Stream>, port: Port) -> io::Result<(Box<dyn Stream>, bool)> {
         let (config, members) = match port {
             Port::Clients => (&self.clients, None),
+            Port::Http2 => (&self.http2, None),
             Port::Replication => (&self.replication, self.members.as_ref()),
         };
         let connection = ServerConnection::new(Arc::clone(config)).map_err(io::Error::other)?;

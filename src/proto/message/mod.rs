@@ -12,6 +12,7 @@ pub mod fuzzing;
 pub mod hash;
 pub mod ids;
 pub mod names;
+pub(crate) mod packed;
 pub mod properties;
 pub mod recall_handle;
 pub(crate) mod receipt;

@@ -45,6 +45,8 @@ pub const BORN_TIMESTAMP: &str = "BORN_TIMESTAMP";
 pub const UNIQ_KEY: &str = "UNIQ_KEY";
 /// Sharding key of an ordered message.
 pub const SHARDING_KEY: &str = "__SHARDINGKEY";
+/// The lite topic within the message's topic; not supported.
+pub(crate) const LITE_TOPIC: &str = "__LITE_TOPIC";
 /// Producer group of a half message.
 pub const PRODUCER_GROUP: &str = "PGROUP";
 /// `true` on a half message.

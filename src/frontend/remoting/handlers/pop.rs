@@ -19,7 +19,9 @@ use crate::proto::body::acks::BatchAckBody;
 use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::receipt::{epoch_of, revive_queue_of, Origin, Receipt};
-use crate::proto::remoting::requests::{AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse};
+use crate::proto::remoting::requests::{
+    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, STALE_HANDLE,
+};
 use crate::proto::remoting::{response, Response, ResponseFrame};
 
 /// The most messages of one batch ack.
@@ -95,8 +97,11 @@ fn fields(delivery: &Delivery) -> PopResponse<'static> {
 /// 200051. A stale handle has no effect and no error, as at RocketMQ's broker.
 pub(super) async fn ack(call: &Call) -> Result<Response, Refused> {
     let header = AckMessage::decode(&call.ext()?)?;
-    pop::ack(call.backend.popper(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
-    Ok(Response::success())
+    let results = pop::ack(call.backend.popper(), &[(&header.consumer_group, handle(call, &header)?)]).await?;
+    Ok(match results[..] {
+        [Validity::Stale] => Response::success().with(STALE_HANDLE, "true"),
+        _ => Response::success(),
+    })
 }
 
 /// 200151

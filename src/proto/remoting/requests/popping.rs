@@ -4,6 +4,9 @@ use std::borrow::Cow;
 
 use super::fields::ext_fields;
 
+/// A field in the response to 200051: the ack had no effect. Only metaq sends it, for brokers that forward gRPC calls.
+pub(crate) const STALE_HANDLE: &str = "staleHandle";
+
 ext_fields! {
     /// 200050.
     pub struct PopMessage<'a> {

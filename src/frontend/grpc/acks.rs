@@ -1,0 +1,222 @@
+//! What a consumer does with its receipt handles.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures::future::join_all;
+
+use super::calls::Call;
+use super::client::Client;
+use super::links::{unreadable, WRITE_LIMIT_MS};
+use super::places::{self, Master, Place};
+use super::status::stale_handle;
+use crate::access::{Actions, Need};
+use crate::broker::pop::{Validity, HELD_AFTER_LOSS_MS, INVISIBLE_MS_MAX};
+use crate::ops::pop::{self, handle_of};
+use crate::proto::grpc::handles::ReceiptHandle;
+use crate::proto::grpc::{
+    code, inbound, AckMessageRequest, AckMessageResponse, AckMessageResultEntry, ChangeInvisibleDurationRequest,
+    ChangeInvisibleDurationResponse, ForwardToDeadLetterQueueRequest, Resource, Status, StatusResponse,
+};
+use crate::proto::message::receipt::Receipt;
+use crate::proto::remoting::requests::{AckMessage, ChangeInvisibleTimeResponse, ConsumerSendMsgBack, STALE_HANDLE};
+use crate::proto::remoting::{request, Command};
+
+/// Entries of one AckMessage.
+const ACKS_MAX: usize = 1024;
+
+/// A group and the topic that it consumes.
+#[derive(Clone, Copy)]
+pub(super) struct Consuming<'a> {
+    pub group: &'a str,
+    pub topic: &'a str,
+}
+
+impl<'a> Consuming<'a> {
+    /// Checks the names and the caller's rights to them.
+    pub(super) fn of(
+        call: &mut Call,
+        group: &'a Option<Resource>,
+        topic: &'a Option<Resource>,
+    ) -> Result<Self, Status> {
+        let (topic, group) = (inbound::topic(topic)?, inbound::group(group)?);
+        call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
+        Ok(Consuming { group, topic })
+    }
+
+    /// An ack, or with `hidden_ms` a change.
+    fn command(self, receipt: &Receipt, hidden_ms: Option<i64>) -> Command {
+        let header = AckMessage {
+            consumer_group: self.group.into(),
+            topic: receipt.origin.topic(self.group, self.topic),
+            queue_id: receipt.queue_id,
+            extra_info: receipt.to_string().into(),
+            offset: receipt.offset as i64,
+            invisible_time: hidden_ms,
+        };
+        let code = if hidden_ms.is_some() { request::CHANGE_MESSAGE_INVISIBLETIME } else { request::ACK_MESSAGE };
+        Command::request(code).with_ext(&header)
+    }
+
+    async fn ack_there(self, client: &Arc<Client>, master: &Master, receipt: &Receipt) -> Result<(), Status> {
+        let response = client.ask(master, self.command(receipt, None), WRITE_LIMIT_MS).await?;
+        response.ext(STALE_HANDLE).map_or(Ok(()), |_| Err(stale_handle()))
+    }
+
+    /// Returns the new receipt.
+    pub(super) async fn change_there(
+        self,
+        client: &Arc<Client>,
+        master: &Master,
+        receipt: &Receipt,
+        hidden_ms: i64,
+    ) -> Result<Receipt, Status> {
+        let response = client.ask(master, self.command(receipt, Some(hidden_ms)), WRITE_LIMIT_MS).await?;
+        let ChangeInvisibleTimeResponse { pop_time, invisible_time, revive_qid } =
+            ChangeInvisibleTimeResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;
+        Ok(Receipt {
+            start: receipt.offset,
+            pop_time,
+            invisible_ms: invisible_time,
+            revive_queue: revive_qid,
+            ..receipt.clone()
+        })
+    }
+}
+
+fn parse(text: &str, lite_topic: &Option<String>) -> Result<ReceiptHandle, Status> {
+    inbound::no_lite_topic(lite_topic)?;
+    ReceiptHandle::parse(text)
+        .ok_or_else(|| Status::new(code::INVALID_RECEIPT_HANDLE, "the receipt handle is malformed"))
+}
+
+/// A message that is done already counts as acknowledged, so that an ack can be repeated.
+fn acknowledged(validity: Validity) -> Result<(), Status> {
+    match validity {
+        Validity::Valid | Validity::Done => Ok(()),
+        Validity::Stale => Err(stale_handle()),
+    }
+}
+
+pub(super) async fn ack(mut call: Call, request: AckMessageRequest) -> Result<AckMessageResponse, Status> {
+    let of = Consuming::of(&mut call, &request.group, &request.topic)?;
+    if !(1..=ACKS_MAX).contains(&request.entries.len()) {
+        return Err(Status::new(code::BAD_REQUEST, format!("an ack has 1 to {ACKS_MAX} entries")));
+    }
+    let (mut results, mut by_broker) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for (at, entry) in request.entries.iter().enumerate() {
+        let parsed = parse(&entry.receipt_handle, &entry.lite_topic);
+        results.push(
+            parsed.map(|handle| {
+                by_broker.entry(handle.receipt.broker_name.clone()).or_default().push((at, handle.receipt))
+            }),
+        );
+    }
+    let acked = join_all(by_broker.iter().map(|(name, receipts)| ack_at(&call, of, name, receipts))).await;
+    for (receipts, acked) in by_broker.values().zip(acked) {
+        for (index, (at, _)) in receipts.iter().enumerate() {
+            results[*at] = acked.as_ref().map_or_else(|status| Err(status.clone()), |acked| acked[index].clone());
+        }
+    }
+    let entries = request.entries.into_iter().zip(results).map(|(entry, result)| AckMessageResultEntry {
+        message_id: entry.message_id,
+        receipt_handle: entry.receipt_handle,
+        status: Some(result.err().unwrap_or_else(Status::ok)),
+    });
+    let entries: Vec<_> = entries.collect();
+    Ok(AckMessageResponse { status: Some(Status::of_all(entries.iter().flat_map(|entry| &entry.status))), entries })
+}
+
+/// A result for each receipt of one broker.
+async fn ack_at(
+    call: &Call,
+    of: Consuming<'_>,
+    broker_name: &str,
+    receipts: &[(usize, Receipt)],
+) -> Result<Vec<Result<(), Status>>, Status> {
+    match places::place(call.backend(), of.topic, broker_name).await? {
+        Place::Here => {
+            let handles: Vec<_> =
+                receipts.iter().map(|(_, receipt)| (of.group, handle_of(of.group, of.topic, receipt))).collect();
+            Ok(pop::ack(call.backend().popper(), &handles).await?.into_iter().map(acknowledged).collect())
+        }
+        Place::There(master) => {
+            let receipts: Vec<_> = receipts.iter().map(|(_, receipt)| call.client.renewals.end(of, receipt)).collect();
+            Ok(join_all(receipts.iter().map(|receipt| of.ack_there(&call.client, &master, receipt))).await)
+        }
+    }
+}
+
+/// A refusal has the old handle too, since Java keeps whatever comes.
+pub(super) async fn change(
+    mut call: Call,
+    request: ChangeInvisibleDurationRequest,
+) -> Result<ChangeInvisibleDurationResponse, Status> {
+    let (status, receipt_handle) = match changed(&mut call, &request).await {
+        Ok(handle) => (Status::ok(), handle.to_string()),
+        Err(status) => (status, request.receipt_handle),
+    };
+    Ok(ChangeInvisibleDurationResponse { status: Some(status), receipt_handle })
+}
+
+async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> Result<ReceiptHandle, Status> {
+    let of = Consuming::of(call, &request.group, &request.topic)?;
+    if request.suspend == Some(true) {
+        return Err(Status::new(code::NOT_IMPLEMENTED, "`suspend` belongs to lite topics, which are not supported"));
+    }
+    let hidden_ms = request.invisible_duration.as_ref().map_or(0, |time| time.ms());
+    if !(0..=INVISIBLE_MS_MAX as i64).contains(&hidden_ms) {
+        return Err(Status::new(code::ILLEGAL_INVISIBLE_TIME, "the invisible time of a change is 0 to 12 h"));
+    }
+    let ReceiptHandle { receipt: old, position } = parse(&request.receipt_handle, &request.lite_topic)?;
+    let mut receipt = match places::place(call.backend(), of.topic, &old.broker_name).await? {
+        Place::Here => {
+            match pop::change(call.backend().popper(), of.group, &handle_of(of.group, of.topic, &old), hidden_ms)
+                .await?
+            {
+                (Validity::Valid, invisible_ms) => Receipt { invisible_ms, ..old.clone() },
+                (Validity::Done | Validity::Stale, _) => return Err(stale_handle()),
+            }
+        }
+        Place::There(master) => {
+            of.change_there(&call.client, &master, &call.client.renewals.end(of, &old), hidden_ms).await?
+        }
+    };
+    // The new handle's text has to differ.
+    receipt.invisible_ms = receipt.invisible_ms.wrapping_add((receipt == old).into());
+    Ok(ReceiptHandle { receipt, position })
+}
+
+/// ForwardMessageToDeadLetterQueue stores the dead letter and acknowledges the message.
+pub(super) async fn give_up(
+    mut call: Call,
+    request: ForwardToDeadLetterQueueRequest,
+) -> Result<StatusResponse, Status> {
+    let of = Consuming::of(&mut call, &request.group, &request.topic)?;
+    let ReceiptHandle { receipt, position } = parse(&request.receipt_handle, &request.lite_topic)?;
+    match places::place(call.backend(), of.topic, &receipt.broker_name).await? {
+        Place::Here => {
+            let handle = handle_of(of.group, of.topic, &receipt);
+            acknowledged(pop::give_up(call.backend().popper(), &call.connection.lane, of.group, &handle).await?)?;
+        }
+        // The remoting protocol has no such request. The change proves that the handle is valid, and keeps it so.
+        Place::There(master) => {
+            let (client, receipt) = (&call.client, call.client.renewals.end(of, &receipt));
+            let receipt = of.change_there(client, &master, &receipt, HELD_AFTER_LOSS_MS as i64).await?;
+            let header = ConsumerSendMsgBack {
+                offset: position as i64,
+                group: of.group.into(),
+                delay_level: -1,
+                origin_msg_id: None,
+                origin_topic: Some(of.topic.into()),
+                unit_mode: false,
+                max_reconsume_times: None,
+            };
+            client
+                .ask(&master, Command::request(request::CONSUMER_SEND_MSG_BACK).with_ext(&header), WRITE_LIMIT_MS)
+                .await?;
+            of.ack_there(client, &master, &receipt).await?;
+        }
+    }
+    Ok(StatusResponse { status: Some(Status::ok()) })
+}

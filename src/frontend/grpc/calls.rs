@@ -1,0 +1,266 @@
+//! Lets a call in: its headers, its signature, its request, and the handler of its method.
+
+use std::future::Future;
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{select, BoxFuture, Either};
+use futures::FutureExt;
+use h2::server::SendResponse;
+use h2::RecvStream;
+use http::HeaderMap;
+
+use super::client::Client;
+use super::connection::Connection;
+use super::exchange::{discard, Reader, Responder, Unread};
+use super::{acks, members, receive, routes, send, telemetry, transactions};
+use crate::access::{shown, Denied, Need};
+use crate::actors::state::{lock, Node};
+use crate::broker::flow::Permit;
+use crate::env::Millis;
+use crate::frontend::Backend;
+use crate::ops::access::Ticket;
+use crate::proto::grpc::code::{self, transport};
+use crate::proto::grpc::frame::{self, FrameError};
+use crate::proto::grpc::headers::{self, Signed};
+use crate::proto::grpc::{Method, Rpc, Status, StatusResponse};
+use crate::proto::remoting::request;
+
+/// What a call under way costs besides its request, about.
+const CALL_BYTES: usize = 4 << 10;
+const CLIENT_ID_BYTES_MAX: usize = 255;
+/// How long a client may take to send a request.
+const READ_LIMIT: Duration = Duration::from_secs(30);
+
+/// One call that has passed authentication.
+pub(super) struct Call {
+    pub connection: Arc<Connection>,
+    pub client: Arc<Client>,
+    /// Who sent it, and the rights that it has been granted. `None` if access control is off.
+    pub ticket: Option<Ticket>,
+    /// When the client gives up, in monotonic time.
+    pub deadline: Option<Millis>,
+    pub permit: Permit,
+}
+
+impl Call {
+    pub(super) fn backend(&self) -> &Backend {
+        &self.connection.backend
+    }
+
+    pub(super) fn node(&self) -> &Node {
+        &self.connection.backend.node
+    }
+
+    /// Checks the call's needs against the rules as they are now. Those that name a stored message stay open.
+    pub(super) fn require<'a>(&mut self, needs: impl IntoIterator<Item = Need<'a>>) -> Result<(), Status> {
+        let (Some(ticket), access) = (&mut self.ticket, &self.connection.backend.node.access) else { return Ok(()) };
+        ticket.needs.clear();
+        let checked = ticket.renew(access).and_then(|()| {
+            ticket.needs.extend(needs.into_iter().map(Need::into_owned));
+            let mut rights = ticket.needs.iter().filter(|need| !matches!(need, Need::Message { .. }));
+            rights.try_for_each(|need| ticket.seen.rules.permit(&ticket.caller, ticket.code, need))
+        });
+        checked.map_err(|denied| self.refuse(&denied))
+    }
+
+    /// Logs a refusal, and returns its status.
+    pub(super) fn refuse(&self, denied: &Denied) -> Status {
+        if let Some(Ticket { caller, code, .. }) = &self.ticket {
+            self.node().access.audit.refused(caller.peer, caller.name(), *code, denied);
+        }
+        Status::new(code::UNAUTHORIZED, denied.to_string())
+    }
+}
+
+/// Serves one HTTP request.
+pub(super) async fn serve(
+    connection: Arc<Connection>,
+    request: http::Request<RecvStream>,
+    respond: SendResponse<Bytes>,
+) {
+    let mut responder = Responder::new(&connection.responses, respond);
+    let (head, mut body) = request.into_parts();
+    let is_grpc =
+        head.method == http::Method::POST && text(&head.headers, "content-type").starts_with(headers::CONTENT_TYPE);
+    match Method::of_path(head.uri.path()) {
+        _ if !is_grpc => responder.refuse_http(),
+        _ if connection.is_draining.load(Ordering::Relaxed) => {
+            return responder.finish(transport::UNAVAILABLE, "the broker is stopping");
+        }
+        None => responder.finish(transport::UNIMPLEMENTED, &format!("unknown method {}", shown(head.uri.path()))),
+        Some(method) => {
+            let admitted = admit(&connection, method, &head.headers);
+            drop(head);
+            let served = match admitted {
+                Ok(call) => dispatch(method, call, &mut body, &mut responder).await,
+                Err(status) => Err(status),
+            };
+            if let Err(status) = served {
+                refuse(method, status, &mut responder);
+            }
+        }
+    }
+    // `h2` takes data for a call that it has forgotten as a fault of the whole connection.
+    if !body.is_end_stream() && !connection.is_draining.load(Ordering::Relaxed) {
+        select(pin!(discard(&mut body)), connection.backend.node.env.clock.sleep(READ_LIMIT)).await;
+    }
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &'static str) -> &'a str {
+    headers.get(name).and_then(|value| std::str::from_utf8(value.as_bytes()).ok()).unwrap_or_default()
+}
+
+/// The remoting request that stands for a method in the whitelists and in the audit log.
+fn request_code(method: Method) -> i32 {
+    match method {
+        Method::QueryRoute => request::GET_ROUTEINFO_BY_TOPIC,
+        Method::Heartbeat | Method::Telemetry | Method::SyncLiteSubscription => request::HEART_BEAT,
+        Method::SendMessage => request::SEND_MESSAGE_V2,
+        Method::QueryAssignment => request::QUERY_ASSIGNMENT,
+        Method::ReceiveMessage => request::POP_MESSAGE,
+        Method::AckMessage => request::ACK_MESSAGE,
+        Method::ChangeInvisibleDuration => request::CHANGE_MESSAGE_INVISIBLETIME,
+        Method::ForwardMessageToDeadLetterQueue => request::CONSUMER_SEND_MSG_BACK,
+        Method::EndTransaction => request::END_TRANSACTION,
+        Method::RecallMessage => request::RECALL_MESSAGE,
+        Method::NotifyClientTermination => request::UNREGISTER_CLIENT,
+        Method::PullMessage => request::PULL_MESSAGE,
+        Method::UpdateOffset => request::UPDATE_CONSUMER_OFFSET,
+        Method::GetOffset => request::QUERY_CONSUMER_OFFSET,
+        Method::QueryOffset => request::SEARCH_OFFSET_BY_TIMESTAMP,
+    }
+}
+
+/// Nothing of the request's body is kept before this has succeeded.
+fn admit(connection: &Arc<Connection>, method: Method, all: &HeaderMap) -> Result<Call, Status> {
+    let (node, id) = (&connection.backend.node, text(all, headers::CLIENT_ID));
+    if id.is_empty() || id.len() > CLIENT_ID_BYTES_MAX {
+        let why = format!("the header {} is required, with at most {CLIENT_ID_BYTES_MAX} bytes", headers::CLIENT_ID);
+        return Err(Status::new(code::CLIENT_ID_REQUIRED, why));
+    }
+    let ticket = authenticate(connection, request_code(method), all)?;
+    let permit = connection.requests.acquire(CALL_BYTES)?;
+    let language = headers::language(text(all, headers::LANGUAGE));
+    let client = Client::of(connection, id, language, ticket.as_ref().map(|ticket| &ticket.caller))?;
+    let timeout_ms = headers::timeout_ms(text(all, headers::TIMEOUT));
+    let deadline = timeout_ms.map(|ms| node.now().plus(i64::try_from(ms).unwrap_or(i64::MAX)));
+    Ok(Call { connection: Arc::clone(connection), client, ticket, deadline, permit })
+}
+
+fn authenticate(connection: &Connection, code: i32, all: &HeaderMap) -> Result<Option<Ticket>, Status> {
+    let Some(mut seen) = connection.seen.as_ref().map(lock) else { return Ok(None) };
+    let access = &connection.backend.node.access;
+    access.refresh(&mut seen);
+    let signed = Signed::of(text(all, headers::AUTHORIZATION), text(all, headers::DATE_TIME));
+    let name = signed.as_ref().map(|signed| signed.user);
+    let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
+    match seen.rules.authenticate(connection.peer, code, name, is_by) {
+        Ok(caller) => Ok(Some(Ticket { caller, code, needs: Vec::new(), seen: seen.clone() })),
+        Err(denied) => {
+            access.audit.refused(connection.peer, name, code, &denied);
+            Err(Status::new(code::UNAUTHORIZED, denied.to_string()))
+        }
+    }
+}
+
+/// Each handler has a box of its own size.
+fn dispatch<'a>(
+    method: Method,
+    call: Call,
+    body: &'a mut RecvStream,
+    responder: &'a mut Responder,
+) -> BoxFuture<'a, Result<(), Status>> {
+    let unserved = |why: &str| {
+        let why = format!("{} is not supported: {why}", method.name());
+        std::future::ready(Err(Status::new(code::NOT_IMPLEMENTED, why))).boxed()
+    };
+    match method {
+        Method::QueryRoute => unary(call, body, responder, routes::query_route).boxed(),
+        Method::QueryAssignment => unary(call, body, responder, routes::query_assignment).boxed(),
+        Method::Heartbeat => unary(call, body, responder, members::heartbeat).boxed(),
+        Method::NotifyClientTermination => unary(call, body, responder, members::terminate).boxed(),
+        Method::SendMessage => unary(call, body, responder, send::send).boxed(),
+        Method::EndTransaction => unary(call, body, responder, transactions::end).boxed(),
+        Method::RecallMessage => unary(call, body, responder, transactions::recall).boxed(),
+        Method::AckMessage => unary(call, body, responder, acks::ack).boxed(),
+        Method::ChangeInvisibleDuration => unary(call, body, responder, acks::change).boxed(),
+        Method::ForwardMessageToDeadLetterQueue => unary(call, body, responder, acks::give_up).boxed(),
+        Method::ReceiveMessage => receive::receive(call, body, responder).boxed(),
+        Method::Telemetry => telemetry::serve(call, body, responder).boxed(),
+        Method::SyncLiteSubscription => unserved("there are no lite topics"),
+        Method::PullMessage | Method::UpdateOffset | Method::GetOffset | Method::QueryOffset => {
+            unserved("use ReceiveMessage, or a client of the remoting protocol")
+        }
+    }
+}
+
+async fn unary<T: Rpc, F: Future<Output = Result<T::Response, Status>>>(
+    mut call: Call,
+    body: &mut RecvStream,
+    responder: &mut Responder,
+    handler: impl FnOnce(Call, T) -> F,
+) -> Result<(), Status> {
+    let request = read(&mut call, body, responder).await?;
+    let responses = call.connection.responses.clone();
+    let is_long = matches!(T::METHOD, Method::QueryRoute | Method::QueryAssignment);
+    let response = responses.with_room(is_long, handler(call, request)).await?;
+    responder.respond(&response);
+    Ok(())
+}
+
+/// Reads a request of one message.
+pub(super) async fn read<T: Rpc>(
+    call: &mut Call,
+    body: &mut RecvStream,
+    responder: &mut Responder,
+) -> Result<T, Status> {
+    let (mut reader, clock) = (Reader::new(body, frame::MESSAGE_BYTES_MAX), &call.connection.backend.node.env.clock);
+    // Most requests are there already and need no timer.
+    let read = match select(pin!(reader.only(&mut call.permit)), pin!(async { clock.sleep(READ_LIMIT).await })).await {
+        Either::Left((read, _)) => read,
+        Either::Right(_) => Err(Unread::Late),
+    };
+    read.map_err(|unread| unread_status(T::METHOD, unread, responder))
+}
+
+/// A compressed request is refused here, in the way that gRPC prescribes.
+pub(super) fn unread_status(method: Method, unread: Unread, responder: &mut Responder) -> Status {
+    let code = match unread {
+        Unread::Memory(error) => return error.into(),
+        Unread::Frame(FrameError::Compressed) => {
+            responder.finish(transport::UNIMPLEMENTED, &unread.to_string());
+            code::NOT_IMPLEMENTED
+        }
+        Unread::Frame(FrameError::TooLong { .. }) if method == Method::SendMessage => code::MESSAGE_BODY_TOO_LARGE,
+        Unread::Frame(FrameError::TooLong { .. } | FrameError::TooHeavy) => code::PAYLOAD_TOO_LARGE,
+        Unread::Frame(FrameError::Malformed(_)) | Unread::Incomplete => code::BAD_REQUEST,
+        Unread::Late => code::REQUEST_TIMEOUT,
+    };
+    Status::new(code, unread.to_string())
+}
+
+/// Refusals travel in a `Status`, with two exceptions.
+fn refuse(method: Method, status: Status, responder: &mut Responder) {
+    let transport = match status.code {
+        code::UNAUTHORIZED => transport::UNAUTHENTICATED,
+        code::TOO_MANY_REQUESTS => transport::RESOURCE_EXHAUSTED,
+        code::NOT_IMPLEMENTED => transport::UNIMPLEMENTED,
+        code::INTERNAL_SERVER_ERROR.. => transport::UNAVAILABLE,
+        _ => transport::INVALID_ARGUMENT,
+    };
+    let (message, response) = (status.message.clone(), StatusResponse { status: Some(status) });
+    match method {
+        // Java would take the response's empty receipt handle in place of its own.
+        Method::ChangeInvisibleDuration => responder.finish(transport, &message),
+        // Some SDKs show only the status, and some only the trailers.
+        Method::Telemetry => {
+            let _ = responder.send(frame::encode(&response));
+            responder.finish(transport, &message);
+        }
+        _ => responder.respond(&response),
+    }
+}

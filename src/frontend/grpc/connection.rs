@@ -1,0 +1,283 @@
+//! One HTTP/2 connection: its task, and the state that its calls share.
+
+use std::future::{poll_fn, Future};
+use std::net::SocketAddr;
+use std::pin::{pin, Pin};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{select, BoxFuture, Either};
+use futures::stream::FuturesUnordered;
+use futures::StreamExt;
+use tokio::sync::watch;
+
+use super::calls;
+use super::client::Client;
+use super::exchange::Responses;
+use super::listener::{reached, Phase};
+use super::send::Sending;
+use crate::actors::security::Snapshot;
+use crate::actors::state::{lock, Lane};
+use crate::broker::flow::SessionFlow;
+use crate::env::{Millis, Stream};
+use crate::frontend::Backend;
+use crate::net::{Budget, Http2Io};
+use crate::proto::grpc::frame;
+
+/// Calls of one connection at one time.
+const CALLS_MAX: u32 = 4096;
+const HEADER_BYTES_MAX: u32 = 16 << 10;
+const CALL_WINDOW_BYTES: u32 = 1 << 20;
+const CONNECTION_WINDOW_BYTES: u32 = 4 << 20;
+/// Memory of one connection's requests: room for the largest one, decoded, beside many others.
+pub(super) const REQUEST_BYTES_MAX: usize = 4 * frame::MESSAGE_BYTES_MAX;
+/// How long TLS and HTTP/2 may take to start.
+const HANDSHAKE_LIMIT: Duration = Duration::from_secs(20);
+/// How often a connection checks its peer's progress.
+const TICK: Duration = Duration::from_secs(5);
+/// Ticks between pings, and for how many a ping may go unanswered or responses unread.
+const PATIENCE_TICKS: u32 = 6;
+
+/// Why a connection ended.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum End {
+    #[error("closed")]
+    Closed,
+    #[error("it had no calls")]
+    Idle,
+    #[error("the peer does not answer pings")]
+    Silent,
+    #[error("the peer does not read its responses")]
+    Stalled,
+    #[error("the peer does not speak HTTP/2 correctly; clients of the remoting protocol connect to a NameServer: {0}")]
+    Malformed(h2::Error),
+    #[error("{0}")]
+    Broken(String),
+}
+
+impl From<h2::Error> for End {
+    fn from(error: h2::Error) -> End {
+        match error.is_io() || error.is_remote() {
+            true => End::Broken(error.to_string()),
+            false => End::Malformed(error),
+        }
+    }
+}
+
+/// What the calls of one connection share. Only its task takes the locks.
+pub(super) struct Connection {
+    pub backend: Arc<Backend>,
+    pub peer: SocketAddr,
+    pub local: SocketAddr,
+    pub lane: Lane,
+    /// Its budget for requests, as bytes and decoded.
+    pub requests: SessionFlow,
+    pub responses: Responses,
+    pub sending: Mutex<Sending>,
+    /// The access rules as it last saw them; `None` if access control is off.
+    pub seen: Option<Mutex<Snapshot>>,
+    /// Several clients of one process can share a connection.
+    pub clients: Mutex<Vec<Arc<Client>>>,
+    pub is_draining: AtomicBool,
+    /// Pings are numbered from 1. One is out at a time.
+    ping_sent: AtomicU64,
+    ping_wanted: AtomicU64,
+    ping_answered: watch::Sender<u64>,
+}
+
+impl Connection {
+    /// Completes once the peer has read all that is written now.
+    pub(super) async fn round_trip(&self) {
+        let ping = self.want_ping();
+        let _ = self.ping_answered.subscribe().wait_for(|answered| *answered >= ping).await;
+    }
+
+    fn want_ping(&self) -> u64 {
+        let ping = self.ping_sent.load(Ordering::Relaxed) + 1;
+        self.ping_wanted.store(ping, Ordering::Relaxed);
+        ping
+    }
+
+    fn is_ping_out(&self) -> bool {
+        self.ping_sent.load(Ordering::Relaxed) > *self.ping_answered.borrow()
+    }
+
+    fn close_clients(&self) {
+        lock(&self.clients).drain(..).for_each(|client| client.close());
+    }
+}
+
+type Http2 = h2::server::Connection<Http2Io, Bytes>;
+
+/// Serves an accepted connection until it ends.
+pub(super) async fn serve(
+    backend: &Arc<Backend>,
+    budget: &Budget,
+    stream: Box<dyn Stream>,
+    phase: watch::Receiver<Phase>,
+) -> End {
+    let node = &backend.node;
+    let mut draining = pin!(reached(phase.clone(), Phase::Draining));
+    let given_up = select(&mut draining, node.env.clock.sleep(HANDSHAKE_LIMIT));
+    let (mut http2, peer, local) = match select(given_up, Box::pin(handshake(backend, stream))).await {
+        Either::Left(_) => return End::Idle,
+        Either::Right((Ok(started), _)) => started,
+        Either::Right((Err(end), _)) => return end,
+    };
+    let connection = Arc::new(Connection {
+        backend: Arc::clone(backend),
+        peer,
+        local,
+        lane: backend.log.cold_reads.lane(None),
+        requests: SessionFlow::new(REQUEST_BYTES_MAX, backend.grpc.requests.clone()),
+        responses: Responses::new(budget.unwritten()),
+        sending: Mutex::new(Sending::new(node)),
+        seen: node.access.is_on().then(|| Mutex::new(node.access.snapshot())),
+        clients: Mutex::default(),
+        is_draining: AtomicBool::new(false),
+        ping_sent: AtomicU64::new(0),
+        ping_wanted: AtomicU64::new(0),
+        ping_answered: watch::Sender::new(0),
+    });
+    let mut task = Task {
+        pings: http2.ping_pong().expect("nobody has taken it"),
+        http2,
+        connection: Arc::clone(&connection),
+        calls: FuturesUnordered::new(),
+        tick: node.env.clock.sleep(TICK),
+        ticks: Ticks::default(),
+        last_call: node.now(),
+        is_done: false,
+    };
+    let mut closed = pin!(reached(phase, Phase::Closed));
+    let end = poll_fn(|cx| match closed.as_mut().poll(cx) {
+        Poll::Ready(()) => Poll::Ready(End::Closed),
+        Poll::Pending => task.poll(cx, draining.as_mut()).map_or_else(Poll::Ready, |()| Poll::Pending),
+    })
+    .await;
+    // The calls go first: none may lease a message to a client that is gone.
+    drop(task);
+    connection.close_clients();
+    end
+}
+
+async fn handshake(backend: &Backend, mut stream: Box<dyn Stream>) -> Result<(Http2, SocketAddr, SocketAddr), End> {
+    if let Some(entrance) = &backend.node.entrance {
+        stream = entrance.admit_http2(stream).await.map_err(|error| End::Broken(error.to_string()))?;
+    }
+    let broken = |error: std::io::Error| End::Broken(error.to_string());
+    let (peer, local) = (stream.peer_addr().map_err(broken)?, stream.local_addr().map_err(broken)?);
+    let io = Http2Io::of_server(stream).await.map_err(broken)?;
+    let handshake = h2::server::Builder::new()
+        .max_concurrent_streams(CALLS_MAX)
+        // By default a few calls that are cancelled during a stall close the whole connection.
+        .max_pending_accept_reset_streams(CALLS_MAX as usize)
+        .max_concurrent_reset_streams(CALLS_MAX as usize)
+        .max_header_list_size(HEADER_BYTES_MAX)
+        .initial_window_size(CALL_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .handshake(io);
+    Ok((handshake.await?, peer, local))
+}
+
+struct Task {
+    http2: Http2,
+    pings: h2::PingPong,
+    connection: Arc<Connection>,
+    calls: FuturesUnordered<BoxFuture<'static, ()>>,
+    tick: BoxFuture<'static, ()>,
+    ticks: Ticks,
+    /// The last tick at which it had a call.
+    last_call: Millis,
+    /// It ends after one more write.
+    is_done: bool,
+}
+
+/// For how many ticks something has lasted.
+#[derive(Default)]
+struct Ticks {
+    /// Since the last answer to a ping.
+    silent: u32,
+    stalled: u32,
+    has_new_calls: bool,
+}
+
+impl Task {
+    /// One turn. What a call writes wakes the task again, and `h2` sends it then.
+    fn poll(&mut self, cx: &mut Context<'_>, draining: Pin<&mut impl Future<Output = ()>>) -> Result<(), End> {
+        let connection = Arc::clone(&self.connection);
+        while let Poll::Ready(accepted) = self.http2.poll_accept(cx) {
+            let (request, respond) = accepted.ok_or(End::Closed)??;
+            self.calls.push(Box::pin(calls::serve(Arc::clone(&connection), request, respond)));
+            self.ticks.has_new_calls = true;
+        }
+        if self.is_done {
+            return Err(End::Closed);
+        }
+        if !connection.is_draining.load(Ordering::Relaxed) && draining.poll(cx).is_ready() {
+            connection.is_draining.store(true, Ordering::Relaxed);
+            connection.close_clients();
+            self.http2.graceful_shutdown();
+        }
+        if connection.is_ping_out() && self.pings.poll_pong(cx)?.is_ready() {
+            connection.ping_answered.send_replace(connection.ping_sent.load(Ordering::Relaxed));
+            self.ticks.silent = 0;
+        }
+
+        let Backend { node, log, .. } = &*connection.backend;
+        lock(&connection.sending).respond(node, cx);
+        while let Poll::Ready(Some(())) = self.calls.poll_next_unpin(cx) {}
+        // The sends of one read are one batch.
+        lock(&connection.sending).submit(node, log);
+
+        while self.tick.as_mut().poll(cx).is_ready() {
+            self.tick = node.env.clock.sleep(TICK);
+            self.on_tick()?;
+        }
+        let wanted = connection.ping_wanted.load(Ordering::Relaxed);
+        if wanted > connection.ping_sent.load(Ordering::Relaxed) && !connection.is_ping_out() {
+            self.pings.send_ping(h2::Ping::opaque())?;
+            connection.ping_sent.store(wanted, Ordering::Relaxed);
+        }
+        if connection.is_draining.load(Ordering::Relaxed)
+            && self.calls.is_empty()
+            && connection.responses.unwritten() == 0
+        {
+            self.is_done = true;
+            cx.waker().wake_by_ref();
+        }
+        Ok(())
+    }
+
+    fn on_tick(&mut self) -> Result<(), End> {
+        let (connection, ticks) = (&self.connection, &mut self.ticks);
+        let (node, responses) = (&connection.backend.node, &connection.responses);
+        let now = node.now();
+        lock(&connection.clients).retain(|client| !Client::close_if_unused(client, now));
+
+        if std::mem::take(&mut ticks.has_new_calls) || !self.calls.is_empty() {
+            self.last_call = now;
+        }
+        let idle_seconds_max = node.settings().config.server_channel_max_idle_time_seconds;
+        if idle_seconds_max > 0 && now.since(self.last_call) > idle_seconds_max.saturating_mul(1000) {
+            return Err(End::Idle);
+        }
+
+        // Messages stay leased while their connection lives, so a peer that vanished has to be noticed.
+        ticks.silent += 1;
+        if ticks.silent > 2 * PATIENCE_TICKS {
+            return Err(End::Silent);
+        } else if ticks.silent == PATIENCE_TICKS {
+            connection.want_ping();
+        }
+
+        ticks.stalled = if responses.is_stalled() { ticks.stalled + 1 } else { 0 };
+        match ticks.stalled > if responses.is_short() { 1 } else { PATIENCE_TICKS } {
+            true => Err(End::Stalled),
+            false => Ok(()),
+        }
+    }
+}

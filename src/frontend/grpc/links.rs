@@ -1,0 +1,175 @@
+//! A client's remoting connections to other masters.
+//!
+//! Each client has its own, so that the master sees one member for it and sends its back-checks there. A request is signed
+//! with the client's credentials, never with the broker's: the master checks it as if the client had sent it.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+use super::client::Client;
+use super::places::Master;
+use super::status::of_remoting;
+use crate::actors::state::lock;
+use crate::env::Millis;
+use crate::frontend::remoting::responses::ReplyTo;
+use crate::net::{connect, CallError, ConnectionHandle, Output, OwnedConnection, Request, Service};
+use crate::proto::grpc::handles::TransactionHandle;
+use crate::proto::grpc::{code, Status};
+use crate::proto::remoting::requests::CheckTransactionState;
+use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response};
+
+/// How long a master may take to respond to a request that writes nothing.
+pub(super) const SHORT_LIMIT_MS: u64 = 2_000;
+/// The same for one that waits for the disk and for slaves.
+pub(super) const WRITE_LIMIT_MS: u64 = 15_000;
+const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+/// How long a master counts as unreachable after a failed attempt to connect.
+const CONNECT_AGAIN_MS: u64 = 2_000;
+
+/// By broker name.
+#[derive(Default)]
+pub(super) struct Links(Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<Slot>>>>);
+
+#[derive(Default)]
+struct Slot {
+    address: String,
+    link: Option<Arc<Link>>,
+    failed: Option<(Millis, Status)>,
+}
+
+/// It closes when its last request has ended and it is no longer in its slot.
+pub(super) struct Link {
+    connection: OwnedConnection,
+    broker_name: String,
+    /// A request has timed out. A master that lost power leaves the connection open and silent.
+    is_suspect: AtomicBool,
+}
+
+impl Links {
+    /// The open links. Later requests open new ones.
+    pub(super) async fn take_all(&self) -> Vec<Arc<Link>> {
+        let (slots, mut links) = (std::mem::take(&mut *lock(&self.0)), Vec::new());
+        for slot in slots.into_values() {
+            links.extend(slot.lock().await.link.take());
+        }
+        links
+    }
+}
+
+impl Client {
+    /// The link to a master. After an error nothing was sent.
+    pub(super) async fn link(self: &Arc<Self>, Master { name, address }: &Master) -> Result<Arc<Link>, Status> {
+        let (node, slot) = (&self.backend.node, Arc::clone(lock(&self.links.0).entry(name.clone()).or_default()));
+        let mut slot = slot.lock().await;
+        if slot.address != *address {
+            *slot = Slot { address: address.clone(), ..Slot::default() };
+        }
+        match &*slot {
+            Slot { link: Some(link), .. }
+                if !link.connection.is_closed() && !link.is_suspect.load(Ordering::Relaxed) =>
+            {
+                return Ok(Arc::clone(link));
+            }
+            Slot { failed: Some((at, status)), .. } if node.now().since(*at) < CONNECT_AGAIN_MS => {
+                return Err(status.clone())
+            }
+            _ => slot.link = None,
+        }
+        let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
+        match connect(&node.env, address, relay, CONNECT_LIMIT).await {
+            Ok(handle) => {
+                let (connection, broker_name) = (OwnedConnection(handle), name.clone());
+                Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, broker_name, is_suspect: false.into() }))))
+            }
+            Err(error) => {
+                let status =
+                    Status::new(code::PROXY_TIMEOUT, format!("cannot reach broker {name} at {address}: {error}"));
+                slot.failed = Some((node.now(), status.clone()));
+                Err(status)
+            }
+        }
+    }
+
+    /// Forwards a request, and returns the response if it is a success.
+    pub(super) async fn ask(
+        self: &Arc<Self>,
+        master: &Master,
+        command: Command,
+        limit_ms: u64,
+    ) -> Result<Command, Status> {
+        successful(self.link(master).await?.call(self, command, limit_ms).await?)
+    }
+
+    fn signed(&self, command: Command) -> Request {
+        let command = Command { language: self.language, ..command };
+        Request::forwarded(match self.caller().and_then(|caller| caller.credentials()) {
+            Some(credentials) => command.signed(&credentials),
+            None => command,
+        })
+    }
+}
+
+pub(super) fn successful(response: Command) -> Result<Command, Status> {
+    match response.code {
+        response::SUCCESS => Ok(response),
+        code => Err(of_remoting(code, response.remark.unwrap_or_default())),
+    }
+}
+
+/// The status for a response of another broker that cannot be read.
+pub(super) fn unreadable(error: impl std::fmt::Display) -> Status {
+    Status::new(code::INTERNAL_SERVER_ERROR, format!("the response of another broker cannot be read: {error}"))
+}
+
+impl Link {
+    /// Requests are sent in the order in which their futures are first polled.
+    pub(super) async fn call(&self, client: &Client, command: Command, limit_ms: u64) -> Result<Command, Status> {
+        let until = client.backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
+        self.connection.call_until(client.signed(command), until).await.map_err(|error| {
+            self.is_suspect.fetch_or(error == CallError::TimedOut, Ordering::Relaxed);
+            let code = if error == CallError::Busy { code::TOO_MANY_REQUESTS } else { code::PROXY_TIMEOUT };
+            Status::new(code, format!("broker {} did not respond: {error}", self.broker_name))
+        })
+    }
+
+    /// Sends a request whose outcome does not matter.
+    pub(super) fn tell(&self, client: &Client, command: Command) {
+        let _ = self.connection.send_one_way(client.signed(command.oneway()));
+    }
+}
+
+/// Passes a master's back-checks on to the client.
+struct Relay {
+    client: Weak<Client>,
+    broker_name: String,
+}
+
+impl Service for Relay {
+    type Connection = ();
+
+    fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
+
+    fn request(&self, _: &mut (), head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
+        if head.code != request::CHECK_TRANSACTION_STATE {
+            let refusal = Response::not_supported(head.code);
+            ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
+        } else if let (Some(client), Ok(check)) = (self.client.upgrade(), CheckTransactionState::decode(&head.ext)) {
+            let handle = TransactionHandle {
+                broker_name: &self.broker_name,
+                queue_offset: check.tran_state_table_offset,
+                position: check.commit_log_offset,
+                id: check.transaction_id.as_deref().or(check.msg_id.as_deref()).unwrap_or_default(),
+            };
+            // The master asks again.
+            let _ = client.check_transaction(handle, frame.body);
+        }
+        Ok(())
+    }
+
+    fn submit(&self, _: &mut (), _: &mut Output) {}
+
+    fn disconnected(&self, _: ()) {}
+}

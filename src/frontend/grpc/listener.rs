@@ -1,0 +1,138 @@
+//! Accepts connections, and ends them when the broker stops.
+
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use tokio::sync::watch;
+
+use super::connection::{self, End};
+use crate::actors::state::lock;
+use crate::env::{Clock, Listener, LogLimit, Pass, SocketUse, Stream};
+use crate::frontend::Backend;
+use crate::net::{within_open_files, Budget, SessionThreads};
+
+/// Pause after a failed accept: most likely too many files are open.
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+/// How often the same is logged: anybody can open any number of connections.
+const LOG_EVERY: Duration = Duration::from_secs(10);
+
+/// How far a port has stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Phase {
+    Serving,
+    /// Calls that are under way get their responses.
+    Draining,
+    Closed,
+}
+
+/// A running port. Dropping it closes all of its connections.
+pub(crate) struct GrpcPort {
+    address: SocketAddr,
+    clock: Arc<dyn Clock>,
+    /// Each of its tasks has a receiver.
+    phase: watch::Sender<Phase>,
+}
+
+/// What the tasks of a port share.
+struct Port {
+    backend: Arc<Backend>,
+    /// Shared with the remoting ports.
+    budget: Arc<Budget>,
+    threads: Arc<SessionThreads>,
+    logged: Mutex<LogLimit<&'static str>>,
+}
+
+impl GrpcPort {
+    pub(crate) fn serve(
+        backend: &Arc<Backend>,
+        listener: Box<dyn Listener>,
+        budget: Arc<Budget>,
+        threads: Arc<SessionThreads>,
+    ) -> std::io::Result<GrpcPort> {
+        let (env, address) = (&backend.node.env, listener.local_addr()?);
+        let port = Port { backend: Arc::clone(backend), budget, threads, logged: Mutex::new(LogLimit::new(LOG_EVERY)) };
+        let (phase, watching) = watch::channel(Phase::Serving);
+        ractor::concurrency::spawn(
+            Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client), watching),
+        );
+        Ok(GrpcPort { address, clock: Arc::clone(&env.clock), phase })
+    }
+
+    pub(crate) fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Accepts no more, and ends each connection after the responses that it owes. Waits at most `limit` for that.
+    pub(crate) async fn drain(&self, limit: Duration) {
+        self.phase.send_replace(Phase::Draining);
+        select(pin!(self.phase.closed()), self.clock.sleep(limit)).await;
+        self.phase.send_replace(Phase::Closed);
+        self.phase.closed().await;
+    }
+}
+
+/// Completes once the port has come this far.
+pub(super) async fn reached(mut phase: watch::Receiver<Phase>, wanted: Phase) {
+    // Without a sender the port is gone.
+    let _ = phase.wait_for(|phase| *phase >= wanted).await;
+}
+
+impl Port {
+    async fn accept(self: Arc<Self>, mut listener: Box<dyn Listener>, phase: watch::Receiver<Phase>) {
+        let mut stop = pin!(reached(phase.clone(), Phase::Draining));
+        while let Either::Right((accepted, _)) = select(&mut stop, listener.accept()).await {
+            match accepted {
+                Ok((stream, peer)) => self.start(stream, peer, phase.clone()),
+                Err(error) => {
+                    if let Some(Pass { held_back }) = self.may_log("accept") {
+                        tracing::warn!(%error, held_back, "a gRPC connection was not accepted");
+                    }
+                    self.backend.node.env.clock.sleep(ACCEPT_RETRY).await;
+                }
+            }
+        }
+    }
+
+    fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr, phase: watch::Receiver<Phase>) {
+        let connections = self.budget.sessions();
+        if connections >= self.backend.node.settings().config.sessions_max {
+            if let Some(Pass { held_back }) = self.may_log("refused") {
+                tracing::warn!(%peer, connections, held_back, "refused a gRPC connection: sessionsMax is reached");
+            }
+            return;
+        }
+        let (port, counted, moves) = (Arc::clone(self), self.budget.for_session(), !self.threads.is_empty());
+        let serve = async move {
+            if let Some(Err(error)) = moves.then(|| stream.adopt()) {
+                tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
+            }
+            let end = connection::serve(&port.backend, &port.budget, stream, phase.clone()).await;
+            port.log(peer, &end);
+            drop((counted, port, phase));
+        };
+        match moves {
+            true => self.threads.spawn(serve),
+            false => drop(ractor::concurrency::spawn(serve)),
+        }
+    }
+
+    fn log(&self, peer: SocketAddr, end: &End) {
+        tracing::debug!(%peer, %end, "gRPC connection ended");
+        let kind = match end {
+            End::Malformed(_) => "malformed",
+            End::Stalled => "stalled",
+            End::Silent => "silent",
+            End::Closed | End::Idle | End::Broken(_) => return,
+        };
+        if let Some(Pass { held_back }) = self.may_log(kind) {
+            tracing::warn!(%peer, why = %end, held_back, "closed a gRPC connection");
+        }
+    }
+
+    fn may_log(&self, kind: &'static str) -> Option<Pass> {
+        lock(&self.logged).pass(kind, self.backend.node.now())
+    }
+}

@@ -1,0 +1,213 @@
+//! Which broker serves a call, and what that broker says about a topic or a group.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use super::calls::Call;
+use super::links::{unreadable, SHORT_LIMIT_MS};
+use crate::access::shown;
+use crate::actors::state::{lock, Node};
+use crate::broker::groups::GroupView;
+use crate::broker::BrokerError;
+use crate::env::Millis;
+use crate::frontend::Backend;
+use crate::ops::admin::changes::find_or_create_group;
+use crate::proto::body::{
+    from_slice, permission, BrokerData, QueueData, SubscriptionGroupConfig, TopicConfig, TopicRouteData,
+};
+use crate::proto::grpc::kinds::message_type;
+use crate::proto::grpc::{code, Status};
+use crate::proto::remoting::requests::{GetSubscriptionGroupConfig, GetTopicConfig};
+use crate::proto::remoting::{request, Command};
+
+/// How long a fact from another broker is used, and how many are kept.
+const FACT_MS: u64 = 5_000;
+const FACTS_MAX: usize = 10_000;
+
+/// The master of another broker name, or of this one's if this is a slave.
+#[derive(Clone, Debug)]
+pub(super) struct Master {
+    pub name: String,
+    pub address: String,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Place {
+    Here,
+    There(Master),
+}
+
+/// One broker name of a route.
+#[derive(Clone, Copy)]
+pub(super) struct Holder<'a> {
+    pub queues: &'a QueueData,
+    pub brokers: &'a BrokerData,
+}
+
+impl Holder<'_> {
+    /// `None` while it has no master.
+    pub(super) fn place(&self, node: &Node) -> Option<Place> {
+        let name = &self.brokers.broker_name;
+        if is_here(node, name) {
+            return Some(Place::Here);
+        }
+        Some(Place::There(Master { name: name.clone(), address: self.brokers.broker_addrs.get(&0)?.clone() }))
+    }
+
+    pub(super) fn readable(&self) -> i32 {
+        if permission::is_readable(self.queues.perm) {
+            self.queues.read_queue_nums.max(0)
+        } else {
+            0
+        }
+    }
+
+    pub(super) fn writable(&self) -> i32 {
+        if permission::is_writable(self.queues.perm) {
+            self.queues.write_queue_nums.max(0)
+        } else {
+            0
+        }
+    }
+}
+
+fn is_here(node: &Node, broker_name: &str) -> bool {
+    node.role.takes_writes() && node.settings().config.broker_name == broker_name
+}
+
+/// A broker without NameServers serves its own topics.
+pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRouteData>, Status> {
+    let (node, settings) = (&backend.node, backend.node.settings());
+    if settings.config.name_servers().next().is_some() {
+        return Ok(backend.routes.of(node, topic).await?);
+    }
+    let view =
+        backend.tables.topic_directory.get(topic).ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() })?;
+    let (broker_name, config) = (settings.config.broker_name.clone(), view.config());
+    let queues = QueueData {
+        broker_name: broker_name.clone(),
+        perm: config.perm,
+        read_queue_nums: config.read_queue_nums,
+        write_queue_nums: config.write_queue_nums,
+        ..QueueData::default()
+    };
+    let broker_addrs = [(node.role.broker_id() as i64, node.route_address())].into();
+    let brokers = BrokerData { broker_name, broker_addrs, ..BrokerData::default() };
+    Ok(Arc::new(TopicRouteData { queue_datas: vec![queues], broker_datas: vec![brokers], ..TopicRouteData::default() }))
+}
+
+/// Sorted by name.
+pub(super) fn holders(route: &TopicRouteData) -> Vec<Holder<'_>> {
+    let brokers = |name: &str| route.broker_datas.iter().find(|brokers| brokers.broker_name == name);
+    let all =
+        route.queue_datas.iter().filter_map(|queues| Some(Holder { queues, brokers: brokers(&queues.broker_name)? }));
+    let mut holders: Vec<_> = all.collect();
+    holders.sort_by_key(|holder| &holder.queues.broker_name);
+    holders
+}
+
+/// Where the queues are that `broker_name` has of `topic`. Only brokers of the topic's route are ever connected to.
+pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> Result<Place, Status> {
+    if is_here(&backend.node, broker_name) {
+        return Ok(Place::Here);
+    }
+    let route = route(backend, topic).await?;
+    let holder = holders(&route).into_iter().find(|holder| holder.queues.broker_name == broker_name);
+    let unknown = || format!("broker `{}` is not in the route of topic `{topic}`", shown(broker_name));
+    let holder = holder.ok_or_else(|| Status::new(code::BAD_REQUEST, unknown()))?;
+    holder
+        .place(&backend.node)
+        .ok_or_else(|| Status::new(code::HA_NOT_AVAILABLE, format!("broker {broker_name} has no master")))
+}
+
+/// Numbers that other brokers have told, by the request's code, the broker's name and the subject.
+#[derive(Default)]
+pub(super) struct Facts(Mutex<BTreeMap<FactKey, (Millis, i32)>>);
+
+type FactKey = (i32, String, String);
+
+impl Facts {
+    fn get(&self, key: &FactKey, now: Millis) -> Option<i32> {
+        lock(&self.0).get(key).filter(|(told, _)| now.since(*told) < FACT_MS).map(|(_, value)| *value)
+    }
+
+    fn put(&self, key: FactKey, now: Millis, value: i32) -> i32 {
+        let mut facts = lock(&self.0);
+        if facts.len() >= FACTS_MAX {
+            facts.clear();
+        }
+        facts.insert(key, (now, value));
+        value
+    }
+}
+
+/// The only message type that a topic takes; `None` if it takes all. The first master that responds decides.
+pub(super) async fn topic_type(call: &Call, topic: &str, holders: &[Holder<'_>]) -> Result<Option<i32>, Status> {
+    let Backend { node, tables, grpc, .. } = call.backend();
+    if let Some(view) = tables.topic_directory.get(topic) {
+        return Ok(message_type::of_attribute(view.message_type()));
+    }
+    let key = (request::GET_TOPIC_CONFIG, String::new(), topic.to_owned());
+    let mut told =
+        grpc.facts.get(&key, node.now()).ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() }.into());
+    for holder in holders {
+        let (Err(_), Some(Place::There(master))) = (&told, holder.place(node)) else { continue };
+        let command = Command::request(key.0).with_ext(&GetTopicConfig { topic: topic.into(), logical: None });
+        told = call.client.ask(&master, command, SHORT_LIMIT_MS).await.and_then(|response| {
+            let config: TopicConfig = from_slice(&response.body).map_err(unreadable)?;
+            let kind = config.attributes.get("message.type").and_then(|kind| message_type::of_attribute(kind));
+            Ok(grpc.facts.put(key.clone(), node.now(), kind.unwrap_or(0)))
+        });
+    }
+    told.map(|kind| Some(kind).filter(|kind| *kind != 0))
+}
+
+async fn group_here(Backend { node, tables, .. }: &Backend, group: &str) -> Result<Arc<GroupView>, Status> {
+    match tables.group_directory.get(group) {
+        Some(view) => Ok(view),
+        None if node.role.is_slave() => Err(BrokerError::GroupConfigMissing { group: group.to_owned() }.into()),
+        None => Ok(find_or_create_group(node, tables, group).await?),
+    }
+}
+
+async fn group_there(call: &Call, master: &Master, group: &str) -> Result<SubscriptionGroupConfig, Status> {
+    let command = Command::request(request::GET_SUBSCRIPTIONGROUP_CONFIG)
+        .with_ext(&GetSubscriptionGroupConfig { group: group.into() });
+    from_slice(&call.client.ask(master, command, SHORT_LIMIT_MS).await?.body).map_err(unreadable)
+}
+
+/// A group's settings at this broker if it serves `topic`, else at the first master of the topic that responds.
+pub(super) async fn group_config(
+    call: &Call,
+    group: &str,
+    topic: Option<&str>,
+) -> Result<SubscriptionGroupConfig, Status> {
+    let route = match topic {
+        Some(topic) => route(call.backend(), topic).await.unwrap_or_default(),
+        None => Arc::default(),
+    };
+    let places: Vec<_> = holders(&route).iter().filter_map(|holder| holder.place(call.node())).collect();
+    if !places.iter().any(|place| matches!(place, Place::Here)) {
+        for place in &places {
+            let Place::There(master) = place else { continue };
+            if let Ok(config) = group_there(call, master, group).await {
+                return Ok(config);
+            }
+        }
+    }
+    Ok(group_here(call.backend(), group).await?.config().clone())
+}
+
+/// Whether a group consumes in order at this place.
+pub(super) async fn is_fifo(call: &Call, place: &Place, group: &str) -> Result<bool, Status> {
+    let (Backend { node, grpc, .. }, Place::There(master)) = (call.backend(), place) else {
+        return Ok(group_here(call.backend(), group).await?.config().consume_message_orderly);
+    };
+    let key = (request::GET_SUBSCRIPTIONGROUP_CONFIG, master.name.clone(), group.to_owned());
+    if let Some(is_fifo) = grpc.facts.get(&key, node.now()) {
+        return Ok(is_fifo != 0);
+    }
+    let is_fifo = group_there(call, master, group).await?.consume_message_orderly;
+    grpc.facts.put(key, node.now(), is_fifo.into());
+    Ok(is_fifo)
+}

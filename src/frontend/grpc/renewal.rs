@@ -1,0 +1,136 @@
+//! Renews the leases that a push consumer has at other brokers. Those at this broker last as long as the client.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::StreamExt;
+use tokio::sync::Notify;
+
+use super::acks::Consuming;
+use super::client::Client;
+use super::places::{self, Master, Place};
+use crate::actors::state::lock;
+use crate::broker::pop::HELD_AFTER_LOSS_MS;
+use crate::env::Millis;
+use crate::net::Charge;
+use crate::proto::grpc::code;
+use crate::proto::message::receipt::{Origin, Receipt};
+
+const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// A third of the lease, so that it survives a master's restart.
+const RENEW_AFTER_MS: u64 = HELD_AFTER_LOSS_MS / 3;
+/// A lease ends after this time all the same.
+const HELD_MS_MAX: u64 = 3 * 3_600_000;
+/// Requests of one client that are out at one time.
+const AT_ONCE: usize = 64;
+/// What an entry takes besides its names, about.
+const ENTRY_BYTES: usize = 512;
+
+/// Group, topic, broker name, origin, queue and offset.
+type Key = (String, String, String, Origin, i32, u64);
+
+struct Held {
+    /// Of the handle that the client has.
+    pop_time: i64,
+    /// From the last renewal. Apache's broker takes no older one.
+    receipt: Receipt,
+    master: Master,
+    received: Millis,
+    renewed: Millis,
+    _charge: Charge,
+}
+
+#[derive(Default)]
+pub(super) struct Renewals {
+    held: Mutex<BTreeMap<Key, Held>>,
+    added: Notify,
+}
+
+fn key(of: Consuming<'_>, receipt: &Receipt) -> Key {
+    (
+        of.group.to_owned(),
+        of.topic.to_owned(),
+        receipt.broker_name.clone(),
+        receipt.origin,
+        receipt.queue_id,
+        receipt.offset,
+    )
+}
+
+impl Renewals {
+    pub(super) fn begin(&self, client: &Client, of: Consuming<'_>, master: &Master, receipt: &Receipt) {
+        let (now, _charge) =
+            (client.backend.node.now(), client.backend.grpc.kept.charge(ENTRY_BYTES + of.group.len() + of.topic.len()));
+        let (pop_time, master) = (receipt.pop_time, master.clone());
+        let held = Held { pop_time, receipt: receipt.clone(), master, received: now, renewed: now, _charge };
+        lock(&self.held).insert(key(of, receipt), held);
+        self.added.notify_one();
+    }
+
+    /// Stops renewing a delivery, and returns its newest receipt.
+    pub(super) fn end(&self, of: Consuming<'_>, receipt: &Receipt) -> Receipt {
+        let (mut held, key) = (lock(&self.held), key(of, receipt));
+        let is_renewed = held.get(&key).is_some_and(|held| held.pop_time == receipt.pop_time);
+        is_renewed.then(|| held.remove(&key)).flatten().map_or_else(|| receipt.clone(), |held| held.receipt)
+    }
+}
+
+/// Runs as long as the client.
+pub(super) async fn renew(client: &Arc<Client>) {
+    let (Renewals { held, added }, node) = (&client.renewals, &client.backend.node);
+    loop {
+        if lock(held).is_empty() {
+            added.notified().await;
+        }
+        node.env.clock.sleep(LOOK_EVERY).await;
+        let now = node.now();
+        lock(held).retain(|_, held| now.since(held.received) < HELD_MS_MAX);
+        let due: Vec<Key> = lock(held)
+            .iter()
+            .filter(|(_, held)| now.since(held.renewed) >= RENEW_AFTER_MS)
+            .map(|(key, _)| key.clone())
+            .collect();
+        futures::stream::iter(due).for_each_concurrent(AT_ONCE, |key| renew_one(client, key)).await;
+    }
+}
+
+async fn renew_one(client: &Arc<Client>, key: Key) {
+    let (held, of) = (&client.renewals.held, Consuming { group: &key.0, topic: &key.1 });
+    let Some((master, receipt)) = lock(held).get(&key).map(|held| (held.master.clone(), held.receipt.clone())) else {
+        return;
+    };
+    // A promotion moves the lease to another address.
+    let master = match places::place(&client.backend, of.topic, &master.name).await {
+        Ok(Place::There(current)) => current,
+        Ok(Place::Here) => Master { address: client.backend.node.route_address(), ..master },
+        Err(_) => master,
+    };
+    // The client may have changed the invisible time meanwhile, which a renewal would undo.
+    let is_held = |all: &BTreeMap<Key, Held>| all.get(&key).is_some_and(|held| held.receipt == receipt);
+    if client.link(&master).await.is_err() || !is_held(&lock(held)) {
+        return;
+    }
+    let renewed = of.change_there(client, &master, &receipt, HELD_AFTER_LOSS_MS as i64).await;
+    let mut all = lock(held);
+    match (is_held(&all), renewed, all.get_mut(&key)) {
+        (true, Ok(receipt), Some(held)) => (held.receipt, held.renewed) = (receipt, client.backend.node.now()),
+        (true, Err(status), _) if matches!(status.code, code::INVALID_RECEIPT_HANDLE | code::UNAUTHORIZED) => {
+            drop(all.remove(&key))
+        }
+        // The next round tries again.
+        _ => {}
+    }
+}
+
+/// All that the client holds at other brokers becomes visible in `hidden_ms`.
+pub(super) async fn release_all(client: &Arc<Client>, hidden_ms: i64) {
+    let all = std::mem::take(&mut *lock(&client.renewals.held));
+    let release = |((group, topic, ..), held): (Key, Held)| async move {
+        // Otherwise the lease runs out.
+        let _ = Consuming { group: &group, topic: &topic }
+            .change_there(client, &held.master, &held.receipt, hidden_ms)
+            .await;
+    };
+    futures::stream::iter(all).for_each_concurrent(AT_ONCE, release).await;
+}

@@ -1,0 +1,118 @@
+//! Routes and assignments. Every broker in them has the endpoints that the client used, since any port serves the cluster.
+
+use futures::future::join_all;
+
+use super::calls::Call;
+use super::places;
+use crate::access::{Actions, Need};
+use crate::proto::grpc::kinds::{address_scheme, message_type, permission};
+use crate::proto::grpc::{
+    code, inbound, Address, Assignment, Broker, Endpoints, MessageQueue, QueryAssignmentRequest,
+    QueryAssignmentResponse, QueryRouteRequest, QueryRouteResponse, Resource, Status,
+};
+
+/// Endpoints are repeated for each queue.
+const ENDPOINT_BYTES_MAX: usize = 1024;
+const ADDRESSES_MAX: usize = 32;
+/// What a topic without `message.type` lists. Java 5.0.8 fails on a route with later types.
+const MIXED: [i32; 4] = [message_type::NORMAL, message_type::FIFO, message_type::DELAY, message_type::TRANSACTION];
+
+/// Those that the client names, which also holds behind port mappings and load balancers. Else where it has connected.
+fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status> {
+    match named.filter(|named| !named.addresses.is_empty()) {
+        Some(named)
+            if named.addresses.len() > ADDRESSES_MAX || prost::Message::encoded_len(&named) > ENDPOINT_BYTES_MAX =>
+        {
+            let why = format!("endpoints have at most {ADDRESSES_MAX} addresses and {ENDPOINT_BYTES_MAX} bytes");
+            Err(Status::new(code::ILLEGAL_ACCESS_POINT, why))
+        }
+        Some(named) => Ok(named),
+        None => {
+            let (ip, port) = (call.connection.local.ip().to_canonical(), call.connection.local.port());
+            let scheme = if ip.is_ipv4() { address_scheme::IPV4 } else { address_scheme::IPV6 };
+            Ok(Endpoints { scheme, addresses: vec![Address { host: ip.to_string(), port: port.into() }] })
+        }
+    }
+}
+
+/// The topic as the client named it: SDKs compare the namespace too.
+fn queue(topic: &Option<Resource>, id: i32, permission: i32, broker: &Broker) -> MessageQueue {
+    MessageQueue {
+        topic: topic.clone(),
+        id,
+        permission,
+        broker: Some(broker.clone()),
+        accept_message_types: Vec::new(),
+    }
+}
+
+fn check_namespace(topic: &Option<Resource>) -> Result<(), Status> {
+    match topic.as_ref().is_some_and(|topic| topic.resource_namespace.len() > 255) {
+        true => Err(Status::new(code::ILLEGAL_TOPIC, "a namespace has at most 255 bytes")),
+        false => Ok(()),
+    }
+}
+
+fn permission_of(is_readable: bool, is_writable: bool) -> i32 {
+    match (is_readable, is_writable) {
+        (true, true) => permission::READ_WRITE,
+        (true, false) => permission::READ,
+        (false, true) => permission::WRITE,
+        (false, false) => permission::NONE,
+    }
+}
+
+/// One entry for each queue and broker id.
+pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> Result<QueryRouteResponse, Status> {
+    let topic = inbound::topic(&request.topic)?;
+    check_namespace(&request.topic)?;
+    call.require([Need::topic(topic, Actions::PUB | Actions::SUB | Actions::GET)])?;
+    let endpoints = Some(endpoints(&call, request.endpoints)?);
+    let route = places::route(call.backend(), topic).await?;
+    let holders = places::holders(&route);
+    // Without a master that tells, no send succeeds either.
+    let accepted =
+        places::topic_type(&call, topic, &holders).await.ok().flatten().map_or(MIXED.into(), |kind| vec![kind]);
+    let mut message_queues = Vec::new();
+    for holder in holders {
+        let (readable, writable) = (holder.readable(), holder.writable());
+        for id in holder.brokers.broker_addrs.keys() {
+            let broker =
+                Broker { name: holder.queues.broker_name.clone(), id: *id as i32, endpoints: endpoints.clone() };
+            message_queues.extend((0..readable.max(writable).max(1)).map(|id| MessageQueue {
+                accept_message_types: accepted.clone(),
+                ..queue(&request.topic, id, permission_of(id < readable, id < writable), &broker)
+            }));
+        }
+    }
+    Ok(QueryRouteResponse { status: Some(Status::ok()), message_queues })
+}
+
+/// One for each master, with queue -1. A FIFO group gets one for each queue, since one batch of a queue is out at a time.
+pub(super) async fn query_assignment(
+    mut call: Call,
+    request: QueryAssignmentRequest,
+) -> Result<QueryAssignmentResponse, Status> {
+    let (topic, group) = (inbound::topic(&request.topic)?, inbound::group(&request.group)?);
+    check_namespace(&request.topic)?;
+    call.require([Need::topic(topic, Actions::SUB), Need::group(group, Actions::SUB)])?;
+    let (call, endpoints) = (&call, Some(endpoints(&call, request.endpoints)?));
+    let route = places::route(call.backend(), topic).await?;
+    let readable = places::holders(&route).into_iter().filter(|holder| holder.readable() > 0);
+    let asked = readable.filter_map(|holder| Some((holder, holder.place(call.node())?)));
+    let asked: Vec<_> = asked.collect();
+    let told = join_all(asked.iter().map(|(_, place)| places::is_fifo(call, place, group))).await;
+
+    // A master that does not respond keeps its assignments, so that consumers keep what they have received from it.
+    let fallback = told.iter().find(|told| told.is_ok()).or(told.first()).cloned();
+    let no_queue = || Status::new(code::FORBIDDEN, format!("topic `{topic}` has no readable queue"));
+    let (fallback, mut assignments) = (fallback.ok_or_else(no_queue)??, Vec::new());
+    for ((holder, _), is_fifo) in asked.iter().zip(told) {
+        let broker = Broker { name: holder.queues.broker_name.clone(), id: 0, endpoints: endpoints.clone() };
+        let ids = if is_fifo.unwrap_or(fallback) { 0..holder.readable() } else { -1..0 };
+        let permission = permission_of(true, holder.writable() > 0);
+        assignments
+            .extend(ids.map(|id| Assignment { message_queue: Some(queue(&request.topic, id, permission, &broker)) }));
+    }
+    Ok(QueryAssignmentResponse { status: Some(Status::ok()), assignments })
+}

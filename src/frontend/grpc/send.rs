@@ -1,0 +1,328 @@
+//! Sends. The broker picks each message's queue among those of the whole cluster.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::task::Context;
+use std::thread::LocalKey;
+
+use futures::future::{join_all, BoxFuture};
+use futures::FutureExt;
+use slab::Slab;
+use tokio::sync::oneshot;
+
+use super::calls::Call;
+use super::links::{unreadable, Link, WRITE_LIMIT_MS};
+use super::places::{self, Place};
+use super::{members, status};
+use crate::access::{Actions, Need};
+use crate::actors::address::Stopping;
+use crate::actors::log_writer::Durability;
+use crate::actors::state::{lock, Log, Node, QueueCache};
+use crate::broker::directory::Cache;
+use crate::broker::flow::SessionFlow;
+use crate::broker::send::SendRequest;
+use crate::broker::topics::TopicView;
+use crate::broker::BrokerError;
+use crate::ops::send::{Message, ReplyToken, Sends, Sent, Session, Spare, Taken};
+use crate::proto::grpc::handles::TransactionHandle;
+use crate::proto::grpc::inbound::{self, Checked, Limits};
+use crate::proto::grpc::kinds::message_type;
+use crate::proto::grpc::{code, frame, Resource, SendMessageRequest, SendMessageResponse, SendResultEntry, Status};
+use crate::proto::message::ids;
+use crate::proto::remoting::requests::{SendHeader, SendNames, SendResponse};
+use crate::proto::remoting::{request, response, version, Command, Text};
+
+/// Messages of one request.
+const MESSAGES_MAX: usize = 1024;
+/// What a request needs besides one body.
+const ENVELOPE_BYTES: usize = 64 << 10;
+/// Topics that a connection keeps handles and a turn for.
+const TOPICS_MAX: usize = 64;
+
+thread_local! {
+    static SPARE: RefCell<Spare<Waiter>> = const { Spare::new() };
+}
+
+/// A key of [`Sending::waiters`].
+#[derive(Clone, Copy)]
+struct Waiter(usize);
+
+impl ReplyToken for Waiter {
+    fn wants_response(&self) -> bool {
+        true
+    }
+
+    fn spare() -> &'static LocalKey<RefCell<Spare<Waiter>>> {
+        &SPARE
+    }
+}
+
+/// A message that is in a broker's log.
+struct Stored {
+    /// The response code of the remoting protocol, which says whether it is safe.
+    code: i32,
+    queue_offset: i64,
+    position: i64,
+    recall_handle: String,
+}
+
+type Outcome = Result<Stored, Status>;
+
+/// The sends of one connection to this broker's log.
+pub(super) struct Sending {
+    sends: Sends<Waiter>,
+    waiters: Slab<oneshot::Sender<Outcome>>,
+    topics: Cache<TopicView>,
+    queues: QueueCache,
+    flow: SessionFlow,
+    /// For each topic, the queue that was used last.
+    turns: BTreeMap<String, usize>,
+}
+
+impl Sending {
+    pub(super) fn new(node: &Node) -> Sending {
+        let flow = SessionFlow::new(node.settings().config.in_flight_bytes_per_session, node.flow.clone());
+        let (sends, waiters, topics, queues, turns) = Default::default();
+        Sending { sends, waiters, topics, queues, flow, turns }
+    }
+
+    pub(super) fn submit(&mut self, node: &Node, log: &Log) {
+        self.sends.submit(node, log);
+    }
+
+    /// Wakes the calls whose messages the log writer is done with.
+    pub(super) fn respond(&mut self, node: &Node, cx: &mut Context<'_>) {
+        self.sends.poll(node, cx, |Waiter(key), _, sent| drop(self.waiters.remove(key).send(stored(sent))));
+    }
+
+    fn next_turn(&mut self, node: &Node, topic: &str) -> usize {
+        if let Some(turn) = self.turns.get_mut(topic) {
+            *turn = turn.wrapping_add(1);
+            return *turn;
+        }
+        if self.turns.len() >= TOPICS_MAX {
+            (self.turns, self.topics, self.queues) = Default::default();
+        }
+        *self.turns.entry(topic.to_owned()).or_insert(node.env.rng.next_u64() as usize >> 1)
+    }
+}
+
+fn stored(sent: Result<Sent<'_>, BrokerError>) -> Outcome {
+    let sent = sent?;
+    let code = match sent.durability {
+        Durability::AsPromised => response::SUCCESS,
+        Durability::SyncTimedOut => response::FLUSH_DISK_TIMEOUT,
+        Durability::ReplicationTimedOut => response::FLUSH_SLAVE_TIMEOUT,
+        Durability::NotReplicated => response::SLAVE_NOT_AVAILABLE,
+        Durability::SyncFailed => response::SYSTEM_ERROR,
+    };
+    let position = sent.positions().next().map_or(-1, |position| position.0 as i64);
+    let recall_handle = sent.recall_handle.unwrap_or_default().into_owned();
+    Ok(Stored { code, queue_offset: sent.queue_offset.0 as i64, position, recall_handle })
+}
+
+pub(super) fn body_bytes_max(node: &Node) -> usize {
+    (node.settings().send.body_bytes_max as usize).min(frame::MESSAGE_BYTES_MAX - ENVELOPE_BYTES)
+}
+
+/// The writable queues of one master.
+struct Target<'a> {
+    broker_name: &'a str,
+    place: Place,
+    queues: usize,
+}
+
+/// If a check refuses one message, none is stored. After that each has its own result.
+pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<SendMessageResponse, Status> {
+    let corrupted = || Status::new(code::MESSAGE_CORRUPTED, "a send needs at least one message, and all of one topic");
+    let topic = inbound::topic(&request.messages.first().ok_or_else(corrupted)?.topic)?;
+    if request.messages.iter().any(|message| Resource::name_of(&message.topic) != topic) {
+        return Err(corrupted());
+    }
+    call.require([Need::topic(topic, Actions::PUB)])?;
+    let messages = check(&mut call, topic, &request)?;
+
+    let route = places::route(call.backend(), topic).await?;
+    let holders = places::holders(&route);
+    let writable = holders.iter().filter(|holder| holder.writable() > 0).filter_map(|holder| {
+        Some(Target {
+            broker_name: &holder.queues.broker_name,
+            place: holder.place(call.node())?,
+            queues: holder.writable() as usize,
+        })
+    });
+    let targets: Vec<_> = writable.collect();
+    if targets.is_empty() {
+        return Err(Status::new(code::FORBIDDEN, format!("topic `{topic}` has no writable queue")));
+    }
+    if let Some(only) = places::topic_type(&call, topic, &holders).await? {
+        if let Some(other) = messages.iter().find(|message| message.kind != only) {
+            let [only, other] = [only, other.kind].map(message_type::name);
+            let why = format!("topic `{topic}` takes {only} messages, this one is {other}");
+            return Err(Status::new(code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, why));
+        }
+    }
+    if messages.iter().any(|message| message.kind == message_type::TRANSACTION) {
+        Box::pin(members::note_half(&call.client, topic)).await?;
+    }
+
+    let turn = lock(&call.connection.sending).next_turn(call.node(), topic);
+    let (mut names, mut pending) = (Vec::new(), Vec::new());
+    for message in &messages {
+        let (target, queue_id, link) = pick(&call, &targets, message, turn).await;
+        names.push(target.broker_name);
+        pending.push(match link {
+            Ok(None) => store(&call, topic, queue_id, message),
+            Ok(Some(link)) => forward(&call, link, (topic, target.broker_name, queue_id), message).boxed(),
+            Err(status) => std::future::ready(Err(status)).boxed(),
+        });
+    }
+    let outcomes = join_all(pending).await;
+    let entries: Vec<_> =
+        outcomes.into_iter().zip(&messages).zip(names).map(|((it, of), at)| entry(of, at, it)).collect();
+    Ok(SendMessageResponse { status: Some(Status::of_all(entries.iter().flat_map(|entry| &entry.status))), entries })
+}
+
+fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<Vec<Checked>, Status> {
+    if request.messages.len() > MESSAGES_MAX {
+        return Err(Status::new(code::PAYLOAD_TOO_LARGE, format!("a send has at most {MESSAGES_MAX} messages")));
+    }
+    let node = call.node();
+    let delay_ms_max = i64::try_from(node.extra().max_delay_time_mills).unwrap_or(i64::MAX);
+    let limits = Limits { body_bytes_max: body_bytes_max(node), delay_ms_max, now: node.wall() };
+    let (mut messages, mut bytes) = (Vec::with_capacity(request.messages.len()), 0);
+    for message in &request.messages {
+        let checked = inbound::message(topic, message, &limits)?;
+        bytes += checked.body.len();
+        if bytes > frame::MESSAGE_BYTES_MAX {
+            return Err(Status::new(code::MESSAGE_BODY_TOO_LARGE, "the bodies of one send unpack to more than 16 MiB"));
+        }
+        call.permit.grow(checked.properties.len() + checked.body.len().saturating_sub(message.body.len()))?;
+        messages.push(checked);
+    }
+    Ok(messages)
+}
+
+/// A message's master and queue, and the link there unless that is this broker. Only a message without a group passes over a
+/// master that cannot be reached.
+async fn pick<'a>(
+    call: &Call,
+    targets: &'a [Target<'a>],
+    message: &Checked,
+    turn: usize,
+) -> (&'a Target<'a>, i32, Result<Option<Arc<Link>>, Status>) {
+    let queues = targets.iter().map(|target| target.queues).sum();
+    let (mut at, mut index) =
+        (0, message.group_hash.map_or(turn % queues, |hash| inbound::queue_of_group(hash, queues)));
+    while index >= targets[at].queues {
+        (at, index) = (at + 1, index - targets[at].queues);
+    }
+    let mut others = if message.group_hash.is_some() { 0 } else { targets.len() - 1 };
+    loop {
+        let target = &targets[at % targets.len()];
+        let link = match &target.place {
+            Place::Here => Ok(None),
+            Place::There(master) => Box::pin(call.client.link(master)).await.map(Some),
+        };
+        if link.is_ok() || others == 0 {
+            return (target, (index % target.queues) as i32, link);
+        }
+        (at, others) = (at + 1, others - 1);
+    }
+}
+
+/// The message joins the connection's batch at once.
+fn store(call: &Call, topic: &str, queue_id: i32, checked: &Checked) -> BoxFuture<'static, Outcome> {
+    let request = SendRequest {
+        topic,
+        queue_id,
+        sys_flag: checked.sys_flag,
+        properties: &checked.properties,
+        reconsume_times: 0,
+        max_reconsume_times: None,
+        body: &checked.body,
+        client_version: version::CURRENT,
+        peer: call.connection.peer,
+    };
+    // Without a template no topic is created.
+    let message = Message {
+        request,
+        flag: 0,
+        born_timestamp: checked.born,
+        batch: false,
+        default_topic: "",
+        default_topic_queue_nums: 0,
+        unit_mode: false,
+    };
+    let Sending { sends, waiters, topics, queues, flow, .. } = &mut *lock(&call.connection.sending);
+    match sends.take(&call.backend().writer(), Session { topics, queues, flow }, &message, Waiter(waiters.vacant_key()))
+    {
+        Ok(Taken::Batched) => {
+            let (waiter, outcome) = oneshot::channel();
+            waiters.insert(waiter);
+            outcome.map(|outcome| outcome.unwrap_or_else(|_| Err(BrokerError::from(Stopping).into()))).boxed()
+        }
+        Ok(Taken::Alone(finished)) => {
+            let node = Arc::clone(&call.backend().node);
+            Box::pin(async move {
+                let mut outcome = Err(BrokerError::from(Stopping).into());
+                finished.await?.respond(&node, |_, _, sent| outcome = stored(sent));
+                outcome
+            })
+        }
+        Err(error) => std::future::ready(Err(error.into())).boxed(),
+    }
+}
+
+async fn forward(
+    call: &Call,
+    link: Arc<Link>,
+    (topic, broker_name, queue_id): (&str, &str, i32),
+    message: &Checked,
+) -> Outcome {
+    let header = SendHeader {
+        producer_group: topic.into(),
+        topic: topic.into(),
+        queue_id,
+        sys_flag: message.sys_flag,
+        born_timestamp: message.born.0,
+        properties: Text::plain(&message.properties),
+        broker_name: Some(broker_name.into()),
+        ..SendHeader::default()
+    };
+    let command =
+        Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(&message.body[..]);
+    // The copy counts like a send to this broker.
+    let _permit = lock(&call.connection.sending).flow.acquire(message.body.len())?;
+    let response = link.call(&call.client, command, WRITE_LIMIT_MS).await?;
+    if response.ext("msgId").is_none() && response.code != response::SUCCESS {
+        return Err(status::of_remoting(response.code, response.remark.unwrap_or_default()));
+    }
+    let sent = SendResponse::decode(&response.ext_fields().map_err(unreadable)?).map_err(unreadable)?;
+    let (_, position) = ids::parse_offset_message_id(&sent.msg_id).map_err(unreadable)?;
+    let recall_handle = sent.recall_handle.unwrap_or_default().into_owned();
+    Ok(Stored { code: response.code, queue_offset: sent.queue_offset, position: position.0 as i64, recall_handle })
+}
+
+fn entry(message: &Checked, broker_name: &str, outcome: Outcome) -> SendResultEntry {
+    let entry = SendResultEntry { message_id: message.id.clone(), ..SendResultEntry::default() };
+    let Stored { code, queue_offset, position, recall_handle } = match outcome {
+        Ok(stored) => stored,
+        Err(status) => return SendResultEntry { status: Some(status), ..entry },
+    };
+    let transaction_id = match message.kind {
+        message_type::TRANSACTION => {
+            TransactionHandle { broker_name, queue_offset, position, id: &message.id }.to_string()
+        }
+        _ => String::new(),
+    };
+    let status = match code {
+        response::SUCCESS => Status::ok(),
+        response::FLUSH_DISK_TIMEOUT => {
+            status::of_remoting(code, "the message is stored, but its fsync timed out".into())
+        }
+        _ => status::of_remoting(code, "the message is stored at the master, but not at enough slaves".into()),
+    };
+    SendResultEntry { status: Some(status), transaction_id, offset: queue_offset, recall_handle, ..entry }
+}

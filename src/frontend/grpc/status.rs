@@ -1,0 +1,42 @@
+//! Refusals of operations and of other brokers, as statuses.
+
+use crate::broker::BrokerError;
+use crate::proto::grpc::{code, Status};
+use crate::proto::remoting::response;
+
+impl From<BrokerError> for Status {
+    fn from(error: BrokerError) -> Status {
+        match error {
+            BrokerError::TimerIllegal { .. } => Status::new(code::ILLEGAL_DELIVERY_TIME, error.to_string()),
+            BrokerError::Sql92Disabled => Status::new(code::ILLEGAL_FILTER_EXPRESSION, error.to_string()),
+            _ => of_remoting(error.code(), error.to_string()),
+        }
+    }
+}
+
+/// The status for a response code of the remoting protocol and its remark.
+pub(super) fn of_remoting(remoting: i32, remark: String) -> Status {
+    let is_about_user = || ["authentication ", "access denied"].iter().any(|start| remark.starts_with(start));
+    let code = match remoting {
+        response::SUCCESS => return Status::ok(),
+        response::SYSTEM_BUSY | response::POLLING_FULL => code::TOO_MANY_REQUESTS,
+        response::REQUEST_CODE_NOT_SUPPORTED => code::NOT_IMPLEMENTED,
+        response::FLUSH_DISK_TIMEOUT => code::MASTER_PERSISTENCE_TIMEOUT,
+        response::SLAVE_NOT_AVAILABLE => code::HA_NOT_AVAILABLE,
+        response::FLUSH_SLAVE_TIMEOUT => code::SLAVE_PERSISTENCE_TIMEOUT,
+        response::MESSAGE_ILLEGAL | response::INVALID_PARAMETER => code::BAD_REQUEST,
+        response::NO_PERMISSION if is_about_user() => code::UNAUTHORIZED,
+        response::NO_PERMISSION => code::FORBIDDEN,
+        response::TOPIC_NOT_EXIST => code::TOPIC_NOT_FOUND,
+        response::SUBSCRIPTION_GROUP_NOT_EXIST => code::CONSUMER_GROUP_NOT_FOUND,
+        response::SUBSCRIPTION_PARSE_FAILED => code::ILLEGAL_FILTER_EXPRESSION,
+        response::ILLEGAL_OPERATION => code::PRECONDITION_FAILED,
+        response::NO_MESSAGE => code::INVALID_RECEIPT_HANDLE,
+        _ => code::INTERNAL_SERVER_ERROR,
+    };
+    Status::new(code, remark)
+}
+
+pub(super) fn stale_handle() -> Status {
+    Status::new(code::INVALID_RECEIPT_HANDLE, "the receipt handle has expired, or its message was delivered again")
+}

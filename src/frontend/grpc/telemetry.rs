@@ -1,0 +1,167 @@
+//! The Telemetry stream: a client sends its settings and gets them back completed; the broker sends back-checks.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::{select, Either};
+use h2::RecvStream;
+use prost::Message as _;
+use tokio::sync::mpsc;
+
+use super::calls::{unread_status, Call};
+use super::exchange::{Reader, Responder, Unread};
+use super::members::{self, TOPICS_MAX};
+use super::receive::POLL_MS_MAX;
+use super::{places, send};
+use crate::actors::state::lock;
+use crate::broker::pop::BATCH_MAX;
+use crate::ops::groups;
+use crate::proto::body::group::GroupRetryPolicyType;
+use crate::proto::body::{HeartbeatData, SubscriptionGroupConfig};
+use crate::proto::filter::SubscriptionData;
+use crate::proto::grpc::code::{self, transport};
+use crate::proto::grpc::kinds::client_type;
+use crate::proto::grpc::{
+    frame, inbound, CustomizedBackoff, ExponentialBackoff, Method, Metric, Publishing, RetryPolicy, Settings, Status,
+    Subscription, TelemetryCommand, Time,
+};
+
+const COMMAND_BYTES_MAX: usize = 1 << 20;
+/// Commands that wait for the stream's task.
+const QUEUED_MAX: usize = 1024;
+const CLIENT_PROPERTIES_MAX: usize = 32;
+const CLIENT_PROPERTY_BYTES_MAX: usize = 4 << 10;
+/// Memory for kept settings: for each byte of them on the wire, and for each topic.
+const KEPT_BYTES: (usize, usize) = (8, 512);
+/// The delays of a group without a retry policy, in seconds.
+const RETRY_SECONDS: [i64; 18] =
+    [1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200];
+
+enum Ended {
+    Unread(Unread),
+    Refused(Status),
+}
+
+pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut Responder) -> Result<(), Status> {
+    let (client, (commands, mut queued)) = (Arc::clone(&call.client), mpsc::channel(QUEUED_MAX));
+    let ended = {
+        let mut reading = pin!(read(&mut call, body, commands));
+        let mut closed = pin!(client.until_closed());
+        loop {
+            // Replies go out before the stream ends.
+            match select(pin!(queued.recv()), select(&mut closed, &mut reading)).await {
+                Either::Left((Some(command), _)) => drop(responder.send_counted(command)),
+                Either::Left((None, _)) | Either::Right((Either::Left(_), _)) => break None,
+                Either::Right((Either::Right((ended, _)), _)) => break Some(ended),
+            }
+        }
+    };
+    while let Ok(command) = queued.try_recv() {
+        let _ = responder.send_counted(command);
+    }
+    match ended {
+        None => responder
+            .finish(transport::UNAVAILABLE, "the client has expired or lost its rights, or the broker is stopping"),
+        Some(Ok(())) => responder.finish(transport::OK, ""),
+        Some(Err(Ended::Unread(unread))) => return Err(unread_status(Method::Telemetry, unread, responder)),
+        Some(Err(Ended::Refused(status))) => return Err(status),
+    }
+    Ok(())
+}
+
+/// Until the client ends its side.
+async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Bytes>) -> Result<(), Ended> {
+    let (mut reader, connection) = (Reader::new(body, COMMAND_BYTES_MAX), Arc::clone(&call.connection));
+    loop {
+        let mut permit =
+            connection.requests.acquire(reader.buffered()).map_err(|error| Ended::Refused(error.into()))?;
+        let Some(command) = reader.next::<TelemetryCommand>(&mut permit).await.map_err(Ended::Unread)? else {
+            return Ok(());
+        };
+        let Some(settings) = command.settings else { continue };
+        let settings = connection.responses.with_room(false, complete(call, settings)).await.map_err(Ended::Refused)?;
+        let reply =
+            TelemetryCommand { status: Some(Status::ok()), settings: Some(settings), ..TelemetryCommand::default() };
+        // The receiver outlives this future.
+        let _ = commands.send(connection.responses.count(frame::encode(&reply), None)).await;
+        lock(&call.client.state).commands = Some(commands.clone());
+    }
+}
+
+/// Registers the client, and adds what the server decides.
+async fn complete(call: &mut Call, mut settings: Settings) -> Result<Settings, Status> {
+    let properties = &settings.client_properties;
+    let bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if properties.len() > CLIENT_PROPERTIES_MAX || bytes > CLIENT_PROPERTY_BYTES_MAX {
+        let why = format!("a client has at most {CLIENT_PROPERTIES_MAX} properties, and 4 KiB of them");
+        return Err(Status::new(code::INVALID_CLIENT_PROPERTIES, why));
+    }
+    let topics = settings.publishing.as_ref().map_or(0, |it| it.topics.len())
+        + settings.subscription.as_ref().map_or(0, |it| it.subscriptions.len());
+    if topics > TOPICS_MAX {
+        return Err(Status::new(code::BAD_REQUEST, format!("a client's settings name at most {TOPICS_MAX} topics")));
+    }
+    let kept = KEPT_BYTES.0 * settings.encoded_len() + KEPT_BYTES.1 * topics;
+    let policy = match (settings.client_type, &mut settings.publishing, &mut settings.subscription) {
+        (Some(client_type::LITE_PUSH_CONSUMER | client_type::LITE_SIMPLE_CONSUMER), ..) => {
+            return Err(Status::new(code::NOT_IMPLEMENTED, "lite topics are not supported"));
+        }
+        (Some(client_type::PULL_CONSUMER), ..) => {
+            return Err(Status::new(code::NOT_IMPLEMENTED, "pull consumers are not supported over gRPC"));
+        }
+        (_, Some(publishing), None) => producer(call, publishing, kept).await?,
+        (_, None, Some(subscription)) => consumer(call, subscription, kept).await?,
+        _ => return Err(Status::new(code::BAD_REQUEST, "settings need either `publishing` or `subscription`")),
+    };
+    Ok(Settings { backoff_policy: Some(policy), metric: Some(Metric::default()), ..settings })
+}
+
+async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> Result<RetryPolicy, Status> {
+    let topics: Result<Vec<_>, _> = publishing.topics.iter().map(|topic| inbound::topic_name(&topic.name)).collect();
+    members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
+    (publishing.max_body_size, publishing.validate_message_type) = (send::body_bytes_max(call.node()) as i32, true);
+    // Java's producer takes no other kind.
+    let backoff = ExponentialBackoff { initial: Some(Time::of_ms(10)), max: Some(Time::of_ms(1000)), multiplier: 2.0 };
+    Ok(RetryPolicy { max_attempts: 3, exponential_backoff: Some(backoff), customized_backoff: None })
+}
+
+async fn consumer(call: &mut Call, subscription: &mut Subscription, kept: usize) -> Result<RetryPolicy, Status> {
+    let (group, mut all) = (inbound::group(&subscription.group)?, Vec::new());
+    for entry in &subscription.subscriptions {
+        let (topic, (kind, expression)) = (inbound::topic(&entry.topic)?, inbound::expression(&entry.expression)?);
+        let data = SubscriptionData::new(topic, kind, expression, call.node().wall().0)
+            .map_err(|error| Status::new(code::ILLEGAL_FILTER_EXPRESSION, error.to_string()))?;
+        groups::check_subscription(call.node(), &data)?;
+        all.push(data);
+    }
+    let data: Arc<HeartbeatData> = Arc::new(members::consumer(group, all));
+    members::join(call, Arc::clone(&data), Some(kept)).await?;
+
+    let topic =
+        subscription.subscriptions.first().and_then(|entry| entry.topic.as_ref()).map(|topic| topic.name.as_str());
+    let config = match places::group_config(call, group, topic).await {
+        // Its receives say so.
+        Err(status) if status.code == code::CONSUMER_GROUP_NOT_FOUND => SubscriptionGroupConfig::new(group),
+        config => config?,
+    };
+    subscription.fifo = Some(config.consume_message_orderly);
+    subscription.receive_batch_size = Some(BATCH_MAX as i32);
+    subscription.long_polling_timeout = Some(Time::of_ms(POLL_MS_MAX));
+    Ok(retry_policy(config))
+}
+
+fn retry_policy(config: SubscriptionGroupConfig) -> RetryPolicy {
+    let (own, max_attempts) = (config.group_retry_policy, config.retry_max_times.max(0).saturating_add(1));
+    let mut policy = RetryPolicy { max_attempts, ..RetryPolicy::default() };
+    if own.kind == GroupRetryPolicyType::Exponential {
+        let own = own.exponential_retry_policy.unwrap_or_default();
+        let (initial, max) = (Some(Time::of_ms(own.initial)), Some(Time::of_ms(own.max)));
+        policy.exponential_backoff = Some(ExponentialBackoff { initial, max, multiplier: own.multiplier as f32 });
+    } else {
+        let own = own.customized_retry_policy.map(|own| own.next).filter(|next| !next.is_empty());
+        let next = own.unwrap_or_else(|| RETRY_SECONDS.map(|seconds| seconds * 1000).into());
+        policy.customized_backoff = Some(CustomizedBackoff { next: next.into_iter().map(Time::of_ms).collect() });
+    }
+    policy
+}

@@ -1,0 +1,51 @@
+//! The codes of a [`Status`](super::Status).
+
+pub const OK: i32 = 20000;
+pub const MULTIPLE_RESULTS: i32 = 30000;
+pub const BAD_REQUEST: i32 = 40000;
+pub const ILLEGAL_ACCESS_POINT: i32 = 40001;
+pub const ILLEGAL_TOPIC: i32 = 40002;
+pub const ILLEGAL_CONSUMER_GROUP: i32 = 40003;
+pub const ILLEGAL_MESSAGE_TAG: i32 = 40004;
+pub const ILLEGAL_MESSAGE_KEY: i32 = 40005;
+pub const ILLEGAL_MESSAGE_GROUP: i32 = 40006;
+pub const ILLEGAL_MESSAGE_PROPERTY_KEY: i32 = 40007;
+pub const INVALID_TRANSACTION_ID: i32 = 40008;
+pub const ILLEGAL_MESSAGE_ID: i32 = 40009;
+pub const ILLEGAL_FILTER_EXPRESSION: i32 = 40010;
+pub const ILLEGAL_INVISIBLE_TIME: i32 = 40011;
+pub const ILLEGAL_DELIVERY_TIME: i32 = 40012;
+pub const INVALID_RECEIPT_HANDLE: i32 = 40013;
+pub const MESSAGE_PROPERTY_CONFLICT_WITH_TYPE: i32 = 40014;
+pub const UNRECOGNIZED_CLIENT_TYPE: i32 = 40015;
+pub const MESSAGE_CORRUPTED: i32 = 40016;
+pub const CLIENT_ID_REQUIRED: i32 = 40017;
+pub const INVALID_CLIENT_PROPERTIES: i32 = 40021;
+pub const UNAUTHORIZED: i32 = 40100;
+pub const FORBIDDEN: i32 = 40300;
+pub const MESSAGE_NOT_FOUND: i32 = 40401;
+pub const TOPIC_NOT_FOUND: i32 = 40402;
+pub const CONSUMER_GROUP_NOT_FOUND: i32 = 40403;
+pub const REQUEST_TIMEOUT: i32 = 40800;
+pub const PAYLOAD_TOO_LARGE: i32 = 41300;
+pub const MESSAGE_BODY_TOO_LARGE: i32 = 41301;
+pub const MESSAGE_BODY_EMPTY: i32 = 41302;
+pub const PRECONDITION_FAILED: i32 = 42800;
+pub const TOO_MANY_REQUESTS: i32 = 42900;
+pub const MESSAGE_PROPERTIES_TOO_LARGE: i32 = 43101;
+pub const INTERNAL_SERVER_ERROR: i32 = 50001;
+pub const HA_NOT_AVAILABLE: i32 = 50002;
+pub const NOT_IMPLEMENTED: i32 = 50100;
+pub const PROXY_TIMEOUT: i32 = 50400;
+pub const MASTER_PERSISTENCE_TIMEOUT: i32 = 50401;
+pub const SLAVE_PERSISTENCE_TIMEOUT: i32 = 50402;
+
+/// The values of the trailer `grpc-status`.
+pub mod transport {
+    pub const OK: u16 = 0;
+    pub const INVALID_ARGUMENT: u16 = 3;
+    pub const RESOURCE_EXHAUSTED: u16 = 8;
+    pub const UNIMPLEMENTED: u16 = 12;
+    pub const UNAVAILABLE: u16 = 14;
+    pub const UNAUTHENTICATED: u16 = 16;
+}

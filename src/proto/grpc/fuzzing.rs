@@ -1,0 +1,109 @@
+//! What has to hold for any bytes: shared by the fuzz target and the property tests. Each function takes whatever comes and
+//! panics only if a promise is broken.
+
+use std::fmt::Debug;
+use std::net::SocketAddr;
+
+use super::authority::AuthorityFilter;
+use super::frame::{self, Frames};
+use super::handles::{ReceiptHandle, TransactionHandle};
+use super::inbound::{self, Limits};
+use super::*;
+use crate::env::{Millis, Secret};
+use crate::proto::message::{encode_record, parse, BodyCrc, NewRecord, Parsed};
+
+/// All of the checks below.
+pub fn all(bytes: &[u8]) {
+    requests(bytes);
+    streams(bytes);
+    texts(&String::from_utf8_lossy(bytes));
+}
+
+/// Bytes are a request or an error, and one that was read and written reads the same.
+pub fn requests(bytes: &[u8]) {
+    survives::<QueryRouteRequest>(bytes);
+    survives::<HeartbeatRequest>(bytes);
+    survives::<QueryAssignmentRequest>(bytes);
+    survives::<ReceiveMessageRequest>(bytes);
+    survives::<AckMessageRequest>(bytes);
+    survives::<ChangeInvisibleDurationRequest>(bytes);
+    survives::<ForwardToDeadLetterQueueRequest>(bytes);
+    survives::<EndTransactionRequest>(bytes);
+    survives::<RecallMessageRequest>(bytes);
+    survives::<NotifyClientTerminationRequest>(bytes);
+    survives::<TelemetryCommand>(bytes);
+    if let Some(request) = survives::<SendMessageRequest>(bytes) {
+        assert!(
+            frame::weigh::<SendMessageRequest>(bytes).unwrap() >= request.messages.capacity() * size_of::<Message>()
+        );
+        request.messages.iter().for_each(|message| drop(stored(message)));
+    }
+}
+
+fn survives<T: Rpc + Debug>(bytes: &[u8]) -> Option<T> {
+    frame::weigh::<T>(bytes).ok()?;
+    let request: T = frame::decode(Bytes::copy_from_slice(bytes)).ok()?;
+    // By their bytes, since a float can be NaN.
+    let written = request.encode_to_vec();
+    frame::weigh::<T>(&written).unwrap();
+    assert_eq!(frame::decode::<T>(written.clone().into()).unwrap().encode_to_vec(), written);
+    Some(request)
+}
+
+/// A message is refused, or a consumer gets it with the same id, tag and properties. Returns what the consumer gets.
+pub fn stored(message: &Message) -> Option<Message> {
+    let limits = Limits { body_bytes_max: 1 << 16, delay_ms_max: 86_400_000, now: Millis(0) };
+    let checked = inbound::message("T", message, &limits).ok()?;
+    let (host, mut bytes) = (SocketAddr::from(([127, 0, 0, 1], 1)), Vec::new());
+    let record = NewRecord {
+        topic: "T",
+        queue_id: 0,
+        flag: 0,
+        sys_flag: checked.sys_flag,
+        born_timestamp: checked.born,
+        born_host: host,
+        store_host: host,
+        reconsume_times: 0,
+        prepared_transaction_offset: 0,
+        body: &checked.body,
+        properties: &checked.properties,
+        edits: &[],
+    };
+    encode_record(&mut bytes, &record).ok()?;
+    let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { panic!("the record cannot be read") };
+    let got = outbound::message("T", &record, limits.body_bytes_max);
+    let (sent, system) = (message.system_properties.as_ref()?, got.system_properties.as_ref()?);
+    assert_eq!(got.user_properties, message.user_properties);
+    assert_eq!((&system.message_id, system.tag(), system.message_type), (&sent.message_id, sent.tag(), checked.kind));
+    Some(got)
+}
+
+/// How a stream's bytes are cut makes no difference to its messages, or to what `h2` reads.
+pub fn streams(bytes: &[u8]) {
+    let read = |size: usize| {
+        let (mut frames, mut filter, mut out) = (Frames::new(1 << 16), AuthorityFilter::default(), Vec::new());
+        filter.filter(&[0; 24], &mut out);
+        let mut messages = Vec::new();
+        for chunk in bytes.chunks(size) {
+            filter.filter(chunk, &mut out);
+            frames.push(chunk);
+            messages.extend(std::iter::from_fn(|| frames.take().ok().flatten()));
+        }
+        assert!(out.len() <= 24 + bytes.len());
+        (messages, frames.take(), out)
+    };
+    assert_eq!(read(3), read(usize::MAX));
+}
+
+/// A text is a handle or a header's value, or it is none.
+pub fn texts(text: &str) {
+    if let Some(handle) = ReceiptHandle::parse(text) {
+        assert_eq!(ReceiptHandle::parse(&handle.to_string()), Some(handle));
+    }
+    if let Some(handle) = TransactionHandle::parse(text) {
+        assert_eq!(TransactionHandle::parse(&handle.to_string()), Some(handle));
+    }
+    assert!(!headers::Signed::of(text, text).is_some_and(|signed| signed.is_by(&Secret::new("secret"))));
+    assert!(headers::percent_encoded(text).bytes().all(|byte| (b' '..=b'~').contains(&byte)));
+    headers::timeout_ms(text);
+}

@@ -1,0 +1,120 @@
+//! The headers of a call: who sends it, its deadline, and its signature.
+
+use hmac::Mac;
+
+use crate::env::{Credentials, Secret};
+use crate::proto::remoting::Language;
+
+pub(crate) const CLIENT_ID: &str = "x-mq-client-id";
+pub(crate) const LANGUAGE: &str = "x-mq-language";
+pub(crate) const DATE_TIME: &str = "x-mq-date-time";
+pub(crate) const AUTHORIZATION: &str = "authorization";
+pub(crate) const TIMEOUT: &str = "grpc-timeout";
+pub(crate) const STATUS: &str = "grpc-status";
+pub(crate) const MESSAGE: &str = "grpc-message";
+pub(crate) const CONTENT_TYPE: &str = "application/grpc";
+
+const SIGNATURE_LEN: usize = 20;
+
+/// `grpc-timeout` in ms, rounded down.
+pub(crate) fn timeout_ms(text: &str) -> Option<u64> {
+    let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
+    let number: u64 = digits.parse().ok()?;
+    match unit {
+        "H" => Some(number.saturating_mul(3_600_000)),
+        "M" => Some(number.saturating_mul(60_000)),
+        "S" => Some(number.saturating_mul(1000)),
+        "m" => Some(number),
+        "u" => Some(number / 1000),
+        "n" => Some(number / 1_000_000),
+        _ => None,
+    }
+}
+
+/// `x-mq-language` as the remoting protocol names it.
+pub(crate) fn language(text: &str) -> Language {
+    match text {
+        "GOLANG" => Language::Go,
+        "DOT_NET" => Language::DotNet,
+        // Node's SDK says so.
+        "HTTP" => Language::NodeJs,
+        other => Language::from_text(other),
+    }
+}
+
+/// A value for `grpc-message`: printable ASCII, the rest in percent encoding. Long texts are cut.
+pub(crate) fn percent_encoded(text: &str) -> String {
+    let encode = |byte: u8| match byte {
+        b' '..=b'~' if byte != b'%' => char::from(byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    text[..floor_boundary(text, 1024)].bytes().map(encode).collect()
+}
+
+fn floor_boundary(text: &str, max: usize) -> usize {
+    (0..=max.min(text.len())).rfind(|at| text.is_char_boundary(*at)).unwrap_or(0)
+}
+
+/// Upper-case hexadecimal digits.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
+    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
+}
+
+/// A call that names a user. The signature covers only the text of `x-mq-date-time`, which SDKs write in local time, so its
+/// age cannot be checked.
+pub(crate) struct Signed<'a> {
+    pub user: &'a str,
+    signature: &'a str,
+    date_time: &'a str,
+}
+
+impl<'a> Signed<'a> {
+    /// `None` for an anonymous call. Python signs with an empty name then.
+    pub(crate) fn of(authorization: &'a str, date_time: &'a str) -> Option<Signed<'a>> {
+        let (_algorithm, fields) = authorization.split_once(' ')?;
+        let field = |name: &str| fields.split(',').find_map(|field| field.trim().strip_prefix(name));
+        // Go and C++ append `/region/service`.
+        let user = field("Credential=")?.split('/').next().filter(|user| !user.is_empty())?;
+        Some(Signed { user, signature: field("Signature=").unwrap_or_default(), date_time })
+    }
+
+    /// Whether `secret` signed it. The comparison takes constant time (SEC-3).
+    pub(crate) fn is_by(&self, secret: &Secret) -> bool {
+        let digits: Option<Vec<u32>> = self.signature.chars().map(|digit| digit.to_digit(16)).collect();
+        let Some(digits) = digits.filter(|digits| digits.len() == 2 * SIGNATURE_LEN) else { return false };
+        let signature: Vec<u8> = digits.chunks(2).map(|pair| (pair[0] << 4 | pair[1]) as u8).collect();
+        !self.date_time.is_empty() && secret.mac().chain_update(self.date_time).verify_slice(&signature).is_ok()
+    }
+}
+
+/// The value of `authorization`.
+pub(crate) fn authorization(Credentials { user, secret }: &Credentials, date_time: &str) -> String {
+    let signature = hex(&secret.mac().chain_update(date_time).finalize().into_bytes());
+    format!("MQv2-HMAC-SHA1 Credential={user}, SignedHeaders={DATE_TIME}, Signature={signature}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signature_is_hmac_sha1_of_the_date_in_either_case() {
+        // RFC 2202, case 2.
+        let (secret, text) = (Secret::new("Jefe"), "what do ya want for nothing?");
+        let header = "MQv2-HMAC-SHA1 Credential=jefe//Rocketmq, SignedHeaders=x-mq-date-time, \
+                      Signature=effcdf6ae5eb2fa2d27416d5f184df9c259A7C79";
+        let signed = Signed::of(header, text).unwrap();
+        assert_eq!(signed.user, "jefe");
+        assert!(signed.is_by(&secret) && !signed.is_by(&Secret::new("jefe")));
+        assert!(!Signed::of(header, "another date").unwrap().is_by(&secret));
+        assert!(Signed::of("MQv2-HMAC-SHA1 Credential=, Signature=00", text).is_none());
+    }
+
+    #[test]
+    fn timeouts_have_six_units() {
+        let all = ["2H", "2M", "2S", "2m", "2999u", "2999999n", "2", "S", "", "-2S", "2é"].map(timeout_ms);
+        assert_eq!(all[..6], [7_200_000, 120_000, 2000, 2, 2, 2].map(Some));
+        assert_eq!(all[6..], [None; 5]);
+    }
+}

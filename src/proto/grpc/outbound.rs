@@ -1,0 +1,83 @@
+//! Turns stored records into messages for gRPC clients.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use md5::{Digest as _, Md5};
+
+use super::headers::hex;
+use super::inbound::{is_system_property, BORN_HOST, TRACE_CONTEXT};
+use super::kinds::{digest_type, encoding, message_type};
+use super::{DeadLetterQueue, Digest, Message, Resource, SystemProperties, Time};
+use crate::proto::message::properties::*;
+use crate::proto::message::{ids, names, packed, sys_flag, RecordView};
+
+/// The message of a record, without a receipt handle. `topic` is the one that the client named.
+pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usize) -> Message {
+    let (body, body_encoding) = body(record, body_bytes_max);
+    let mut system = SystemProperties {
+        // No text of a CRC32 suits all SDKs.
+        body_digest: Some(Digest { kind: digest_type::MD5, checksum: hex(&Md5::digest(&body)) }),
+        body_encoding,
+        born_timestamp: Some(Time::of_ms(record.born_timestamp().0)),
+        store_timestamp: Some(Time::of_ms(record.store_timestamp().0)),
+        store_host: record.store_host().to_string(),
+        queue_id: record.queue_id(),
+        queue_offset: Some(record.queue_offset().0 as i64),
+        delivery_attempt: Some(record.reconsume_times().saturating_add(1)),
+        ..SystemProperties::default()
+    };
+    let (text, mut user_properties) = (record.properties(), BTreeMap::new());
+    let (mut is_half, mut is_delayed, mut origin) = (false, false, None);
+    for (name, value) in text.split(VALUE_END).filter_map(|property| property.split_once(NAME_END)) {
+        match name {
+            UNIQ_KEY => system.message_id = value.to_owned(),
+            TAGS => system.tag = Some(value.to_owned()),
+            KEYS => system.keys = value.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect(),
+            SHARDING_KEY => system.message_group = Some(value.to_owned()),
+            TRACE_CONTEXT => system.trace_context = Some(value.to_owned()),
+            BORN_HOST => system.born_host = value.to_owned(),
+            PRIORITY => system.priority = value.parse().ok(),
+            TIMER_DELIVER_MS => system.delivery_timestamp = value.parse().ok().map(Time::of_ms),
+            TIMER_DELAY_SEC | TIMER_DELAY_MS => is_delayed = true,
+            DELAY => is_delayed |= value.parse().is_ok_and(|level: i32| level > 0),
+            TRANSACTION_PREPARED => is_half = value.eq_ignore_ascii_case("true"),
+            RETRY_TOPIC => origin = Some(value),
+            _ if name.is_empty() || is_system_property(name) => {}
+            _ => drop(user_properties.insert(name.to_owned(), value.to_owned())),
+        }
+    }
+    if system.message_id.is_empty() {
+        system.message_id = ids::offset_message_id(record.store_host(), record.physical_offset());
+    }
+    if system.born_host.is_empty() {
+        system.born_host = record.born_host().ip().to_string();
+    }
+    let kinds = [
+        (
+            is_half || sys_flag::transaction_type(record.sys_flag()) == sys_flag::TRANSACTION_COMMIT,
+            message_type::TRANSACTION,
+        ),
+        (is_delayed || system.delivery_timestamp.is_some(), message_type::DELAY),
+        (system.message_group.is_some(), message_type::FIFO),
+        (system.priority.is_some(), message_type::PRIORITY),
+    ];
+    system.message_type = kinds.iter().find(|(is, _)| *is).map_or(message_type::NORMAL, |(_, kind)| *kind);
+    system.dead_letter_queue = origin
+        .filter(|_| names::is_dlq_topic(topic))
+        .map(|origin| DeadLetterQueue { topic: origin.to_owned(), message_id: system.message_id.clone() });
+    Message { topic: Resource::named(topic), user_properties, system_properties: Some(system), body }
+}
+
+/// Only Java's SDK reads what remoting clients compress, so it is unpacked. A body that cannot be is passed on as GZIP, and the
+/// consumer treats it as corrupt unless it can read it.
+fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
+    let (flags, stored) = (record.sys_flag(), record.body());
+    if flags & sys_flag::COMPRESSED == 0 {
+        return (Bytes::copy_from_slice(stored), encoding::IDENTITY);
+    }
+    match packed::unpack_within(flags, stored, max as u64) {
+        Ok(body) => (body.into(), encoding::IDENTITY),
+        Err(_) => (Bytes::copy_from_slice(stored), encoding::GZIP),
+    }
+}

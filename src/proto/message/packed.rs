@@ -1,0 +1,78 @@
+//! Unpacks compressed bodies.
+
+use std::io::{self, Read};
+
+use flate2::read::{MultiGzDecoder, ZlibDecoder};
+use lz4_flex::frame::FrameDecoder as Lz4Decoder;
+use ruzstd::decoding::{FrameDecoder as ZstdDecoder, StreamingDecoder};
+
+use super::sys_flag::Compression;
+
+/// The longest body that is unpacked: a small one may claim to become anything. A Zstandard frame that wants its reader to
+/// look back further is not unpacked either.
+pub(crate) const UNPACKED_MAX: u64 = 64 * 1024 * 1024;
+
+/// Why a body was not decompressed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum UnpackError {
+    /// The compressed data is corrupt.
+    #[error("the compressed body is corrupt: {0}")]
+    Damaged(String),
+    /// It would exceed 64 MiB.
+    #[error("the body decompresses to more than {UNPACKED_MAX} bytes")]
+    TooLong,
+    /// The compression type is unknown.
+    #[error("the body has the unknown compression type {0}")]
+    UnknownType(u8),
+    /// The other results of the same query have used up its 256 MiB of unpacked bodies.
+    /// [`Received::unpacked`](crate::client::Received::unpacked) unpacks this one. Consumers never get it.
+    #[error("the body is still compressed, because other results used up the memory limit for decompression")]
+    Deferred,
+}
+
+/// The body as its producer made it, if that has at most `max` bytes.
+pub(crate) fn unpack_within(flags: i32, body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
+    match Compression::of(flags) {
+        Compression::None => Ok(body.to_vec()),
+        Compression::Zlib => read_all(ZlibDecoder::new(body), max),
+        Compression::Lz4 => read_all(Lz4Decoder::new(body.chain(CutShort)), max),
+        Compression::Zstd => {
+            let mut decoder = ZstdDecoder::new();
+            decoder.set_max_window_size(UNPACKED_MAX);
+            let damaged = |error: ruzstd::decoding::errors::FrameDecoderError| UnpackError::Damaged(error.to_string());
+            read_all(StreamingDecoder::new_with_decoder(body, decoder).map_err(damaged)?, max)
+        }
+        Compression::Unknown(number) => Err(UnpackError::UnknownType(number)),
+    }
+}
+
+/// Whether a body begins like a gzip stream. Only gRPC clients send those.
+pub(crate) fn is_gzip(body: &[u8]) -> bool {
+    body.starts_with(&[0x1F, 0x8B])
+}
+
+/// The content of a gzip stream, if that has at most `max` bytes.
+pub(crate) fn gunzip_within(body: &[u8], max: u64) -> Result<Vec<u8>, UnpackError> {
+    read_all(MultiGzDecoder::new(body), max)
+}
+
+fn read_all(decoder: impl Read, max: u64) -> Result<Vec<u8>, UnpackError> {
+    let mut unpacked = Vec::new();
+    let read = decoder.take(max + 1).read_to_end(&mut unpacked);
+    read.map_err(|error| UnpackError::Damaged(error.to_string()))?;
+    if unpacked.len() as u64 > max {
+        return Err(UnpackError::TooLong);
+    }
+    Ok(unpacked)
+}
+
+/// What stands behind the bytes of an LZ4 frame. Their decoder takes an end of its input between two blocks for the end of
+/// the frame, so half a body would pass for a whole one.
+struct CutShort;
+
+impl Read for CutShort {
+    fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+        Err(io::Error::other("it is truncated before its last block"))
+    }
+}
