@@ -58,6 +58,8 @@ pub struct Progress {
     group: Arc<str>,
     /// By queue number: committed and pulled offset.
     queues: Vec<(i64, i64)>,
+    /// By queue number: the oldest offset that is not done, where the group consumes by POP.
+    oldest: BTreeMap<i32, i64>,
 }
 
 impl Progress {
@@ -68,7 +70,7 @@ impl Progress {
             (committed, offsets.pulled_offset(group, topic.name(), id).unwrap_or(0).max(committed))
         };
         let queues = (0..topic.queues()).map(queue).collect();
-        Progress { topic, group: group.into(), queues }
+        Progress { topic, group: group.into(), queues, oldest: BTreeMap::new() }
     }
 
     /// The topic.
@@ -81,6 +83,7 @@ impl Progress {
         for (id, offsets) in (0..).zip(&mut self.queues) {
             if let Some(ledger) = book.get(&self.group, &QueueKey::new(Arc::clone(self.topic.name()), id)) {
                 *offsets = ((ledger.next() - ledger.open() as u64) as i64, ledger.next() as i64);
+                self.oldest.insert(id, ledger.oldest() as i64);
             }
         }
     }
@@ -95,7 +98,8 @@ impl Progress {
             lag.in_flight += (pulled - committed) as u64;
             lag.ready += (max - pulled) as u64;
             let waits_since = |offset| stored_at(store, Some(&*queue).filter(|_| offset < max), offset).ok().flatten();
-            lag.age_ms = lag.age_ms.max(waits_since(committed).map_or(0, |time| wall.since(time)));
+            let oldest = self.oldest.get(&id).map_or(committed, |oldest| min.max(*oldest));
+            lag.age_ms = lag.age_ms.max(waits_since(oldest).map_or(0, |time| wall.since(time)));
             lag.ready_age_ms = lag.ready_age_ms.max(waits_since(pulled).map_or(0, |time| wall.since(time)));
         }
         lag

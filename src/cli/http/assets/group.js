@@ -114,7 +114,8 @@ export function groupPage(view, _, group) {
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
       fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
-        tile("Behind", slowest?.behind ?? "–"), tile("Messages per second", number(details.perSecond)), tile("Members", number(details.members.length)));
+        tile("Behind", slowest?.behind ?? "–"), tile("Messages per second", number(details.perSecond)),
+        tile("Members", number(details.members.length)));
       fill(settings, facts([
         ["Model", details.model],
         ["May consume", details.consumeEnabled !== null && (details.consumeEnabled ? "yes" : "no")],
