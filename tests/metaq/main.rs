@@ -19,6 +19,8 @@ mod client;
 #[cfg(feature = "tokio")]
 mod cluster;
 mod config_files;
+#[cfg(feature = "tokio")]
+mod grpc;
 mod ha_frames;
 #[cfg(feature = "tokio")]
 mod http;

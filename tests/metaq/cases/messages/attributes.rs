@@ -12,16 +12,16 @@ use crate::cluster::support::{bodies, free_port, send_command, until, Broker};
 async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    for attribute in ["cleanup.policy=COMPACTION", "queue.type=BatchCQ", "message.type=PRIORITY", "message.type=LITE"] {
+    for attribute in ["cleanup.policy=COMPACTION", "queue.type=BatchCQ", "message.type=LITE"] {
         let refused = client.ask(put_topic("Orders", (1, 1), &format!("+{attribute}"))).await;
         assert_ne!(refused.code, response::SUCCESS);
         assert!(refused.remark.unwrap().contains(&format!("{attribute} is not supported")));
     }
     assert!(broker.handle().shared().topic_directory.get("Orders").is_none());
     client.get(put_topic("Orders", (1, 1), "+reserve.time=-1,+cleanup.policy=DELETE,+queue.type=SimpleCQ")).await;
-    let group = json!({"groupName": "cg", "attributes": {"+priority.factor": "50"}}).to_string();
+    let group = json!({"groupName": "cg", "attributes": {"+priority.factor": "101"}}).to_string();
     let refused = client.ask(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group)).await;
-    assert!(refused.remark.unwrap().contains("priority.factor=50 is not supported"));
+    assert!(refused.remark.unwrap().contains("key: priority.factor value: 101"));
 }
 
 #[tokio::test]
@@ -38,8 +38,9 @@ async fn op_10_a_deduplication_window_above_a_week_is_refused() {
 async fn mm_11_properties_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    for name in ["_SYS_MSG_PRIORITY_", "__LITE_TOPIC"] {
-        for send in [send_command("Orders", "a", &[(name, "3")]), batch(&format!("{name}\u{1}3\u{2}"), |_| ())] {
+    // A priority is served for a single message, if it is a number from 0.
+    for (name, single) in [("_SYS_MSG_PRIORITY_", "-1"), ("__LITE_TOPIC", "3")] {
+        for send in [send_command("Orders", "a", &[(name, single)]), batch(&format!("{name}\u{1}3\u{2}"), |_| ())] {
             let refused = client.ask(send).await;
             assert_eq!(refused.code, response::MESSAGE_ILLEGAL);
             assert!(refused.remark.unwrap().contains(name));

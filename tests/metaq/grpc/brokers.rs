@@ -1,0 +1,78 @@
+//! One port for several brokers.
+
+use metaq::proto::grpc::kinds::{address_scheme, permission};
+
+use super::*;
+
+fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> {
+    queues.into_iter().map(|queue| (queue.broker.unwrap().name, queue.id)).collect()
+}
+
+#[tokio::test]
+async fn every_broker_of_a_route_has_the_endpoints_that_the_client_named() {
+    let scene = Scene::start(Topics::AtBoth, "").await;
+    scene.topic("Wide", 2, "").await;
+    let addresses = vec![Address { host: "mq.example".into(), port: 443 }];
+    let endpoints = Some(Endpoints { scheme: address_scheme::DOMAIN_NAME, addresses });
+    let queues =
+        scene.call(&QueryRouteRequest { endpoints: endpoints.clone(), ..routing("Wide") }).await.message_queues;
+    for queue in &queues {
+        assert_eq!((&queue.broker.as_ref().unwrap().endpoints, queue.permission), (&endpoints, permission::READ_WRITE));
+        assert_eq!(queue.accept_message_types, [1, 2, 3, 4]);
+    }
+    let each_queue =
+        [("broker-a", 0), ("broker-a", 1), ("broker-b", 0), ("broker-b", 1)].map(|(name, id)| (name.to_owned(), id));
+    assert_eq!(places(queues), each_queue);
+
+    scene.group(|group| group.consume_message_orderly = true).await;
+    let assigned = async |group| {
+        let request =
+            QueryAssignmentRequest { topic: Resource::named("Wide"), group: Resource::named(group), endpoints: None };
+        places(scene.call(&request).await.assignments.into_iter().flat_map(|assignment| assignment.message_queue))
+    };
+    assert_eq!(assigned(GROUP).await, each_queue);
+    assert_eq!(assigned("unordered").await, [("broker-a".to_owned(), -1), ("broker-b".to_owned(), -1)]);
+}
+
+#[tokio::test]
+async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
+    let scene = Scene::start(Topics::AtBoth, "").await;
+    scene.topic("Wide", 4, "").await;
+    for number in 0..8 {
+        scene.send(to("Wide", plain(&number.to_string()))).await;
+    }
+    let grouped = |body| to("Wide", message(body, |system| system.message_group = Some("order-1".into())));
+    scene.call(&SendMessageRequest { messages: ["x", "y", "z"].map(grouped).into() }).await;
+    for (broker, expected) in [("broker-a", &[0, 1, 2, 3, 3, 3, 3][..]), ("broker-b", &[0, 1, 2, 3])] {
+        let mut got = scene.receive(&receiving("Wide", broker)).await;
+        got.sort_by_key(|message| system(message).queue_id);
+        assert_eq!(got.iter().map(|message| system(message).queue_id).collect::<Vec<_>>(), expected);
+        assert_eq!(bodies(&got[4..]), ["x", "y", "z"][..got.len() - 4]);
+    }
+}
+
+#[tokio::test]
+async fn sends_pass_over_a_master_that_cannot_be_reached() {
+    let mut scene = Scene::start(Topics::AtBoth, "").await;
+    // The port keeps this route for a moment.
+    assert_eq!(scene.call(&routing(TOPIC)).await.message_queues.len(), 2);
+    scene.cluster.brokers[1].take().unwrap().stop().await;
+    for body in ["a", "b", "c"] {
+        scene.send(plain(body)).await;
+    }
+    assert_eq!(bodies(&scene.receive(&receiving(TOPIC, "broker-a")).await), ["a", "b", "c"]);
+}
+
+#[tokio::test]
+async fn a_slave_forwards_everything_to_its_master() {
+    let (mut scene, port) = (Scene::start(Topics::AtThePort, "").await, free_port());
+    let own =
+        format!("namesrvAddr={}\nbrokerRole=SLAVE\nbrokerId=1\ngrpcServerPort={port}", scene.cluster.nameserver());
+    let slave = Broker::start(&own).await;
+    scene.grpc = Channel::connect(&slave.env, &slave.handle().grpc_address().unwrap().to_string(), "c2").await.unwrap();
+    assert_eq!(introduce(&scene.grpc, consumer()).await.1.status, Some(Status::ok()));
+    scene.send(plain("a")).await;
+    assert_eq!(scene.code(&committing(&scene.send(half("b")).await.transaction_id)).await, code::OK);
+    let got = scene.receive(&scene.receiving()).await;
+    assert_eq!((bodies(&got), scene.code(&acking(&got)).await), (vec!["a", "b"], code::OK));
+}

@@ -1,0 +1,146 @@
+//! Sends of every type.
+
+use std::io::Write;
+
+use metaq::proto::grpc::kinds::{encoding, transaction_source};
+
+use super::*;
+use crate::cluster::support::send_command;
+
+#[tokio::test]
+async fn a_message_reaches_consumers_of_both_protocols_whole() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "").await;
+        let mut sent = message("abc", |system| {
+            (system.tag, system.keys) = (Some("paid".into()), vec!["k1".into(), "k2".into()]);
+            (system.born_host, system.born_timestamp) = ("shop-1".into(), Some(Time::of_ms(1234)));
+            (system.message_group, system.trace_context) = (Some("order-1".into()), Some("00-0af7-01".into()));
+        });
+        sent.user_properties =
+            [("colour", "grün \"x\""), ("empty", "")].map(|(name, value)| (name.into(), value.into())).into();
+        assert_eq!(scene.send(sent.clone()).await.message_id, "id of abc");
+
+        let [got] = &scene.receive(&scene.receiving()).await[..] else { panic!("{topics:?}") };
+        assert_eq!((&got.topic, &got.user_properties, &got.body), (&sent.topic, &sent.user_properties, &sent.body));
+        let own = system(got).clone();
+        let expected = SystemProperties {
+            body_digest: Some(Digest { kind: 2, checksum: "900150983CD24FB0D6963F7D28E17F72".into() }),
+            body_encoding: encoding::IDENTITY,
+            message_type: message_type::FIFO,
+            store_timestamp: own.store_timestamp.clone(),
+            store_host: scene.remoting().await.address.to_string(),
+            receipt_handle: own.receipt_handle.clone(),
+            queue_offset: Some(0),
+            invisible_duration: Some(Time::of_ms(30_000)),
+            delivery_attempt: Some(1),
+            ..system(&sent).clone()
+        };
+        assert_eq!(own, expected);
+
+        let pulled = scene.remoting().await.wait_messages("other", TOPIC, 0).await.remove(0);
+        let properties =
+            ["UNIQ_KEY", "TAGS", "KEYS", "__SHARDINGKEY", "colour"].map(|name| pulled.property(name).unwrap());
+        assert_eq!((&*pulled.body, properties), ("abc", ["id of abc", "paid", "k1 k2", "order-1", "grün \"x\""]));
+    }
+}
+
+#[tokio::test]
+async fn compressed_bodies_cross_between_the_protocols_unpacked() {
+    let (scene, body) = (Scene::start(Topics::AtThePort, "").await, "a book ".repeat(50_000));
+    let mut zlib = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
+    zlib.write_all(body.as_bytes()).unwrap();
+    let mut command = send_command(TOPIC, "", &[("TAGS", "t"), ("own", "1")]).with_body(zlib.finish().unwrap());
+    command.ext.set("f", "1");
+    for _ in 0..3 {
+        scene.remoting().await.get(command.clone()).await;
+    }
+    let got = scene.receive(&scene.receiving()).await;
+    assert_eq!(bodies(&got), [&body; 3]);
+    assert_eq!((system(&got[0]).body_encoding, system(&got[0]).tag()), (encoding::IDENTITY, "t"));
+    assert_eq!(got[0].user_properties, [("own".to_owned(), "1".to_owned())].into());
+
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(body.as_bytes()).unwrap();
+    let packed = message("x", |system| system.body_encoding = encoding::GZIP);
+    scene.send(Message { body: gzip.finish().unwrap().into(), ..packed }).await;
+    assert_eq!(scene.remoting().await.wait_messages("other", TOPIC, 3).await[0].body, body);
+}
+
+#[tokio::test]
+async fn a_delayed_message_comes_at_its_time_unless_it_is_recalled() {
+    let run = |topics| async move {
+        let scene = Scene::start(topics, "").await;
+        let due = Time { seconds: (scene.cluster.env.clock.now().0 + 1900) / 1000, nanos: 0 };
+        let delayed = |body| message(body, |system| system.delivery_timestamp = Some(due.clone()));
+        let recall_handle = scene.send(delayed("recalled")).await.recall_handle;
+        let recalled = scene.call(&RecallMessageRequest { topic: Resource::named(TOPIC), recall_handle }).await;
+        assert_eq!((recalled.status, &*recalled.message_id), (Some(Status::ok()), "id of recalled"));
+        scene.send(delayed("kept")).await;
+
+        let got = scene.receive(&scene.waiting()).await;
+        assert!(scene.cluster.env.clock.now().0 >= due.ms());
+        assert_eq!(bodies(&got), ["kept"]);
+        assert_eq!(
+            (system(&got[0]).message_type, &system(&got[0]).delivery_timestamp),
+            (message_type::DELAY, &Some(due))
+        );
+    };
+    futures::future::join_all(BOTH_WAYS.map(run)).await;
+}
+
+#[tokio::test]
+async fn the_first_decision_about_a_transaction_stands() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "").await;
+        let [kept, dropped] =
+            [scene.send(half("kept")).await, scene.send(half("dropped")).await].map(|it| it.transaction_id);
+        assert_eq!(scene.receive(&scene.receiving()).await, []);
+        let rollback = |id| EndTransactionRequest { resolution: resolution::ROLLBACK, ..committing(id) };
+        assert_eq!(scene.code(&rollback(&dropped)).await, code::OK);
+        assert_eq!(scene.code(&committing(&kept)).await, code::OK);
+        assert_eq!(scene.code(&committing(&kept)).await, code::OK);
+        assert_eq!(scene.code(&committing(&dropped)).await, code::PRECONDITION_FAILED);
+        assert_eq!(scene.code(&rollback(&kept)).await, code::PRECONDITION_FAILED);
+        let got = scene.receive(&scene.receiving()).await;
+        assert_eq!((bodies(&got), system(&got[0]).message_type), (vec!["kept"], message_type::TRANSACTION));
+    }
+}
+
+#[tokio::test]
+async fn any_producer_of_the_topic_gets_the_back_check() {
+    let run = |topics| async move {
+        let scene = Scene::start(topics, "transactionTimeOut=100\ntransactionCheckInterval=100").await;
+        let (mut telemetry, _) = introduce(&scene.grpc.named("another producer"), producer()).await;
+        let gone = Channel::connect(&scene.cluster.env, &scene.address, "gone").await.unwrap();
+        gone.call(&sending(half("orphan")), LIMIT).await.unwrap();
+        drop(gone);
+
+        let check = telemetry.next(LIMIT).await.unwrap().unwrap().recover_orphaned_transaction.unwrap();
+        let orphan = check.message.unwrap();
+        assert_eq!((Resource::name_of(&orphan.topic), &*system(&orphan).message_id), (TOPIC, "id of orphan"));
+        let commit =
+            EndTransactionRequest { source: transaction_source::SERVER_CHECK, ..committing(&check.transaction_id) };
+        assert_eq!(scene.code(&commit).await, code::OK);
+        assert_eq!(bodies(&scene.receive(&scene.waiting()).await), ["orphan"]);
+    };
+    futures::future::join_all(BOTH_WAYS.map(run)).await;
+}
+
+#[tokio::test]
+async fn a_priority_chooses_the_queue_on_both_protocols_and_the_highest_comes_first() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "").await;
+        scene.topic("Jobs", 4, "+message.type=PRIORITY").await;
+        scene.group(|group| group.attributes = [("+priority.factor".into(), "100".into())].into()).await;
+        for priority in [0, 9, 1] {
+            scene.send(to("Jobs", message(&priority.to_string(), |system| system.priority = Some(priority)))).await;
+        }
+        scene.remoting().await.send("Jobs", "2", &[("_SYS_MSG_PRIORITY_", "2")]).await;
+
+        let got = scene.receive(&receiving("Jobs", scene.holder())).await;
+        let places: Vec<_> = got.iter().map(system).map(|system| (system.priority(), system.queue_id)).collect();
+        assert_eq!(places, [(9, 3), (2, 2), (1, 1), (0, 0)]);
+        assert_eq!(scene.call(&routing("Jobs")).await.message_queues[0].accept_message_types, [message_type::PRIORITY]);
+        assert_eq!(scene.code(&sending(to("Jobs", plain("none")))).await, code::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE);
+    }
+}
