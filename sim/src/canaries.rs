@@ -14,7 +14,7 @@ use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::pop::{checkers as pop, inside};
+use crate::scenarios::pop::{checkers as pop, inside, renewal};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -256,6 +256,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopStatesNotRewritten, "pop_calm", &[inside::BOUNDED]),
     row(Canary::PopAcksNotReplayed, "pop_calm", &[inside::REPLAYED]),
     row(Canary::PopCancelKeepsLease, "pop_rules", &[pop::DOCUMENTED]),
+    row(Canary::PopCancelEndsRepeatedLease, "pop_fifo", &[pop::DOCUMENTED]),
+    row(Canary::PopLateResponseRenewed, "pop_renewal", &[renewal::RENEWED]),
     row(Canary::PopFifoNotBlocked, "pop_crashes", &[pop::FIFO]),
     row(Canary::PopFifoTrustsClock, "pop_fifo_promotion", &[pop::FIFO, pop::INVISIBLE]),
     row(Canary::CutOffMasterLocks, "pop_fifo_promotion", &[pop::FIFO]),

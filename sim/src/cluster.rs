@@ -12,7 +12,7 @@ use futures::future::{select, Either};
 use metaq::actors::broker::BrokerHandle;
 use metaq::actors::nameserver::NameServerHandle;
 use metaq::actors::settings_file::SettingsFile;
-use metaq::config::broker::{BrokerConfig, BrokerRole};
+use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use metaq::config::nameserver::NameServerSettings;
 use metaq::env::{Env, OpenMode};
 use metaq::proto::body::BrokerData;
@@ -103,7 +103,9 @@ impl Cluster {
             let disk = world.env(node).disk;
             disk.create_dir_all(Path::new("/data")).expect("the disk is empty");
             for (path, content) in files {
-                let file = disk.open(Path::new(path), OpenMode::CreateNew);
+                let path = Path::new(path);
+                path.parent().map_or(Ok(()), |parent| disk.create_dir_all(parent)).expect("the disk is empty");
+                let file = disk.open(path, OpenMode::CreateNew);
                 file.and_then(|file| file.write_at(0, content)).expect("the disk is empty");
             }
             world.disk(node).settle();
@@ -409,11 +411,11 @@ fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
     let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);
     world.clone().spawn(node, async move {
-        let config = match with_changes(&env, config) {
-            Ok(config) => config,
+        let settings = match with_changes(&env, config) {
+            Ok(settings) => settings,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
-        let running = match BrokerHandle::start(&env, config, address).await {
+        let running = match BrokerHandle::start_with(&env, settings, address).await {
             Ok(running) => running,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
@@ -435,12 +437,13 @@ fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
 
 /// With what requests changed while the broker last ran, as the command takes it. What it is to its group is said by
 /// whoever starts it.
-fn with_changes(env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerConfig> {
+fn with_changes(env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSettings> {
     let text = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
     let (broker_role, broker_id) = (config.broker_role, config.broker_id);
-    let mut changed = config;
+    let mut changed = BrokerSettings::from(config);
     changed.apply(&text)?;
-    Ok(BrokerConfig { broker_role, broker_id, ..changed })
+    (changed.config.broker_role, changed.config.broker_id) = (broker_role, broker_id);
+    Ok(changed)
 }
 
 /// Why a broker failed; `None` once it is asked to stop.

@@ -295,6 +295,10 @@ pub enum Canary {
     PopAcksNotReplayed,
     /// A cancelled receive keeps its messages invisible.
     PopCancelKeepsLease,
+    /// A cancelled receive frees a batch that its repetition has got.
+    PopCancelEndsRepeatedLease,
+    /// A lease is renewed although its response came after the gRPC client's deadline.
+    PopLateResponseRenewed,
     /// A FIFO queue gives out its next batch while one is out.
     PopFifoNotBlocked,
     /// A promoted broker ends FIFO leases by its own wall clock.

@@ -19,14 +19,14 @@ use super::seen::{Seen, Terms};
 use super::{habits, inside};
 use crate::checkers::Violation;
 use crate::client::{message_of, Producer};
-use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, TOPIC};
+use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, STORE, TOPIC};
 use crate::history::{Event, Message, Queue};
 use crate::plan::{broker_name, Manner, Plan, Send};
 use crate::routes::routes_are_true;
 use crate::scenarios::replication::calm::all_caught_up;
 use crate::scenarios::replication::lost_masters::started;
 use crate::scenarios::replication::script::{restart, Script};
-use crate::scenarios::replication::slaves::{in_sync, offsets, promote_newest, COPIED};
+use crate::scenarios::replication::slaves::{in_sync, offsets, promote_newest, replication_at, COPIED};
 use crate::scenarios::Verdict;
 use crate::stage::Bounds;
 use crate::world::{NodeId, World};
@@ -69,7 +69,19 @@ pub(super) async fn gets(
 impl Bench {
     /// Starts the cluster and the plan's faults. The plan decides what `terms` promise.
     pub async fn begin(world: &World, plan: &Plan, terms: Terms) -> Result<(Bench, Script), Violation> {
-        let cluster = Cluster::start(world, plan).await;
+        Bench::begin_with(world, plan, terms, "").await
+    }
+
+    /// The same with `settings` that a plan cannot hold, as the lines of a settings file.
+    pub async fn begin_with(
+        world: &World,
+        plan: &Plan,
+        terms: Terms,
+        settings: &str,
+    ) -> Result<(Bench, Script), Violation> {
+        let path = format!("{STORE}/config/broker.properties");
+        let file = (!settings.is_empty()).then_some((path.as_str(), settings.as_bytes()));
+        let cluster = Cluster::start_with(world, plan, file.as_slice()).await;
         routes_are_true(&cluster, Bounds::of(plan).registered).await?;
         let mut group = SubscriptionGroupConfig::new(GROUP);
         group.retry_max_times = terms.attempts_max as i32 - 1;
@@ -255,13 +267,19 @@ impl Bench {
     }
 }
 
-/// Waits until the slave, if there is one, has the master's log.
+/// Waits until the slave, if there is one, has the master's log. One that asks for a restart gets it.
 pub(super) async fn slaves_follow(cluster: &Cluster) -> Verdict {
     let (deadline, step) = (cluster.world.now() + COPIED, Duration::from_secs(2));
     loop {
         let verdict = if cluster.slaves.is_empty() { Ok(()) } else { all_caught_up(cluster, step).await };
         if verdict.is_ok() || cluster.world.now() > deadline {
             return verdict;
+        }
+        for slave in &cluster.slaves {
+            let state = replication_at(cluster, slave.node).await.unwrap_or_default();
+            if state.ha_client_runtime_info.refusal.is_some_and(|why| why.contains("restart this slave")) {
+                restart(&cluster.world, slave.node);
+            }
         }
     }
 }

@@ -60,7 +60,8 @@ pub const RETENTION: Scenario = Scenario {
         d.lan().usual().slaves(0..=1).set("mappedFileSizeCommitLog", 16 << 10);
         d.set("cleanResourceInterval", 1_000).set("fileReservedTime", 1);
         let (mut random, machine) = (d.random("faults"), broker_name(0));
-        let armed_us = QUEUES_SYNCED.as_micros() as u64;
+        // After the change of `deleteWhen`, whose save removes a file too.
+        let armed_us = QUEUES_SYNCED.as_micros() as u64 + 50_000;
         let after = |event, delay_us| Some(Trigger { event, on: Some(broker_name(0)), nth: 1, delay_us, within_us: 0 });
         d.push(armed_us, after(Moment::Removal, random.below(100_000)), power_cut(&machine, random.below(500_000)));
         match random.below(3) {

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::request;
 use serde_json::Value;
 
 use super::bench::{Bench, CONSUMERS, NO_POISON};
+use super::consumer::Ask;
 use super::seen::Terms;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, FramesOf, ProcessFault, WireFault};
@@ -31,10 +33,7 @@ pub const CALM: Scenario = Scenario {
         d.lan().flush(&[SyncFlush, AsyncFlush]).producers(1..=1, 50..=60, &[100, 200]).sizes(8..=100);
         d.draw("mappedFileSizeCommitLog", &[16 << 10, 32 << 10]);
     },
-    play: |world, plan| {
-        let terms = Terms { is_calm: true, is_ordered: false, ..any_terms(&world) };
-        play(world, plan, terms, 13).boxed_local()
-    },
+    play: |world, plan| calm(world, plan).boxed_local(),
 };
 
 pub const CRASHES: Scenario = Scenario {
@@ -50,7 +49,7 @@ pub const CRASHES: Scenario = Scenario {
     },
     play: |world, plan| {
         let terms = any_terms(&world);
-        play(world, plan, terms, 13).boxed_local()
+        play(world, plan, terms, POISON).boxed_local()
     },
 };
 
@@ -94,6 +93,9 @@ pub const SWARM: Scenario = Scenario {
     },
     play: |world, plan| swarm(world, plan).boxed_local(),
 };
+
+/// No consumer acknowledges the multiples of this.
+const POISON: u64 = 13;
 
 fn any_terms(world: &World) -> Terms {
     let mut random = world.random("terms");
@@ -141,19 +143,39 @@ async fn faults_end(world: &World, plan: &Plan) {
     triggers::end(world).await;
 }
 
+async fn calm(world: World, plan: Arc<Plan>) -> Verdict {
+    let terms = Terms { is_calm: true, is_ordered: false, ..any_terms(&world) };
+    let (bench, _script) = Bench::begin(&world, &plan, terms).await?;
+    // Under load, sends and other requests wake a receive anyway. Here only a change does.
+    let [mut holder, mut waiting, _] = bench.consumers();
+    bench.send(0, 8, 8).await?;
+    let mut held = Vec::new();
+    while let Some(batch) = holder.receive(Ask::of(0, 2_000)).await.filter(|batch| !batch.is_empty()) {
+        held.extend(batch);
+    }
+    if let Some(first) = held.first() {
+        let change = world.sleep(Duration::from_millis(50)).then(|()| holder.change(first, 0));
+        join(change, waiting.receive(Ask { wait_ms: 500, ..Ask::of(-1, 1_000) })).await;
+    }
+    under_load(bench, &plan, POISON).await
+}
+
 async fn play(world: World, plan: Arc<Plan>, terms: Terms, poison: u64) -> Verdict {
-    let (mut bench, _script) = Bench::begin(&world, &plan, terms).await?;
+    under_load(Bench::begin(&world, &plan, terms).await?.0, &plan, poison).await
+}
+
+async fn under_load(mut bench: Bench, plan: &Plan, poison: u64) -> Verdict {
     bench.work(poison);
-    Workload::start(&bench.cluster, &plan).finished().await;
-    world.sleep(Duration::from_secs(1)).await;
-    faults_end(&world, &plan).await;
+    Workload::start(&bench.cluster, plan).finished().await;
+    bench.cluster.world.sleep(Duration::from_secs(1)).await;
+    faults_end(&bench.cluster.world, plan).await;
     bench.end().await
 }
 
 async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut bench, mut script) = Bench::begin(&world, &plan, any_terms(&world)).await?;
     let (workload, mut random) = (Workload::start(&bench.cluster, &plan), world.random("promotion"));
-    bench.work(if random.chance(700) { 13 } else { NO_POISON });
+    bench.work(if random.chance(700) { POISON } else { NO_POISON });
     faults_end(&world, &plan).await;
     crate::faults::heal(&world);
     for node in bench.cluster.members() {

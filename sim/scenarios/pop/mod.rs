@@ -11,6 +11,7 @@ pub(crate) mod inside;
 mod journal;
 mod load;
 mod promotions;
+pub(crate) mod renewal;
 mod rules;
 mod seen;
 #[cfg(test)]
@@ -25,6 +26,7 @@ pub const SUBJECT: Subject = Subject {
         (load::CALM, 3),
         (rules::RULES, 2),
         (rules::FIFO, 2),
+        (renewal::RENEWAL, 1),
         (load::CRASHES, 6),
         (load::DEAD_LETTERS, 3),
         (journal::POWER_CUT, 2),
@@ -44,6 +46,7 @@ pub const MARKS: &[&str] = &[
     "an ack won against its deadline",
     "a receive won against an ack",
     "a receive met a read error",
+    "a renewed message came after its receive's deadline",
     "an ack and its repetition waited for a power cut",
     "a record of the POP journal rotted",
     "retention deleted the first State of a ledger",

@@ -56,7 +56,8 @@ pub const FIFO: Scenario = Scenario {
             0,
             Fault::Disk(DiskFault::ColdCache(Limit { machine: machine.clone(), amount: 100, for_us })),
         );
-        at_step(d, NEXT_READ, 1, 0, Fault::Disk(DiskFault::ReadErrors(Calls { machine, count: 1, for_us })));
+        // The read from the page cache fails, and so does the one from the device.
+        at_step(d, NEXT_READ, 1, 0, Fault::Disk(DiskFault::ReadErrors(Calls { machine, count: 2, for_us })));
     },
     play: |world, plan| fifo(world, plan).boxed_local(),
 };

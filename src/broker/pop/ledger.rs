@@ -107,8 +107,18 @@ pub(crate) struct Ledger {
     open: BTreeMap<u64, Open>,
     /// Deadlines and offsets of the leased messages.
     deadlines: BTreeSet<(Millis, u64)>,
-    /// The latest batches that were received with an attempt id: its hash, their token and their offsets.
-    attempts: VecDeque<(u64, Token, Vec<u64>)>,
+    /// The latest batches that were received with an attempt id.
+    attempts: VecDeque<Attempt>,
+}
+
+#[derive(Debug)]
+struct Attempt {
+    /// The hash of the attempt id.
+    id: u64,
+    token: Token,
+    offsets: Vec<u64>,
+    /// A second receive has got this batch.
+    is_repeated: bool,
 }
 
 impl Ledger {
@@ -173,7 +183,7 @@ impl Ledger {
 
     /// The messages that are still out of the batch with this attempt id.
     pub(crate) fn batch_of(&self, attempt: u64, now: Millis) -> Option<(Token, Vec<u64>)> {
-        let (_, token, offsets) = self.attempts.iter().rfind(|(id, ..)| *id == attempt)?;
+        let Attempt { token, offsets, .. } = self.attempts.iter().rfind(|batch| batch.id == attempt)?;
         let is_out = |open: &Open| open.token == *token && open.is_leased() && open.deadline > now;
         let out: Vec<u64> = offsets.iter().copied().filter(|offset| self.get(*offset).is_some_and(is_out)).collect();
         (!out.is_empty()).then_some((*token, out))
@@ -183,7 +193,17 @@ impl Ledger {
         if self.attempts.len() == ATTEMPTS_MAX {
             self.attempts.pop_front();
         }
-        self.attempts.push_back((attempt, token, offsets));
+        self.attempts.push_back(Attempt { id: attempt, token, offsets, is_repeated: false });
+    }
+
+    pub(super) fn note_repeated(&mut self, attempt: u64) {
+        if let Some(batch) = self.attempts.iter_mut().rfind(|batch| batch.id == attempt) {
+            batch.is_repeated = true;
+        }
+    }
+
+    pub(super) fn is_repeated(&self, attempt: u64, token: Token) -> bool {
+        self.attempts.iter().any(|batch| batch.is_repeated && (batch.id, batch.token) == (attempt, token))
     }
 
     /// The one way in which a journaled change reaches a ledger, when it is made and in a replay (INV-POP-7).

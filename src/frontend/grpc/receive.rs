@@ -16,6 +16,7 @@ use super::links::{successful, unreadable, WRITE_LIMIT_MS};
 use super::places::{self, Master, Place};
 use crate::actors::state::lock;
 use crate::broker::pop::{Hide, BATCH_MAX, HELD_AFTER_LOSS_MS, INVISIBLE_MS_MAX};
+use crate::env::Canary;
 use crate::ops::pop::{self, handle_of, Wanted};
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::handles::ReceiptHandle;
@@ -302,6 +303,9 @@ async fn deliver(
 /// Whether the client has read the response before its deadline. If it has not, nobody would end a renewed lease for 3 h.
 async fn arrives_in_time(call: &Call, written: oneshot::Receiver<()>, responder: &mut Responder) -> bool {
     let node = call.node();
+    if node.env.canary(Canary::PopLateResponseRenewed) {
+        return true;
+    }
     let left_ms = call.deadline.map_or(u64::MAX, |deadline| deadline.since(node.now()));
     let mut late = node.env.clock.sleep(Duration::from_millis(left_ms.min(HELD_AFTER_LOSS_MS)));
     let mut left = pin!(call.client.until_receives_end());

@@ -57,6 +57,10 @@ impl Connections {
     /// The frames that these bytes complete.
     pub(super) fn arrived(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Vec<Phrase> {
         let (connection, way) = (self.0.entry(id).or_default(), way as usize % 2);
+        // Only the client's preface tells HTTP/2 from remoting, and its frames are not decoded.
+        if connection.is_replication.is_none() && bytes.starts_with(b"PRI ") {
+            connection.ways.iter_mut().for_each(|way| way.is_garbled = true);
+        }
         if connection.ways[way].is_garbled {
             return vec![Phrase::of(format!("data bytes={}", bytes.len()))];
         }

@@ -122,16 +122,23 @@ impl Book {
 
     /// Leases a batch again to a receive that repeats its attempt id. Token and attempts stay.
     pub(crate) fn repeat(&mut self, pick: &Pick, token: Token, terms: &Terms, now: Millis) -> Option<Vec<u32>> {
-        let (current, out) = self.numbered(pick.number)?.batch_of(terms.attempt?, now)?;
+        let attempt = terms.attempt?;
+        let (current, out) = self.numbered(pick.number)?.batch_of(attempt, now)?;
         if current != token || !pick.due.iter().all(|offset| out.contains(offset)) {
             return None;
         }
         self.note_holder(pick.number, terms.hide);
+        self.with(pick.number, |ledger| ledger.note_repeated(attempt));
         Some(self.lease_again(pick.number, (token, &pick.due), 0, terms, now))
     }
 
     /// Takes back a lease whose response was never sent: its messages are visible at once, and the delivery does not count.
     pub(crate) fn release(&mut self, number: Number, (token, offsets): (Token, &[u64]), terms: &Terms, now: Millis) {
+        // The receive's repetition can come before the news that it was cancelled.
+        let is_repeated = self.numbered(number).zip(terms.attempt).is_some_and(|(it, id)| it.is_repeated(id, token));
+        if is_repeated && !self.canaries.has(Canary::PopCancelEndsRepeatedLease) {
+            return;
+        }
         let terms = Terms { hide: Hide::For(0), ..*terms };
         self.lease_again(number, (token, offsets), 1, &terms, now);
         self.wake(number);
