@@ -36,6 +36,13 @@ impl Changes {
         }
     }
 
+    /// Completes when the count is at least `wanted`.
+    pub(crate) async fn reached(&self, wanted: u64) {
+        while let Some(seen) = Some(self.count()).filter(|seen| *seen < wanted) {
+            self.since(seen).await;
+        }
+    }
+
     pub(crate) fn add(&self) {
         self.count.fetch_add(1, Ordering::Release);
         self.notify.notify_waiters();

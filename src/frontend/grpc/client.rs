@@ -1,18 +1,21 @@
 //! A client: one client id and user on one connection. In the broker's tables it is a connection of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::Future;
 use std::net::SocketAddr;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use bytes::Bytes;
 use futures::future::{join3, select};
-use tokio::sync::{mpsc, watch, Notify};
+use tokio::sync::{mpsc, Notify};
 
 use super::connection::{Connection, REQUEST_BYTES_MAX};
 use super::exchange::Responses;
 use super::links::Links;
 use super::places::Facts;
+use super::relays::{self, Questions};
 use super::renewal::Renewals;
 use super::{members, renewal};
 use crate::access::Caller;
@@ -22,6 +25,7 @@ use crate::broker::flow::ByteBudget;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
 use crate::env::{ConnectionId, Millis};
 use crate::frontend::Backend;
+use crate::net::watched::Changes;
 use crate::net::{next_connection_id, CallError, Charge, Gauge};
 use crate::ops::access::Ticket;
 use crate::ops::{groups, pop};
@@ -29,7 +33,7 @@ use crate::proto::body::HeartbeatData;
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::{code, frame, outbound, RecoverOrphanedTransaction, Status, TelemetryCommand};
 use crate::proto::message::{parse, BodyCrc, Parsed};
-use crate::proto::remoting::Language;
+use crate::proto::remoting::{Command, Language, Response};
 
 /// Clients of one connection.
 const CLIENTS_MAX: usize = 1024;
@@ -68,6 +72,11 @@ impl Clients {
             true => Err(Status::new(code::TOO_MANY_REQUESTS, "the memory for gRPC clients is used up")),
             false => Ok(self.kept.charge(bytes)),
         }
+    }
+
+    /// Passes a tool's question on to a consumer. `None` if that is no gRPC client.
+    pub(crate) fn relay(&self, id: ConnectionId, command: &Command) -> Option<impl Future<Output = Response>> {
+        Some(relays::answer(self.get(id)?, command.clone()))
     }
 
     fn get(&self, id: ConnectionId) -> Option<Arc<Client>> {
@@ -115,13 +124,15 @@ pub(super) struct Client {
     pub peer: SocketAddr,
     pub backend: Arc<Backend>,
     responses: Responses,
-    /// Whether it is closed. It is also sent when the client says that it terminates.
-    closed: watch::Sender<bool>,
+    is_closed: AtomicBool,
+    /// Counts its closing, and each time that it says it terminates.
+    endings: Changes,
     pub state: Mutex<State>,
     /// Asks for its heartbeat to be passed on to other brokers.
     pub beat: Notify,
     pub links: Links,
     pub renewals: Renewals,
+    pub questions: Questions,
     _charge: Charge,
 }
 
@@ -169,11 +180,13 @@ impl Client {
                     peer: connection.peer,
                     backend: Arc::clone(backend),
                     responses: connection.responses.clone(),
-                    closed: watch::Sender::new(false),
+                    is_closed: AtomicBool::new(false),
+                    endings: Changes::default(),
                     state: Mutex::default(),
                     beat: Notify::new(),
                     links: Links::default(),
                     renewals: Renewals::default(),
+                    questions: Questions::default(),
                 });
                 lock(&backend.grpc.all).insert(client.id, Arc::downgrade(&client));
                 clients.push(Arc::clone(&client));
@@ -202,12 +215,13 @@ impl Client {
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        *self.closed.borrow()
+        self.is_closed.load(Ordering::Acquire)
     }
 
     /// Ends its membership, its Telemetry stream and its waiting receives. Its next call makes a new client.
     pub(super) fn close(&self) {
-        self.closed.send_replace(true);
+        self.is_closed.store(true, Ordering::Release);
+        self.endings.add();
     }
 
     /// Closes it if it has had no call for a while, and says whether it is closed.
@@ -220,33 +234,39 @@ impl Client {
     }
 
     pub(super) async fn until_closed(&self) {
-        let _ = self.closed.subscribe().wait_for(|is_closed| *is_closed).await;
+        while !self.is_closed() {
+            self.until_receives_end().await;
+        }
     }
 
     /// Ends the receives that wait now.
     pub(super) fn end_receives(&self) {
-        self.closed.send_modify(|_| {});
+        self.endings.add();
     }
 
     /// Completes at the next [`Client::end_receives`], or once it is closed.
     pub(super) async fn until_receives_end(&self) {
-        let mut closed = self.closed.subscribe();
-        if !*closed.borrow_and_update() {
-            let _ = closed.changed().await;
+        let seen = self.endings.count();
+        if !self.is_closed() {
+            self.endings.since(seen).await;
         }
     }
 
     /// Sends a back-check over its Telemetry stream. `record` has the topic that the producer chose.
     pub(super) fn check_transaction(&self, handle: TransactionHandle<'_>, record: &[u8]) -> Result<(), CallError> {
-        let commands = lock(&self.state).commands.clone().ok_or(CallError::Closed)?;
         let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else { return Err(CallError::Closed) };
-        if self.responses.is_full() {
-            return Err(CallError::Busy);
-        }
         let body_bytes_max = self.backend.node.settings().send.body_bytes_max as usize;
         let message = Some(outbound::message(&record.topic(), &record, body_bytes_max));
         let recover = RecoverOrphanedTransaction { message, transaction_id: handle.to_string() };
-        let command = TelemetryCommand { recover_orphaned_transaction: Some(recover), ..TelemetryCommand::default() };
-        commands.try_send(self.responses.count(frame::encode(&command), None)).map_err(|_| CallError::Busy)
+        self.push(&TelemetryCommand { recover_orphaned_transaction: Some(recover), ..TelemetryCommand::default() })
+    }
+
+    /// Queues a command on its Telemetry stream, unless it does not read.
+    pub(super) fn push(&self, command: &TelemetryCommand) -> Result<(), CallError> {
+        let commands = lock(&self.state).commands.clone().ok_or(CallError::Closed)?;
+        if self.responses.is_full() {
+            return Err(CallError::Busy);
+        }
+        commands.try_send(self.responses.count(frame::encode(command), None)).map_err(|_| CallError::Busy)
     }
 }

@@ -12,18 +12,18 @@ use bytes::Bytes;
 use futures::future::{select, BoxFuture, Either};
 use futures::stream::FuturesUnordered;
 use futures::StreamExt;
-use tokio::sync::watch;
 
 use super::calls;
 use super::client::Client;
 use super::exchange::Responses;
-use super::listener::{reached, Phase};
+use super::listener::{Phase, Stop};
 use super::send::Sending;
 use crate::actors::security::Snapshot;
 use crate::actors::state::{lock, Lane};
 use crate::broker::flow::SessionFlow;
 use crate::env::{Millis, Stream};
 use crate::frontend::Backend;
+use crate::net::watched::Changes;
 use crate::net::{Budget, Http2Io};
 use crate::proto::grpc::frame;
 
@@ -85,14 +85,14 @@ pub(super) struct Connection {
     /// Pings are numbered from 1. One is out at a time.
     ping_sent: AtomicU64,
     ping_wanted: AtomicU64,
-    ping_answered: watch::Sender<u64>,
+    ping_answered: Changes,
 }
 
 impl Connection {
     /// Completes once the peer has read all that is written now.
     pub(super) async fn round_trip(&self) {
         let ping = self.want_ping();
-        let _ = self.ping_answered.subscribe().wait_for(|answered| *answered >= ping).await;
+        self.ping_answered.reached(ping).await;
     }
 
     fn want_ping(&self) -> u64 {
@@ -102,7 +102,7 @@ impl Connection {
     }
 
     fn is_ping_out(&self) -> bool {
-        self.ping_sent.load(Ordering::Relaxed) > *self.ping_answered.borrow()
+        self.ping_sent.load(Ordering::Relaxed) > self.ping_answered.count()
     }
 
     fn close_clients(&self) {
@@ -113,14 +113,9 @@ impl Connection {
 type Http2 = h2::server::Connection<Http2Io, Bytes>;
 
 /// Serves an accepted connection until it ends.
-pub(super) async fn serve(
-    backend: &Arc<Backend>,
-    budget: &Budget,
-    stream: Box<dyn Stream>,
-    phase: watch::Receiver<Phase>,
-) -> End {
+pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<dyn Stream>, stop: &Stop) -> End {
     let node = &backend.node;
-    let mut draining = pin!(reached(phase.clone(), Phase::Draining));
+    let mut draining = pin!(stop.reached(Phase::Draining));
     let given_up = select(&mut draining, node.env.clock.sleep(HANDSHAKE_LIMIT));
     let (mut http2, peer, local) = match select(given_up, Box::pin(handshake(backend, stream))).await {
         Either::Left(_) => return End::Idle,
@@ -140,7 +135,7 @@ pub(super) async fn serve(
         is_draining: AtomicBool::new(false),
         ping_sent: AtomicU64::new(0),
         ping_wanted: AtomicU64::new(0),
-        ping_answered: watch::Sender::new(0),
+        ping_answered: Changes::default(),
     });
     let mut task = Task {
         pings: http2.ping_pong().expect("nobody has taken it"),
@@ -152,7 +147,7 @@ pub(super) async fn serve(
         last_call: node.now(),
         is_done: false,
     };
-    let mut closed = pin!(reached(phase, Phase::Closed));
+    let mut closed = pin!(stop.reached(Phase::Closed));
     let end = poll_fn(|cx| match closed.as_mut().poll(cx) {
         Poll::Ready(()) => Poll::Ready(End::Closed),
         Poll::Pending => task.poll(cx, draining.as_mut()).map_or_else(Poll::Ready, |()| Poll::Pending),
@@ -223,7 +218,7 @@ impl Task {
             self.http2.graceful_shutdown();
         }
         if connection.is_ping_out() && self.pings.poll_pong(cx)?.is_ready() {
-            connection.ping_answered.send_replace(connection.ping_sent.load(Ordering::Relaxed));
+            connection.ping_answered.add();
             self.ticks.silent = 0;
         }
 

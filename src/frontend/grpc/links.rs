@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::places::Master;
+use super::relays;
 use super::status::of_remoting;
 use crate::actors::state::lock;
 use crate::env::Millis;
@@ -19,7 +20,7 @@ use crate::net::{connect, CallError, ConnectionHandle, Output, OwnedConnection, 
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::{code, Status};
 use crate::proto::remoting::requests::CheckTransactionState;
-use crate::proto::remoting::{request, response, Command, Head, RawFrame, Response};
+use crate::proto::remoting::{request, response, Command, Head, RawFrame};
 
 /// How long a master may take to respond to a request that writes nothing.
 pub(super) const SHORT_LIMIT_MS: u64 = 2_000;
@@ -141,7 +142,7 @@ impl Link {
     }
 }
 
-/// Passes a master's back-checks on to the client.
+/// Passes a master's back-checks, and the questions of tools, on to the client.
 struct Relay {
     client: Weak<Client>,
     broker_name: String,
@@ -153,10 +154,14 @@ impl Service for Relay {
     fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
 
     fn request(&self, _: &mut (), head: &Head<'_>, frame: &RawFrame<'_>, output: &mut Output) -> Result<(), String> {
+        let Some(client) = self.client.upgrade() else { return Ok(()) };
         if head.code != request::CHECK_TRANSACTION_STATE {
-            let refusal = Response::not_supported(head.code);
-            ReplyTo::new(head, frame).write(&mut output.bytes, &refusal);
-        } else if let (Some(client), Ok(check)) = (self.client.upgrade(), CheckTransactionState::decode(&head.ext)) {
+            // The others that need no response, such as notices about the group, mean nothing to a POP consumer.
+            if !head.is_oneway() {
+                let (reply, command) = (ReplyTo::new(head, frame), Command::of(head, frame));
+                output.hold(Box::pin(async move { reply.answer(relays::answer(client, command).await) }));
+            }
+        } else if let Ok(check) = CheckTransactionState::decode(&head.ext) {
             let handle = TransactionHandle {
                 broker_name: &self.broker_name,
                 queue_offset: check.tran_state_table_offset,

@@ -6,12 +6,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{select, Either};
-use tokio::sync::watch;
+use tokio::sync::mpsc;
 
 use super::connection::{self, End};
 use crate::actors::state::lock;
 use crate::env::{Clock, Listener, LogLimit, Pass, SocketUse, Stream};
 use crate::frontend::Backend;
+use crate::net::watched::Changes;
 use crate::net::{within_open_files, Budget, SessionThreads};
 
 /// Pause after a failed accept: most likely too many files are open.
@@ -20,20 +21,43 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
 /// How far a port has stopped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Phase {
-    Serving,
     /// Calls that are under way get their responses.
-    Draining,
-    Closed,
+    Draining = 1,
+    Closed = 2,
+}
+
+/// The steps of a port's stop. Not tokio's `watch`, which wakes its tasks in an order that no simulation repeats.
+#[derive(Default)]
+pub(super) struct Stop(Changes);
+
+impl Stop {
+    fn enter(&self, phase: Phase) {
+        while self.0.count() < phase as u64 {
+            self.0.add();
+        }
+    }
+
+    /// Completes once the port has come this far.
+    pub(super) async fn reached(&self, phase: Phase) {
+        self.0.reached(phase as u64).await;
+    }
 }
 
 /// A running port. Dropping it closes all of its connections.
 pub(crate) struct GrpcPort {
     address: SocketAddr,
     clock: Arc<dyn Clock>,
-    /// Each of its tasks has a receiver.
-    phase: watch::Sender<Phase>,
+    stop: Arc<Stop>,
+    /// Closes when the last of its tasks has ended.
+    running: mpsc::Sender<()>,
+}
+
+impl Drop for GrpcPort {
+    fn drop(&mut self) {
+        self.stop.enter(Phase::Closed);
+    }
 }
 
 /// What the tasks of a port share.
@@ -43,6 +67,9 @@ struct Port {
     budget: Arc<Budget>,
     threads: Arc<SessionThreads>,
     logged: Mutex<LogLimit<&'static str>>,
+    stop: Arc<Stop>,
+    /// The last field: it is dropped after the broker's parts.
+    _running: mpsc::Receiver<()>,
 }
 
 impl GrpcPort {
@@ -53,12 +80,11 @@ impl GrpcPort {
         threads: Arc<SessionThreads>,
     ) -> std::io::Result<GrpcPort> {
         let (env, address) = (&backend.node.env, listener.local_addr()?);
-        let port = Port { backend: Arc::clone(backend), budget, threads, logged: Mutex::new(LogLimit::new(LOG_EVERY)) };
-        let (phase, watching) = watch::channel(Phase::Serving);
-        ractor::concurrency::spawn(
-            Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client), watching),
-        );
-        Ok(GrpcPort { address, clock: Arc::clone(&env.clock), phase })
+        let (stop, logged, (running, _running)) =
+            (Arc::<Stop>::default(), Mutex::new(LogLimit::new(LOG_EVERY)), mpsc::channel(1));
+        let port = Port { backend: Arc::clone(backend), budget, threads, logged, stop: Arc::clone(&stop), _running };
+        ractor::concurrency::spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
+        Ok(GrpcPort { address, clock: Arc::clone(&env.clock), stop, running })
     }
 
     pub(crate) fn address(&self) -> SocketAddr {
@@ -67,25 +93,19 @@ impl GrpcPort {
 
     /// Accepts no more, and ends each connection after the responses that it owes. Waits at most `limit` for that.
     pub(crate) async fn drain(&self, limit: Duration) {
-        self.phase.send_replace(Phase::Draining);
-        select(pin!(self.phase.closed()), self.clock.sleep(limit)).await;
-        self.phase.send_replace(Phase::Closed);
-        self.phase.closed().await;
+        self.stop.enter(Phase::Draining);
+        select(pin!(self.running.closed()), self.clock.sleep(limit)).await;
+        self.stop.enter(Phase::Closed);
+        self.running.closed().await;
     }
 }
 
-/// Completes once the port has come this far.
-pub(super) async fn reached(mut phase: watch::Receiver<Phase>, wanted: Phase) {
-    // Without a sender the port is gone.
-    let _ = phase.wait_for(|phase| *phase >= wanted).await;
-}
-
 impl Port {
-    async fn accept(self: Arc<Self>, mut listener: Box<dyn Listener>, phase: watch::Receiver<Phase>) {
-        let mut stop = pin!(reached(phase.clone(), Phase::Draining));
+    async fn accept(self: Arc<Self>, mut listener: Box<dyn Listener>) {
+        let mut stop = pin!(self.stop.reached(Phase::Draining));
         while let Either::Right((accepted, _)) = select(&mut stop, listener.accept()).await {
             match accepted {
-                Ok((stream, peer)) => self.start(stream, peer, phase.clone()),
+                Ok((stream, peer)) => self.start(stream, peer),
                 Err(error) => {
                     if let Some(Pass { held_back }) = self.may_log("accept") {
                         tracing::warn!(%error, held_back, "a gRPC connection was not accepted");
@@ -96,7 +116,7 @@ impl Port {
         }
     }
 
-    fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr, phase: watch::Receiver<Phase>) {
+    fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr) {
         let connections = self.budget.sessions();
         if connections >= self.backend.node.settings().config.sessions_max {
             if let Some(Pass { held_back }) = self.may_log("refused") {
@@ -109,9 +129,9 @@ impl Port {
             if let Some(Err(error)) = moves.then(|| stream.adopt()) {
                 tracing::debug!(%peer, %error, "the listener's thread keeps polling this connection");
             }
-            let end = connection::serve(&port.backend, &port.budget, stream, phase.clone()).await;
+            let end = connection::serve(&port.backend, &port.budget, stream, &port.stop).await;
             port.log(peer, &end);
-            drop((counted, port, phase));
+            drop(counted);
         };
         match moves {
             true => self.threads.spawn(serve),

@@ -14,6 +14,7 @@ mod listener;
 mod members;
 mod places;
 mod receive;
+mod relays;
 mod renewal;
 mod routes;
 mod send;

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, select, Either};
 use h2::RecvStream;
 use tokio::sync::oneshot;
 
@@ -166,8 +166,11 @@ async fn there(
     // The master's poll cannot be cancelled. What it brings too late is handed back below.
     let response = match response {
         Some(response) => response?,
-        None if client.is_closed() => return Ok(()),
-        None => poll.await?,
+        None => match select(poll, pin!(client.until_closed())).await {
+            Either::Left((response, _)) => response?,
+            // The link closes, and with it the poll.
+            Either::Right(_) => return Ok(()),
+        },
     };
     if matches!(response.code, response::POLLING_TIMEOUT | response::PULL_NOT_FOUND) {
         return Err(nothing());

@@ -1,4 +1,4 @@
-//! The Telemetry stream: a client sends its settings and gets them back completed; the broker sends back-checks.
+//! The Telemetry stream: a client sends its settings and gets them back completed; the broker sends back-checks and questions.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::{places, send};
 use crate::actors::state::lock;
 use crate::broker::pop::BATCH_MAX;
 use crate::ops::groups;
-use crate::proto::body::group::GroupRetryPolicyType;
+use crate::proto::body::group::{ExponentialRetryPolicy, GroupRetryPolicyType};
 use crate::proto::body::{HeartbeatData, SubscriptionGroupConfig};
 use crate::proto::filter::SubscriptionData;
 use crate::proto::grpc::code::{self, transport};
@@ -26,6 +26,7 @@ use crate::proto::grpc::{
     frame, inbound, CustomizedBackoff, ExponentialBackoff, Method, Metric, Publishing, RetryPolicy, Settings, Status,
     Subscription, TelemetryCommand, Time,
 };
+use crate::proto::remoting::Language;
 
 const COMMAND_BYTES_MAX: usize = 1 << 20;
 /// Commands that wait for the stream's task.
@@ -37,6 +38,9 @@ const KEPT_BYTES: (usize, usize) = (8, 512);
 /// The delays of a group without a retry policy, in seconds.
 const RETRY_SECONDS: [i64; 18] =
     [1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200];
+
+/// Delays of an exponential policy that are listed. The last one holds for all later attempts.
+const LISTED_MAX: usize = 64;
 
 enum Ended {
     Unread(Unread),
@@ -79,7 +83,10 @@ async fn read(call: &mut Call, body: &mut RecvStream, commands: mpsc::Sender<Byt
         let Some(command) = reader.next::<TelemetryCommand>(&mut permit).await.map_err(Ended::Unread)? else {
             return Ok(());
         };
-        let Some(settings) = command.settings else { continue };
+        let Some(settings) = command.settings else {
+            call.client.questions.on_reply(command);
+            continue;
+        };
         let settings = connection.responses.with_room(false, complete(call, settings)).await.map_err(Ended::Refused)?;
         let reply =
             TelemetryCommand { status: Some(Status::ok()), settings: Some(settings), ..TelemetryCommand::default() };
@@ -148,20 +155,56 @@ async fn consumer(call: &mut Call, subscription: &mut Subscription, kept: usize)
     subscription.fifo = Some(config.consume_message_orderly);
     subscription.receive_batch_size = Some(BATCH_MAX as i32);
     subscription.long_polling_timeout = Some(Time::of_ms(POLL_MS_MAX));
-    Ok(retry_policy(config))
+    Ok(retry_policy(config, call.client.language))
 }
 
-fn retry_policy(config: SubscriptionGroupConfig) -> RetryPolicy {
+/// Python's SDK reads only a list of delays and Node's only an exponential policy. Each gets the group's policy in its form.
+fn retry_policy(config: SubscriptionGroupConfig, language: Language) -> RetryPolicy {
     let (own, max_attempts) = (config.group_retry_policy, config.retry_max_times.max(0).saturating_add(1));
-    let mut policy = RetryPolicy { max_attempts, ..RetryPolicy::default() };
+    let exponential = |initial, max, multiplier: i64| {
+        let backoff = ExponentialBackoff {
+            initial: Some(Time::of_ms(initial)),
+            max: Some(Time::of_ms(max)),
+            multiplier: multiplier as f32,
+        };
+        RetryPolicy { max_attempts, exponential_backoff: Some(backoff), customized_backoff: None }
+    };
+    let listed = |delays: Vec<i64>| {
+        let backoff = CustomizedBackoff { next: delays.into_iter().map(Time::of_ms).collect() };
+        RetryPolicy { max_attempts, exponential_backoff: None, customized_backoff: Some(backoff) }
+    };
     if own.kind == GroupRetryPolicyType::Exponential {
-        let own = own.exponential_retry_policy.unwrap_or_default();
-        let (initial, max) = (Some(Time::of_ms(own.initial)), Some(Time::of_ms(own.max)));
-        policy.exponential_backoff = Some(ExponentialBackoff { initial, max, multiplier: own.multiplier as f32 });
-    } else {
-        let own = own.customized_retry_policy.map(|own| own.next).filter(|next| !next.is_empty());
-        let next = own.unwrap_or_else(|| RETRY_SECONDS.map(|seconds| seconds * 1000).into());
-        policy.customized_backoff = Some(CustomizedBackoff { next: next.into_iter().map(Time::of_ms).collect() });
+        let ExponentialRetryPolicy { initial, max, multiplier } = own.exponential_retry_policy.unwrap_or_default();
+        if language != Language::Python {
+            return exponential(initial, max, multiplier);
+        }
+        let delays =
+            std::iter::successors(Some(initial.min(max)), |delay| Some(delay.saturating_mul(multiplier).min(max)));
+        return listed(delays.take(LISTED_MAX.min(max_attempts as usize)).collect());
     }
-    policy
+    let delays = own.customized_retry_policy.map(|own| own.next).filter(|delays| !delays.is_empty());
+    let delays = delays.unwrap_or_else(|| RETRY_SECONDS.map(|seconds| seconds * 1000).into());
+    match language {
+        Language::NodeJs => exponential(delays[0], delays[delays.len() - 1], 2),
+        _ => listed(delays),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn python_and_node_get_a_retry_policy_in_the_form_that_they_read() {
+        let mut config = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("cg") };
+        let node = retry_policy(config.clone(), Language::NodeJs).exponential_backoff.unwrap();
+        assert_eq!((node.initial.unwrap().seconds, node.max.unwrap().seconds), (1, 7200));
+
+        config.group_retry_policy.kind = GroupRetryPolicyType::Exponential;
+        let own = ExponentialRetryPolicy { initial: 1000, max: 5000, multiplier: 3 };
+        config.group_retry_policy.exponential_retry_policy = Some(own);
+        let python = retry_policy(config.clone(), Language::Python).customized_backoff.unwrap();
+        assert_eq!(python.next.iter().map(Time::ms).collect::<Vec<_>>(), [1000, 3000, 5000, 5000]);
+        assert_eq!(retry_policy(config, Language::Java).exponential_backoff.unwrap().multiplier, 3.0);
+    }
 }

@@ -110,6 +110,19 @@ messages! {
         1 message: Option<Message> = (message, optional),
         2 transaction_id: String = (string),
     }
+    /// What pairs a command with its reply.
+    Nonce {
+        1 nonce: String = (string),
+    }
+    ThreadStackTrace {
+        1 nonce: String = (string),
+        2 thread_stack_trace: Option<String> = (string, optional),
+    }
+    /// Has a consumer's listener consume one message.
+    VerifyMessage {
+        1 nonce: String = (string),
+        2 message: Option<Message> = (message, optional),
+    }
     /// It has `publishing` or `subscription`.
     Settings {
         1 client_type: Option<i32> = (int32, optional),

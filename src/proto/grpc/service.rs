@@ -163,10 +163,14 @@ messages! {
     NotifyClientTerminationRequest {
         1 group: Option<Resource> = (message, optional),
     }
-    /// One item of a stream in either direction. The commands that metaq never sends, and the replies to them, are left out.
+    /// One item of a stream in either direction. It has a status and one of the other fields. Clients send 2 to 4.
     TelemetryCommand {
         1 status: Option<Status> = (message, optional),
         2 settings: Option<Settings> = (message, optional),
+        3 thread_stack_trace: Option<ThreadStackTrace> = (message, optional),
+        4 verify_message_result: Option<Nonce> = (message, optional),
         5 recover_orphaned_transaction: Option<RecoverOrphanedTransaction> = (message, optional),
+        6 print_thread_stack_trace: Option<Nonce> = (message, optional),
+        7 verify_message: Option<VerifyMessage> = (message, optional),
     }
 }

@@ -159,3 +159,29 @@ async fn a_stop_ends_waiting_calls_and_keeps_what_was_acknowledged() {
     assert_eq!(scene.code(&changing(&got[1], 0)).await, code::OK);
     assert_eq!(bodies(&scene.receive(&request).await), ["open"]);
 }
+
+#[tokio::test]
+async fn a_tool_reads_a_consumers_subscriptions_and_has_it_consume_one_message() {
+    for topics in BOTH_WAYS {
+        let scene = Scene::start(topics, "").await;
+        let (mut telemetry, _) = introduce(&scene.grpc, consumer()).await;
+        let (tool, admin) = (scene.remoting().await, scene.cluster.client().admin());
+        let about =
+            Command::request(request::GET_CONSUMER_RUNNING_INFO).with("consumerGroup", GROUP).with("clientId", "c1");
+        let info = until(&tool.env, async || Some(tool.ask(about.clone()).await).filter(|info| info.code == 0)).await;
+        assert!(String::from_utf8(info.body).unwrap().contains(r#""topic":"Orders""#));
+
+        let id = tool.send(TOPIC, "a", &[]).await.message_id;
+        let fail = async {
+            let VerifyMessage { nonce, message } =
+                telemetry.next(LIMIT).await.unwrap().unwrap().verify_message.unwrap();
+            assert_eq!(message.unwrap().body, "a");
+            let (status, verify_message_result) = (Some(Status::new(60000, "no")), Some(Nonce { nonce }));
+            telemetry.send(&TelemetryCommand { status, verify_message_result, ..TelemetryCommand::default() }).unwrap();
+        };
+        assert_eq!(
+            join(admin.consume_directly(GROUP, "c1", &id), fail).await.0.unwrap().remark.unwrap(),
+            "status 60000 no"
+        );
+    }
+}

@@ -57,6 +57,9 @@ async fn relay(call: &Call, group: &str, client: &str, mut command: Command) -> 
             BrokerError::ClientTooOld { client: client.to_owned(), version: version::name(member.version) }.into()
         );
     }
+    if let Some(answer) = backend.grpc.relay(member.id, &command) {
+        return Ok(Box::pin(answer).await);
+    }
     let handle = backend.connections().get(&member.id).cloned().ok_or_else(absent)?;
     match handle.call(&*backend.node.env.clock, command, LIMIT).await {
         Ok(Command { code, remark, ext, body, .. }) => {

@@ -1,0 +1,110 @@
+//! Questions of tools to one consumer (remoting requests 307 and 309), as commands on its Telemetry stream.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use serde_json::json;
+use tokio::sync::oneshot;
+
+use super::client::Client;
+use crate::actors::state::lock;
+use crate::broker::BrokerError;
+use crate::proto::body::client::{ConsumeMessageDirectlyResult, ConsumeResult};
+use crate::proto::body::to_vec;
+use crate::proto::grpc::{code, outbound, Nonce, TelemetryCommand, VerifyMessage};
+use crate::proto::message::{parse, BodyCrc, Parsed};
+use crate::proto::remoting::{request, response, Command, Response};
+
+/// How long a client may take to reply.
+const LIMIT: Duration = Duration::from_secs(10);
+/// Questions that wait for one client.
+const QUESTIONS_MAX: usize = 64;
+
+/// Who waits for a client's reply, by nonce.
+#[derive(Default)]
+pub(super) struct Questions(Mutex<BTreeMap<String, oneshot::Sender<TelemetryCommand>>>);
+
+impl Questions {
+    /// Passes a reply on, if somebody still waits for it.
+    pub(super) fn on_reply(&self, reply: TelemetryCommand) {
+        let traced = reply.thread_stack_trace.as_ref().map(|trace| &trace.nonce);
+        let nonce = traced.or(reply.verify_message_result.as_ref().map(|result| &result.nonce));
+        if let Some(asker) = nonce.and_then(|nonce| lock(&self.0).remove(nonce)) {
+            let _ = asker.send(reply);
+        }
+    }
+}
+
+/// The response that a remoting client would give.
+pub(super) async fn answer(client: Arc<Client>, command: Command) -> Response {
+    let group = command.ext("consumerGroup").unwrap_or_default();
+    let answered = match command.code {
+        request::GET_CONSUMER_RUNNING_INFO => {
+            running_info(&client, group, command.ext("jstackEnable") == Some("true")).await
+        }
+        request::CONSUME_MESSAGE_DIRECTLY => consume_directly(&client, group, &command.body).await,
+        code => Ok(Response::not_supported(code)),
+    };
+    answered.unwrap_or_else(|error| Response::error(error.code(), error.to_string()))
+}
+
+/// The broker knows the subscriptions. It asks the client only for its threads.
+async fn running_info(client: &Client, group: &str, with_threads: bool) -> Result<Response, BrokerError> {
+    let mut jstack = None;
+    if with_threads {
+        let command =
+            |nonce| TelemetryCommand { print_thread_stack_trace: Some(Nonce { nonce }), ..TelemetryCommand::default() };
+        jstack = ask(client, group, command).await?.thread_stack_trace.and_then(|trace| trace.thread_stack_trace);
+    }
+    let membership = lock(&client.state).membership.as_ref().map(|(data, _)| Arc::clone(data)).unwrap_or_default();
+    let subscriptions: Vec<_> = membership.consumer_data_set.iter().flat_map(|it| &it.subscription_data_set).collect();
+    let properties = json!({ "PROP_CONSUME_TYPE": "CONSUME_POP" });
+    let info = json!({ "properties": properties, "subscriptionSet": subscriptions, "mqTable": {}, "statusTable": {}, "jstack": jstack });
+    Ok(Response::success().with_body(info.to_string()))
+}
+
+async fn consume_directly(client: &Client, group: &str, record: &[u8]) -> Result<Response, BrokerError> {
+    let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else {
+        return Ok(Response::error(response::SYSTEM_ERROR, "the request names no message"));
+    };
+    let (node, began) = (&client.backend.node, client.backend.node.now());
+    let message = Some(outbound::message(&record.topic(), &record, node.settings().send.body_bytes_max as usize));
+    let command = |nonce| TelemetryCommand {
+        verify_message: Some(VerifyMessage { nonce, message }),
+        ..TelemetryCommand::default()
+    };
+    let refusal = ask(client, group, command).await?.status.filter(|status| status.code != code::OK);
+    Ok(Response::success().with_body(to_vec(&ConsumeMessageDirectlyResult {
+        auto_commit: true,
+        consume_result: if refusal.is_some() { ConsumeResult::CrLater } else { ConsumeResult::CrSuccess },
+        order: false,
+        remark: refusal.map(|status| format!("status {} {}", status.code, status.message)),
+        spent_time_mills: node.now().since(began) as i64,
+    })))
+}
+
+async fn ask(
+    client: &Client,
+    group: &str,
+    command: impl FnOnce(String) -> TelemetryCommand,
+) -> Result<TelemetryCommand, BrokerError> {
+    let (env, (asker, reply)) = (&client.backend.node.env, oneshot::channel());
+    let (nonce, group, name) = (format!("{:016x}", env.rng.next_u64()), group.to_owned(), client.name.clone());
+    {
+        let mut waiting = lock(&client.questions.0);
+        waiting.retain(|_, asker| !asker.is_closed());
+        if waiting.len() >= QUESTIONS_MAX {
+            return Err(BrokerError::Overload);
+        }
+        waiting.insert(nonce.clone(), asker);
+    }
+    if client.push(&command(nonce)).is_err() {
+        return Err(BrokerError::ClientNotOnline { group, client: name });
+    }
+    match select(reply, env.clock.sleep(LIMIT)).await {
+        Either::Left((Ok(reply), _)) => Ok(reply),
+        _ => Err(BrokerError::ClientTimeout { group, client: name, timeout_ms: LIMIT.as_millis() as u64 }),
+    }
+}
