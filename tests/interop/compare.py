@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -68,15 +69,18 @@ class Row:
         return self.workload, ours, theirs, f"{self.ratio:.2f}" if self.ratio >= 0.1 else f"{self.ratio:.3f}"
 
 
-class FastApacheBroker(cluster.ApacheBroker):
-    """With the optimizing compiler and G1. The functional tests turn both off for a quick start."""
+def optimized(argv: list[str], heap: str) -> list[str]:
+    """A JVM's command line with the optimizing compiler and G1. The functional tests turn both off for a quick start."""
+    quick_start = ("-Xmx", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel")
+    java, *rest = (word for word in argv if not word.startswith(quick_start))
+    return [java, "-server", f"-Xmx{heap}", *COLLECTOR, "-XX:-UseDynamicNumberOfCompilerThreads", *rest]
 
+
+class FastApacheBroker(cluster.ApacheBroker):
     heap = "4g"
 
     def argv(self) -> list[str]:
-        quick_start = ("-Xmx", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel")
-        java, *rest = (word for word in super().argv() if not word.startswith(quick_start))
-        return [java, "-server", f"-Xmx{self.heap}", *COLLECTOR, "-XX:-UseDynamicNumberOfCompilerThreads", *rest]
+        return optimized(super().argv(), self.heap)
 
 
 class Side:
@@ -110,13 +114,14 @@ class Side:
         time.sleep(min(PAUSE_SECONDS, seconds))
         return measured
 
-    def anonymous_megabytes(self) -> float:
-        status = Path(f"/proc/{self.broker.child.pid}/status").read_text()
-        return int(status.partition("RssAnon:")[2].split()[0]) * 1024 / 1e6
-
     def kill(self) -> None:
         self.broker.kill()
         self.nameserver.kill()
+
+
+def anonymous_megabytes(pid: int) -> float:
+    status = Path(f"/proc/{pid}/status").read_text()
+    return int(status.partition("RssAnon:")[2].split()[0]) * 1024 / 1e6
 
 
 def compiler_seconds(pid: int) -> float:
@@ -175,7 +180,7 @@ def compare(options: argparse.Namespace, directory: Path) -> list[Row]:
         ours.start()
         theirs.start()
         rows = [row for load in LOADS for row in measure(load, ours, theirs, options)]
-        memory = ours.anonymous_megabytes(), theirs.anonymous_megabytes()
+        memory = anonymous_megabytes(metaq.child.pid), anonymous_megabytes(apache.child.pid)
         return [*rows, Row("anonymous memory after these loads", " MB", *memory, memory[0] / memory[1])]
     finally:
         ours.kill()
@@ -186,12 +191,12 @@ def show(rows: list[Row], markdown: bool) -> None:
     apache = f"Apache {toolchain.APACHE_VERSION}"
     if markdown:
         print("| workload | metaq | reference | ratio | target |\n| --- | --- | --- | --- | --- |")
-        print(f"| **`tests/interop/compare.py`** | | **{apache}** | | |")
+        print(f"| **`tests/interop/{Path(sys.argv[0]).name}`** | | **{apache}** | | |")
         for row in rows:
             print(f"| {' | '.join(row.cells())} | |")
     else:
         for cells in [("", "metaq", apache, "ratio"), *(row.cells() for row in rows)]:
-            print("{:<34} {:>14} {:>14} {:>7}".format(*cells))
+            print("{:<40} {:>14} {:>14} {:>7}".format(*cells))
 
 
 def tell(text: str) -> None:
@@ -203,8 +208,8 @@ def setting(text: str) -> tuple[str, str]:
     return key, value
 
 
-def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__)
+def parse(description: str | None) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=description)
     add = parser.add_argument
     add("--metaq", type=Path, default=toolchain.REPOSITORY / "target/release/metaq", metavar="PATH", help="the binary")
     add("--rounds", type=int, default=5, metavar="N", help="rounds of each load (default: 5)")
@@ -225,14 +230,14 @@ def parse() -> argparse.Namespace:
     return options
 
 
-def main() -> int:
-    options = parse()
+def main(run: Callable[[argparse.Namespace, Path], list[Row]], description: str | None) -> int:
+    options = parse(description)
     # Both signals raise KeyboardInterrupt, so that the brokers are killed and their gigabytes removed.
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     try:
         with tempfile.TemporaryDirectory(prefix="metaq-compare-", dir=options.data) as directory:
-            show(compare(options, Path(directory).resolve()), options.markdown)
+            show(run(options, Path(directory).resolve()), options.markdown)
     except (OSError, RuntimeError, remoting.Refused) as error:
         tell(f"error: {error}")
         return 1
@@ -242,4 +247,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(compare, __doc__))

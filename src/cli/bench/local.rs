@@ -1,5 +1,6 @@
 //! Servers that the bench starts for itself: this same binary on free ports, its data in a folder that goes with it.
 
+use std::cell::Cell;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -127,6 +128,8 @@ pub struct PrivateBroker {
     running: Running,
     nameserver: SocketAddr,
     address: SocketAddr,
+    /// The address of its gRPC port, if it has one.
+    pub(super) grpc: Option<String>,
     /// From its start to the line that says it is ready.
     pub ready_after: Duration,
 }
@@ -152,10 +155,16 @@ impl PrivateBroker {
         for setting in ground.settings.iter().chain(settings) {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }
-        let is_ready = |line: &str| line.starts_with("ready").then_some(());
-        let (running, ()) = Running::start(ground, Arc::clone(folder), &arguments, is_ready)?;
+        let grpc = Cell::new(None);
+        let is_ready = |line: &str| {
+            if let Some(address) = line.strip_prefix("grpc ") {
+                grpc.set(Some(address.trim().to_owned()));
+            }
+            line.starts_with("ready").then(|| grpc.take())
+        };
+        let (running, grpc) = Running::start(ground, Arc::clone(folder), &arguments, is_ready)?;
         let ready_after = ground.env.clock.monotonic() - started;
-        Ok(PrivateBroker { running, nameserver, address: broker, ready_after })
+        Ok(PrivateBroker { running, nameserver, address: broker, grpc, ready_after })
     }
 
     /// Where clients find it.

@@ -18,6 +18,7 @@ mod local;
 mod markdown;
 mod measured;
 mod neighbour;
+mod pop;
 mod probe;
 mod produce;
 mod queues;
@@ -108,6 +109,7 @@ enum BenchCommand {
         #[arg(long, default_value_t = 1000.0, value_name = "N")]
         rate: f64,
     },
+    Pop(pop::PopArgs),
     /// Send transactions (half message, then commit) to a running cluster
     Transactions(transactions::TransactionsArgs),
     /// Build a large backlog on a temporary broker, compare it with a nearly empty broker, and time its restart
@@ -361,6 +363,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                 library::print(&rows);
             }
         }
+        BenchCommand::Pop(args) => pop::run(&bench, &args)?,
         BenchCommand::Transactions(args) => return transactions::run(args),
         BenchCommand::Backlog(args) => return backlog::run(&bench, args),
         BenchCommand::Queues(args) => return queues::run(&bench, args),

@@ -1,6 +1,6 @@
 //! Metrics by topic, group and client.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::report::{Name, Report};
@@ -90,7 +90,12 @@ fn lag(report: &mut Report, Backend { node, log, tables, .. }: &Backend) {
 
 fn connections(report: &mut Report, backend: &Backend) {
     let (mut producers, mut consumers) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u32>::new());
-    let kind = |connection: Connection| (connection.language.name(), version::name(connection.version));
+    let remoting: BTreeSet<_> = backend.connections().keys().copied().collect();
+    let kind = |connection: Connection| match remoting.contains(&connection.id) {
+        true => (connection.language.name(), version::name(connection.version), "remoting"),
+        // An SDK's version is none of RocketMQ's.
+        false => (connection.language.name(), "unknown".to_owned(), "grpc"),
+    };
     let clients = backend.tables.clients();
     for producer in clients.producers.iter().flat_map(|(_, members)| members) {
         *producers.entry(kind(producer.connection)).or_default() += 1;
@@ -107,22 +112,22 @@ fn connections(report: &mut Report, backend: &Backend) {
     }
     drop(clients);
 
-    let shown = |(language, version): (&str, String)| {
-        (language.to_lowercase(), version.trim_start_matches('V').replace('_', ".").to_lowercase())
+    let shown = |(language, version, protocol): (&str, String, &'static str)| {
+        (language.to_lowercase(), version.trim_start_matches('V').replace('_', ".").to_lowercase(), protocol)
     };
     for (kind, count) in producers {
-        let (language, version) = shown(kind);
-        let labels = [("language", &*language), ("version", &version), ("protocol_type", "remoting")];
+        let (language, version, protocol) = shown(kind);
+        let labels = [("language", &*language), ("version", &version), ("protocol_type", protocol)];
         report.gauge(PRODUCERS, &labels, f64::from(count));
     }
     for ((group, mode, kind), count) in consumers {
-        let (language, version) = shown(kind);
+        let (language, version, protocol) = shown(kind);
         let labels = [
             ("consumer_group", &*group),
             ("language", &language),
             ("version", &version),
             ("consume_mode", mode),
-            ("protocol_type", "remoting"),
+            ("protocol_type", protocol),
             ("is_system", flag(system::is_system_group(&group))),
         ];
         report.gauge(CONSUMERS, &labels, f64::from(count));

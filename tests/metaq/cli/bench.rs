@@ -29,6 +29,17 @@ fn ceiling_shows_progress_and_prints_the_chosen_rows() {
 }
 
 #[test]
+fn pop_acknowledges_messages_over_both_protocols() {
+    let ended = bench(ON_DISK, "pop --start --messages 50 --in-flight 4 --seconds 20 --json");
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    let result: Value = serde_json::from_str(ended.lines_with("\"grpc\"").next().unwrap()).unwrap();
+    for protocol in ["pop", "grpc"] {
+        assert!(result[protocol]["messages"].as_u64().unwrap() >= 50, "{result}");
+        assert!(result[protocol]["serverCpuMicrosPerMessage"].is_number(), "{result}");
+    }
+}
+
+#[test]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
     let ended = bench(ON_DISK, "neighbour --messages 1000 --size 32768 --seconds 20 --json");
