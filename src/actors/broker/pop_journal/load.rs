@@ -148,7 +148,9 @@ fn apache_records(JournalArguments { node, log, tables, .. }: &JournalArguments)
         in_flight.on_record(properties::find(&view.properties(), properties::TAGS).unwrap_or_default(), view.body());
     };
     for queue in log.store.queues_of(&topic) {
-        let done = tables.offsets().committed_offset(REVIVE_GROUP, &topic, queue.id() as i32).unwrap_or(0);
+        // Apache commits the offset of the last record that it has revived, not of the next.
+        let revived = tables.offsets().committed_offset(REVIVE_GROUP, &topic, queue.id() as i32);
+        let done = revived.map_or(0, |last| last + 1);
         let last = log.store.store_time(&queue, QueueOffset(queue.max().0.saturating_sub(1)))?;
         delivered_to = delivered_to.max(last.unwrap_or(Millis(0)));
         each_record(log, &queue, done as u64..queue.stored_end().0, |view| {
