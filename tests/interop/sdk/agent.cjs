@@ -79,7 +79,6 @@ async function send(producer, { message, transaction: end }) {
     messageGroup: message.group,
     deliveryTimestamp: message.at && new Date(message.at),
     priority: message.priority,
-    liteTopic: message.lite,
   }, transaction);
   if (end === "commit" || end === "rollback") await transaction[end]();
   return { id: receipt.messageId, handle: receipt.recallHandle };

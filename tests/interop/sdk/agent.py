@@ -87,7 +87,7 @@ def send(producer: rocketmq.Producer, request: Json) -> Json:
         message.keys = key  # the setter adds
     for key, value in fields.get("properties", {}).items():
         message.add_property(key, value)
-    for ours, theirs in {"tag": "tag", "group": "message_group", "priority": "priority", "lite": "lite_topic"}.items():
+    for ours, theirs in {"tag": "tag", "group": "message_group", "priority": "priority"}.items():
         if ours in fields:
             setattr(message, theirs, fields[ours])
     if "at" in fields:

@@ -29,7 +29,7 @@ DEADLINE_SECONDS = 60
 # The least that a receive may ask for.
 INVISIBLE_SECONDS = 10
 
-# topic, body, tag, keys, properties, group, at (ms), priority, lite; once received also id, attempt, handle, and
+# topic, body, tag, keys, properties, group, at (ms), priority; once received also id, attempt, handle, and
 # `came`, the time of its arrival here.
 Message = dict[str, Any]
 

@@ -31,6 +31,8 @@ from .scene import (
 
 NAME = "grpc"
 NEEDS = {"java": ["java", "mvn"], "python": [], "node": ["node", "npm"]}
+# Java's SDK only logs why its settings were refused.
+DENIED = "lacks the right|Stream is already completed"
 PAGE = toolchain.REPOSITORY / "docs/grpc.md"
 
 
@@ -77,6 +79,9 @@ class Parts:
     def one(self) -> None:
         site = self.up("one").start().site
         play(self.report, NAME, "one", site, self.agents, self.partner, messages.ALL)
+        # The SDK for Node would look the list up as one host name.
+        agents = [agent for agent in self.agents if agent.name != "node"]
+        play(self.report, NAME, "one", site, agents, self.partner, [messages.several_addresses])
 
     def two(self) -> None:
         """Only broker-a has the port, and only broker-b the topics, so that every call is forwarded."""
@@ -112,9 +117,11 @@ class Parts:
             writer, reader = ({"user": user, "secret": secret(user)} for user in ("writer", "reader"))
             sent = scene.start("producer", **writer).send(topic, "kept")
             for stranger in ({}, {**writer, "secret": "wrong"}):
-                expect_refusal("40100", lambda s=stranger: scene.start("producer", **s).send(topic, "refused"))
-            expect_refusal("", lambda: scene.start("producer", **reader).send(topic, "refused"))
-            expect_refusal("", lambda: scene.start("simple", **writer).receive(1))
+                expect_refusal(
+                    f"40100|{messages.NO_ROUTE}", lambda s=stranger: scene.start("producer", **s).send(topic, "refused")
+                )
+            expect_refusal(DENIED, lambda: scene.start("producer", **reader).send(topic, "refused"))
+            expect_refusal(DENIED, lambda: scene.start("simple", **writer).receive(1))
             expect_whole(scene.start("simple", **reader).take(1), [sent])
             expect_whole(scene.start("push", group=f"{scene.group}_push", **reader).await_told(1), [sent])
             expect_equal(admin.bodies(topic), ["kept"], "the topic")

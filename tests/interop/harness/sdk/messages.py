@@ -2,11 +2,14 @@
 
 import time
 
+from ..process import free_port
 from ..security.scene import expect
 from .agent import Client, Message
-from .scene import Scene, bodies, expect_equal, expect_refusal, expect_whole
+from .scene import EXPONENTIAL_RETRIES, LISTED_RETRIES, Scene, bodies, expect_equal, expect_refusal, expect_whole
 
 RETRIES = 2
+# All that the SDKs for Python and Node say of a refused route query.
+NO_ROUTE = "(?:failed|Failed) to fetch topic.* route"
 
 
 def send_assorted(producer: Client, topic: str) -> list[Message]:
@@ -66,7 +69,7 @@ def push(scene: Scene) -> None:
 
 def retry_dlq(scene: Scene) -> None:
     topic = scene.make_topic("NORMAL")
-    scene.make_group(RETRIES)
+    scene.make_group(RETRIES, groupRetryPolicy=EXPONENTIAL_RETRIES)
     sent = scene.start("producer").send(topic, "refuse", tag="bad", keys=["k"], properties={"colour": "red"})
     consumer = scene.start("push")
     consumer.await_told(RETRIES + 1)
@@ -85,7 +88,7 @@ def expect_dead(scene: Scene, sent: Message) -> None:
 def fifo(scene: Scene) -> None:
     """Three message groups, shared by two consumers. A refused message holds up those behind it."""
     topic = scene.make_topic("FIFO")
-    scene.make_group(consumeMessageOrderly=True)
+    scene.make_group(consumeMessageOrderly=True, groupRetryPolicy=LISTED_RETRIES)
     consumers, producer = [scene.start("push"), scene.start("push")], scene.start("producer")
     steps = [f"{'once' if step == 3 else 'step'} {step}" for step in range(8)]
     for step in steps:
@@ -99,7 +102,7 @@ def fifo(scene: Scene) -> None:
 
 def fifo_dlq(scene: Scene) -> None:
     topic = scene.make_topic("FIFO", queues=1)
-    scene.make_group(RETRIES, consumeMessageOrderly=True)
+    scene.make_group(RETRIES, consumeMessageOrderly=True, groupRetryPolicy=LISTED_RETRIES)
     producer = scene.start("producer")
     sent = [producer.send(topic, body, group="order") for body in ("refuse", "next")]
     got = scene.start("push").await_told(RETRIES + 2)
@@ -137,10 +140,12 @@ def transactions(scene: Scene) -> None:
 
 def priority(scene: Scene) -> None:
     topic, producer = scene.make_topic("PRIORITY"), scene.start("producer")
-    sent = [producer.send(topic, f"p{level}", priority=level) for level in (1, 0, 9, 2)]
+    # The SDK for Node takes priority 0 for none.
+    levels = [1, 9, 2] if scene.agent.name == "node" else [1, 0, 9, 2]
+    sent = [producer.send(topic, f"p{level}", priority=level) for level in levels]
     consumer = scene.start("simple")
     got = [consumer.take(1)[0] for _ in sent]
-    expect_equal(bodies(got), ["p9", "p2", "p1", "p0"], "order")
+    expect_equal(bodies(got), [f"p{level}" for level in sorted(levels, reverse=True)], "order")
     expect_whole(got, sent)
 
 
@@ -156,9 +161,16 @@ def from_remoting(scene: Scene) -> None:
     expect_whole(scene.start("simple").take(len(sent)), sent)
 
 
+def several_addresses(scene: Scene) -> None:
+    """The SDK for Python sends the whole list as `:authority`."""
+    topic, endpoint = scene.make_topic(), f"{scene.site.endpoint};127.0.0.1:{free_port()}"
+    sent = scene.start("producer", endpoint=endpoint).send(topic, "listed")
+    expect_whole(scene.start("simple", endpoint=endpoint).take(1), [sent])
+
+
 def refusals(scene: Scene) -> None:
     topic, producer = scene.make_topic("NORMAL"), scene.start("producer")
-    expect_refusal("40402", lambda: producer.send(f"{topic}_missing", "lost"))
+    expect_refusal(f"40402|{NO_ROUTE}", lambda: producer.send(f"{topic}_missing", "lost"))
     producer.send(topic, "kept")
     expect_refusal("40010", lambda: scene.start("simple", filter="n >", sql=True).receive(1))
     consumer = scene.start("simple")

@@ -1,5 +1,6 @@
 """Where a check runs, the names and clients that it makes there, and what checks assert."""
 
+import re
 import traceback
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -14,7 +15,7 @@ from .agent import DEADLINE_SECONDS, Agent, Client, Failed, Message
 
 QUEUES = 4
 SETTINGS = {"recallMessageEnable": "true"}
-# Each retry after 1 s.
+# Each retry after 1 s. The SDKs for Python and Node know one type each, so the broker has to translate.
 LISTED_RETRIES = {"type": "CUSTOMIZED", "customizedRetryPolicy": {"next": [1000] * 18}}
 EXPONENTIAL_RETRIES = {"type": "EXPONENTIAL", "exponentialRetryPolicy": {"initial": 1000, "max": 1000, "multiplier": 1}}
 
@@ -77,10 +78,8 @@ class Scene:
         wait_until(complete, DEADLINE_SECONDS, f"a route of {topic}")
 
     def make_group(self, retries: int = 16, **settings: object) -> None:
-        # The SDK for Node knows only the one type of policy, and that for Python only the other.
-        policy = EXPONENTIAL_RETRIES if self.agent.name == "node" else LISTED_RETRIES
         for broker in self.site.brokers:
-            remoting.create_group(broker, self.group, retries, groupRetryPolicy=policy, **settings)
+            remoting.create_group(broker, self.group, retries, **settings)
 
     def start(self, kind: str, on_remoting: bool = False, **arguments: object) -> Client:
         """Starts a "producer", or a "simple" or "push" consumer."""
@@ -166,11 +165,11 @@ def expect_whole(got: list[Message], sent: list[Message]) -> None:
 
 
 def expect_refusal(reason: str, action: Callable[[], object]) -> None:
-    """The action has to fail with an error that has this text."""
+    """The action has to fail with an error that matches this pattern."""
     try:
         action()
     except Failed as problem:
-        if reason not in str(problem):
+        if not re.search(reason, str(problem)):
             raise AssertionError(f"expected an error with {reason}, got {problem}") from None
     else:
         raise AssertionError(f"expected an error with {reason}, got none")

@@ -46,7 +46,6 @@ abstract class Agent {
         String group;
         Long at;
         Integer priority;
-        String lite;
         String id;
         int attempt;
         String handle;

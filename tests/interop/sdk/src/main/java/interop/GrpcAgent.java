@@ -138,9 +138,6 @@ public final class GrpcAgent extends Agent {
         if (letter.priority != null) {
             builder.setPriority(letter.priority);
         }
-        if (letter.lite != null) {
-            builder.setLiteTopic(letter.lite);
-        }
         return builder.build();
     }
 
