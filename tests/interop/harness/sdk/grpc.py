@@ -31,8 +31,7 @@ from .scene import (
 
 NAME = "grpc"
 NEEDS = {"java": ["java", "mvn"], "python": [], "node": ["node", "npm"]}
-# Java's SDK only logs why its settings were refused.
-DENIED = "lacks the right|Stream is already completed"
+DENIED = f"lacks the right|{messages.NO_SETTINGS}"
 PAGE = toolchain.REPOSITORY / "docs/grpc.md"
 
 

@@ -10,6 +10,8 @@ from .scene import EXPONENTIAL_RETRIES, LISTED_RETRIES, Scene, bodies, expect_eq
 RETRIES = 2
 # All that the SDKs for Python and Node say of a refused route query.
 NO_ROUTE = "(?:failed|Failed) to fetch topic.* route"
+# All that the SDK for Java says when its settings are refused.
+NO_SETTINGS = "Stream is already completed"
 
 
 def send_assorted(producer: Client, topic: str) -> list[Message]:
@@ -172,7 +174,7 @@ def refusals(scene: Scene) -> None:
     topic, producer = scene.make_topic("NORMAL"), scene.start("producer")
     expect_refusal(f"40402|{NO_ROUTE}", lambda: producer.send(f"{topic}_missing", "lost"))
     producer.send(topic, "kept")
-    expect_refusal("40010", lambda: scene.start("simple", filter="n >", sql=True).receive(1))
+    expect_refusal(f"40010|{NO_SETTINGS}", lambda: scene.start("simple", filter="n >", sql=True).receive(1))
     consumer = scene.start("simple")
     expect_refusal("40011", lambda: consumer.receive(1, seconds=1))
     (first,) = consumer.take(1, ack=False)
