@@ -14,6 +14,7 @@ use tokio::sync::{mpsc, Notify};
 use super::connection::{Connection, REQUEST_BYTES_MAX};
 use super::exchange::Responses;
 use super::links::Links;
+use super::listener::LOG_EVERY;
 use super::places::Facts;
 use super::relays::{self, Questions};
 use super::renewal::Renewals;
@@ -23,7 +24,7 @@ use crate::actors::state::{lock, BackCheck, FrontEnd, Node};
 use crate::broker::clients::EXPIRY_MS;
 use crate::broker::flow::ByteBudget;
 use crate::broker::pop::HELD_AFTER_LOSS_MS;
-use crate::env::{ConnectionId, Millis};
+use crate::env::{ConnectionId, LogLimit, Millis};
 use crate::frontend::Backend;
 use crate::net::watched::Changes;
 use crate::net::{next_connection_id, CallError, Charge, Gauge};
@@ -50,6 +51,8 @@ pub(crate) struct Clients {
     pub(crate) requests: ByteBudget,
     pub(super) kept: Arc<Gauge>,
     pub(super) facts: Facts,
+    /// Limits the log lines about refused settings, by status code.
+    pub(super) refusals: Mutex<LogLimit<i32>>,
 }
 
 impl Clients {
@@ -59,6 +62,7 @@ impl Clients {
             requests: ByteBudget::new(Clients::request_bytes_max(node)),
             kept: Gauge::new(KEPT_BYTES_MAX),
             facts: Facts::default(),
+            refusals: Mutex::new(LogLimit::new(LOG_EVERY)),
         }
     }
 

@@ -18,7 +18,7 @@ use crate::net::{within_open_files, Budget, SessionThreads};
 /// Pause after a failed accept: most likely too many files are open.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// How often the same is logged: anybody can open any number of connections.
-const LOG_EVERY: Duration = Duration::from_secs(10);
+pub(super) const LOG_EVERY: Duration = Duration::from_secs(10);
 
 /// How far a port has stopped.
 #[derive(Clone, Copy, Debug)]

@@ -8,7 +8,6 @@ impl From<BrokerError> for Status {
     fn from(error: BrokerError) -> Status {
         match error {
             BrokerError::TimerIllegal { .. } => Status::new(code::ILLEGAL_DELIVERY_TIME, error.to_string()),
-            BrokerError::Sql92Disabled => Status::new(code::ILLEGAL_FILTER_EXPRESSION, error.to_string()),
             _ => of_remoting(error.code(), error.to_string()),
         }
     }
@@ -30,6 +29,7 @@ pub(super) fn of_remoting(remoting: i32, remark: String) -> Status {
         response::TOPIC_NOT_EXIST => code::TOPIC_NOT_FOUND,
         response::SUBSCRIPTION_GROUP_NOT_EXIST => code::CONSUMER_GROUP_NOT_FOUND,
         response::SUBSCRIPTION_PARSE_FAILED => code::ILLEGAL_FILTER_EXPRESSION,
+        response::SYSTEM_ERROR if remark == BrokerError::Sql92Disabled.to_string() => code::ILLEGAL_FILTER_EXPRESSION,
         response::ILLEGAL_OPERATION => code::PRECONDITION_FAILED,
         response::NO_MESSAGE => code::INVALID_RECEIPT_HANDLE,
         _ => code::INTERNAL_SERVER_ERROR,

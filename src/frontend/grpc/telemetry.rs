@@ -14,8 +14,10 @@ use super::exchange::{Reader, Responder, Unread};
 use super::members::{self, TOPICS_MAX};
 use super::receive::POLL_MS_MAX;
 use super::{places, send};
+use crate::access::shown;
 use crate::actors::state::lock;
 use crate::broker::pop::BATCH_MAX;
+use crate::env::Pass;
 use crate::ops::groups;
 use crate::proto::body::group::{ExponentialRetryPolicy, GroupRetryPolicyType};
 use crate::proto::body::{HeartbeatData, SubscriptionGroupConfig};
@@ -69,7 +71,15 @@ pub(super) async fn serve(mut call: Call, body: &mut RecvStream, responder: &mut
             .finish(transport::UNAVAILABLE, "the client has expired or lost its rights, or the broker is stopping"),
         Some(Ok(())) => responder.finish(transport::OK, ""),
         Some(Err(Ended::Unread(unread))) => return Err(unread_status(Method::Telemetry, unread, responder)),
-        Some(Err(Ended::Refused(status))) => return Err(status),
+        Some(Err(Ended::Refused(status))) => {
+            // Java's SDK does not show the reason.
+            let pass = lock(&call.backend().grpc.refusals).pass(status.code, call.node().now());
+            if let Some(Pass { held_back }) = pass {
+                let (peer, why) = (client.peer, shown(&status.message));
+                tracing::warn!(%peer, client = shown(&client.name), why, held_back, "refused a gRPC client's settings");
+            }
+            return Err(status);
+        }
     }
     Ok(())
 }

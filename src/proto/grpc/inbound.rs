@@ -116,8 +116,10 @@ pub(crate) fn message(topic: &str, message: &Message, limits: &Limits) -> Result
     }
     let (body, packing) = body(&message.body, system.body_encoding, limits.body_bytes_max)?;
     let mut text = own_properties(message, system)?;
-    if !is_text(&system.message_id) || system.message_id.len() > MESSAGE_ID_BYTES_MAX {
-        let why = format!("a message id is 1 to {MESSAGE_ID_BYTES_MAX} bytes of text without control characters");
+    // Recall handles separate their parts by spaces.
+    if !is_text(&system.message_id) || system.message_id.contains(' ') || system.message_id.len() > MESSAGE_ID_BYTES_MAX
+    {
+        let why = format!("a message id is 1 to {MESSAGE_ID_BYTES_MAX} bytes without spaces or control characters");
         return Err(Status::new(code::ILLEGAL_MESSAGE_ID, why));
     }
     properties::append(&mut text, UNIQ_KEY, &system.message_id);

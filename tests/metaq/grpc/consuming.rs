@@ -103,7 +103,7 @@ async fn a_fifo_group_gets_one_batch_of_a_queue_until_it_is_acknowledged_or_dead
         let letters = scene
             .receive(&ReceiveMessageRequest { group: Resource::named("other"), ..receiving("%DLQ%cg", scene.holder()) })
             .await;
-        let origin = DeadLetterQueue { topic: TOPIC.into(), message_id: "id of a".into() };
+        let origin = DeadLetterQueue { topic: TOPIC.into(), message_id: "id-of-a".into() };
         assert_eq!((bodies(&letters), &system(&letters[0]).dead_letter_queue), (vec!["a"], &Some(origin)));
     }
 }

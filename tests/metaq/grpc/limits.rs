@@ -33,6 +33,7 @@ async fn a_message_beyond_a_limit_is_refused_with_that_limits_code() {
         (with(&|it| it.message_group = Some("g".repeat(63))), OK),
         (with(&|it| it.message_group = Some("g".repeat(64))), ILLEGAL_MESSAGE_GROUP),
         (with(&|it| it.message_id.clear()), ILLEGAL_MESSAGE_ID),
+        (with(&|it| it.message_id = "a b".into()), ILLEGAL_MESSAGE_ID),
         (with(&|it| it.born_host = "a\u{2}".into()), BAD_REQUEST),
         (with(&|it| it.priority = Some(-1)), BAD_REQUEST),
         (
@@ -154,7 +155,7 @@ async fn what_is_not_served_is_refused_by_name() {
 
 #[tokio::test]
 async fn malformed_and_oversized_requests_harm_no_other_call_and_leave_no_memory_behind() {
-    let scene = Scene::start(Topics::AtThePort, "").await;
+    let scene = Scene::start(Topics::AtThePort, "mappedFileSizeCommitLog=8388608").await;
     let framed = |bytes: &[u8]| [&[0][..], &(bytes.len() as u32).to_be_bytes(), bytes].concat();
     let whole = frame::encode(&sending(plain("a")));
     let cases = [

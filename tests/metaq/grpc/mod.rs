@@ -153,7 +153,7 @@ async fn status_of(grpc: &Channel, method: &str, body: Vec<u8>) -> Status {
 }
 
 fn message(body: &str, change: impl FnOnce(&mut SystemProperties)) -> Message {
-    let mut system = SystemProperties { message_id: format!("id of {body}"), ..SystemProperties::default() };
+    let mut system = SystemProperties { message_id: format!("id-of-{body}"), ..SystemProperties::default() };
     change(&mut system);
     let body = Bytes::copy_from_slice(body.as_bytes());
     Message { topic: Resource::named(TOPIC), system_properties: Some(system), body, ..Message::default() }

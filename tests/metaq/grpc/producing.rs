@@ -18,7 +18,7 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
         });
         sent.user_properties =
             [("colour", "grün \"x\""), ("empty", "")].map(|(name, value)| (name.into(), value.into())).into();
-        assert_eq!(scene.send(sent.clone()).await.message_id, "id of abc");
+        assert_eq!(scene.send(sent.clone()).await.message_id, "id-of-abc");
 
         let [got] = &scene.receive(&scene.receiving()).await[..] else { panic!("{topics:?}") };
         assert_eq!((&got.topic, &got.user_properties, &got.body), (&sent.topic, &sent.user_properties, &sent.body));
@@ -40,7 +40,7 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
         let pulled = scene.remoting().await.wait_messages("other", TOPIC, 0).await.remove(0);
         let properties =
             ["UNIQ_KEY", "TAGS", "KEYS", "__SHARDINGKEY", "colour"].map(|name| pulled.property(name).unwrap());
-        assert_eq!((&*pulled.body, properties), ("abc", ["id of abc", "paid", "k1 k2", "order-1", "grün \"x\""]));
+        assert_eq!((&*pulled.body, properties), ("abc", ["id-of-abc", "paid", "k1 k2", "order-1", "grün \"x\""]));
     }
 }
 
@@ -74,7 +74,7 @@ async fn a_delayed_message_comes_at_its_time_unless_it_is_recalled() {
         let delayed = |body| message(body, |system| system.delivery_timestamp = Some(due.clone()));
         let recall_handle = scene.send(delayed("recalled")).await.recall_handle;
         let recalled = scene.call(&RecallMessageRequest { topic: Resource::named(TOPIC), recall_handle }).await;
-        assert_eq!((recalled.status, &*recalled.message_id), (Some(Status::ok()), "id of recalled"));
+        assert_eq!((recalled.status, &*recalled.message_id), (Some(Status::ok()), "id-of-recalled"));
         scene.send(delayed("kept")).await;
 
         let got = scene.receive(&scene.waiting()).await;
@@ -117,7 +117,7 @@ async fn any_producer_of_the_topic_gets_the_back_check() {
 
         let check = telemetry.next(LIMIT).await.unwrap().unwrap().recover_orphaned_transaction.unwrap();
         let orphan = check.message.unwrap();
-        assert_eq!((Resource::name_of(&orphan.topic), &*system(&orphan).message_id), (TOPIC, "id of orphan"));
+        assert_eq!((Resource::name_of(&orphan.topic), &*system(&orphan).message_id), (TOPIC, "id-of-orphan"));
         let commit =
             EndTransactionRequest { source: transaction_source::SERVER_CHECK, ..committing(&check.transaction_id) };
         assert_eq!(scene.code(&commit).await, code::OK);
