@@ -70,7 +70,7 @@ class Row:
 
 
 def optimized(argv: list[str], heap: str) -> list[str]:
-    """A JVM's command line with the optimizing compiler and G1. The functional tests turn both off for a quick start."""
+    """The command line with the optimizing compiler and G1. The functional tests turn both off for a quick start."""
     quick_start = ("-Xmx", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel")
     java, *rest = (word for word in argv if not word.startswith(quick_start))
     return [java, "-server", f"-Xmx{heap}", *COLLECTOR, "-XX:-UseDynamicNumberOfCompilerThreads", *rest]
