@@ -303,6 +303,8 @@ pub enum Canary {
     PopFifoNotBlocked,
     /// A promoted broker ends FIFO leases by its own wall clock.
     PopFifoTrustsClock,
+    /// A promoted slave keeps the offsets of a topic that its log shows to be deleted and made again.
+    OldTopicsOffsetsKept,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -1,6 +1,6 @@
 //! Deleting topics: by whoever has them, and at a slave, whose log is not where its master's was.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -83,6 +83,12 @@ impl Store {
     pub async fn deletions(&self) -> BTreeMap<Arc<str>, PhysicalOffset> {
         let deleted = self.deleted_topics.lock().await;
         deleted.ends().iter().map(|(topic, end)| (Arc::clone(topic), PhysicalOffset(end))).collect()
+    }
+
+    /// On a slave: the topics that the log has shown to be deleted and made again, since the last call. Consumer offsets that
+    /// were copied before that call are those of the old topic.
+    pub(crate) async fn take_topics_begun_anew(&self) -> BTreeSet<Arc<str>> {
+        std::mem::take(&mut self.deleted_topics.lock().await.begun_anew)
     }
 
     /// The topic's records below this belong to no queue.

@@ -7,7 +7,7 @@
 //! come back with the next unclean start.
 //! The file is a [`snapshot`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -62,6 +62,8 @@ pub(crate) struct DeletedTopics {
     file: ConfigFile,
     /// On a slave: the epoch of the master's log to which positions beyond the own log's end belong.
     pub(crate) epoch: Option<i32>,
+    /// On a slave: see [`super::Store::take_topics_begun_anew`]. It is not saved.
+    pub(crate) begun_anew: BTreeSet<Arc<str>>,
 }
 
 impl DeletedTopics {
@@ -78,7 +80,7 @@ impl DeletedTopics {
         });
         let (file, loaded) = opened.map_err(|error| OpenError::io("read", &path)(io::Error::other(error)))?;
         let ends = loaded.into_value().unwrap_or_default();
-        Ok(DeletedTopics { saved: ends.clone(), ends, file, epoch: None })
+        Ok(DeletedTopics { saved: ends.clone(), ends, file, epoch: None, begun_anew: BTreeSet::new() })
     }
 
     pub(crate) fn ends(&self) -> &Ends {

@@ -154,6 +154,10 @@ impl Bench {
     pub async fn bring_back(&self, old: NodeId) -> Verdict {
         self.cluster.world.open_all_links();
         restart(&self.cluster.world, old);
+        // An ASYNC_MASTER that is cut off takes messages until now.
+        if !self.group.seen().terms.is_sync_master {
+            self.cluster.world.history().add(NodeId::WORLD, Event::MayLose);
+        }
         slaves_follow(&self.cluster).await
     }
 

@@ -13,11 +13,12 @@ use super::bench::{expect, gets, slaves_follow, Bench};
 use super::consumer::{Ask, Consumer};
 use super::seen::Terms;
 use crate::cluster::{GROUP, TOPIC};
-use crate::faults::{ClockFault, Fault};
+use crate::faults::{ClockFault, Fault, NetFault};
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
 use crate::scenarios::replication::script::{at_step, crash, cut_from_master, hold_log, stop, MASTER};
+use crate::scenarios::replication::slave_metadata::make_topic;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
@@ -44,6 +45,10 @@ pub const RESET: Scenario = Scenario {
             promoted; the group goes on at the new start",
     draft: |d| {
         let mut random = d.lan().usual().slaves(1..=1).set("brokerRole", "SYNC_MASTER").random("crash");
+        if random.chance(700) {
+            let (from, to) = (d.plan().roster().slaves.remove(0), MASTER.to_owned());
+            at_step(d, COPIED, 1, 0, Fault::Net(NetFault::Clog { from, to, for_us: 200_000 }));
+        }
         at_step(d, ANEW, 1, random.below(3_000), crash(MASTER, &mut random));
     },
     play: |world, plan| reset(world, plan).boxed_local(),
@@ -106,6 +111,11 @@ async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
     early.ack(&old[..4]).await;
     // The group's offset becomes 4, and the slave copies it.
     world.sleep(Duration::from_secs(4)).await;
+    // After a slow copy of the tables, the slave rests ten times as long.
+    script.step(COPIED, &[(MASTER, master)]).await;
+    bench.cluster.ask(0, make_topic(1)).await?;
+    script.over().await;
+    world.sleep(Duration::from_millis(20)).await;
     let start = match *random.pick(&[None, None, Some(0), Some(2), Some(6)]) {
         Some(offset) => {
             let (topic, group) = (TOPIC.into(), GROUP.into());

@@ -256,6 +256,7 @@ impl LogWriter {
             // The topic was deleted on the master and made again. Where that was nobody has told yet; what comes before this
             // queue's last message is old, and another queue's messages behind it may be new.
             let old = PhysicalOffset(queue.extent().last_end);
+            self.store.deleted_topics.lock().await.begun_anew.insert(topic.into());
             self.store.delete_topic_below(topic, old).await?;
             self.forget_deleted();
             // Meanwhile the master may have told of a later deletion.

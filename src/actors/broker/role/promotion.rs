@@ -198,6 +198,13 @@ impl PromotionArguments {
             return Ok(());
         }
         let store = &self.log.store;
+        // With an old topic's offset, a group would skip the first messages of the new one.
+        for topic in store.take_topics_begun_anew().await {
+            if !self.node.env.canary(Canary::OldTopicsOffsetsKept) {
+                crate::sometimes!("a promoted slave forgot the offsets of a deleted topic");
+                self.tables.offsets().remove_topic(&topic);
+            }
+        }
         let lowered = self.tables.offsets().lower_to_ends(|topic, id| store.stored_end(topic, id));
         for lowered in &lowered {
             crate::sometimes!("a promoted slave lowered an offset");

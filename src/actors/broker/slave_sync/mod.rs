@@ -300,6 +300,10 @@ impl State {
             self.delete(deleted, anew && offsets.is_some()).await;
         }
         let MetadataSyncArguments { node, log, tables, replication, .. } = &self.arguments;
+        if offsets.is_some() {
+            // These offsets are the new topics'.
+            log.store.take_topics_begun_anew().await;
+        }
         if node.env.canary(Canary::ExpiredQueuesForgotten) {
             expired = None;
         }
