@@ -39,7 +39,6 @@ pub(crate) struct BatchAck {
 
 impl BatchAck {
     /// The bit set for offsets of which none is below `start`.
-    #[cfg(feature = "client")]
     pub(crate) fn bits_of(start: u64, offsets: &[u64]) -> String {
         let mut bytes = Vec::new();
         for bit in offsets.iter().map(|offset| (offset - start) as usize) {
