@@ -69,8 +69,8 @@ async fn compressed_bodies_cross_between_the_protocols_unpacked() {
 #[tokio::test]
 async fn a_delayed_message_comes_at_its_time_unless_it_is_recalled() {
     let run = |topics| async move {
-        let scene = Scene::start(topics, "").await;
-        let due = Time { seconds: (scene.cluster.env.clock.now().0 + 1900) / 1000, nanos: 0 };
+        let scene = Scene::start(topics, "recallMessageEnable=true").await;
+        let due = Time { seconds: (scene.cluster.env.clock.now().0 + 2200) / 1000, nanos: 0 };
         let delayed = |body| message(body, |system| system.delivery_timestamp = Some(due.clone()));
         let recall_handle = scene.send(delayed("recalled")).await.recall_handle;
         let recalled = scene.call(&RecallMessageRequest { topic: Resource::named(TOPIC), recall_handle }).await;
