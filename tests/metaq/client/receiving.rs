@@ -139,9 +139,9 @@ async fn a_cancelled_receive_gives_its_messages_back() {
     cluster.make_topic("Orders", 1).await;
     let client = cluster.client();
     let consumer = billing(&client).invisible_for(Duration::from_secs(3_600)).start().await.unwrap();
-    tokio::select! {
-        early = consumer.receive(LIMIT) => panic!("{early:?}"),
-        () = wait_parked(&cluster, 0, "Orders") => {}
+    let (receive, parked) = (Box::pin(consumer.receive(LIMIT)), Box::pin(wait_parked(&cluster, 0, "Orders")));
+    if let futures::future::Either::Left((early, _)) = futures::future::select(receive, parked).await {
+        panic!("{early:?}");
     }
     send(&client, "Orders", &["a"]).await;
     let messages = gather(&consumer, 1).await;

@@ -10,7 +10,7 @@ fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> 
 
 #[tokio::test]
 async fn every_broker_of_a_route_has_the_endpoints_that_the_client_named() {
-    let scene = Scene::start(Topics::AtBoth, "").await;
+    let scene = Scene::start(Topics::Both, "").await;
     scene.topic("Wide", 2, "").await;
     let addresses = vec![Address { host: "mq.example".into(), port: 443 }];
     let endpoints = Some(Endpoints { scheme: address_scheme::DOMAIN_NAME, addresses });
@@ -36,7 +36,7 @@ async fn every_broker_of_a_route_has_the_endpoints_that_the_client_named() {
 
 #[tokio::test]
 async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
-    let scene = Scene::start(Topics::AtBoth, "").await;
+    let scene = Scene::start(Topics::Both, "").await;
     scene.topic("Wide", 4, "").await;
     for number in 0..8 {
         scene.send(to("Wide", plain(&number.to_string()))).await;
@@ -53,7 +53,7 @@ async fn sends_take_the_queues_in_turn_and_a_message_group_keeps_one() {
 
 #[tokio::test]
 async fn sends_pass_over_a_master_that_cannot_be_reached() {
-    let mut scene = Scene::start(Topics::AtBoth, "").await;
+    let mut scene = Scene::start(Topics::Both, "").await;
     // The port keeps this route for a moment.
     assert_eq!(scene.call(&routing(TOPIC)).await.message_queues.len(), 2);
     scene.cluster.brokers[1].take().unwrap().stop().await;
@@ -65,7 +65,7 @@ async fn sends_pass_over_a_master_that_cannot_be_reached() {
 
 #[tokio::test]
 async fn a_slave_forwards_everything_to_its_master() {
-    let (mut scene, port) = (Scene::start(Topics::AtThePort, "").await, free_port());
+    let (mut scene, port) = (Scene::start(Topics::Local, "").await, free_port());
     let own =
         format!("namesrvAddr={}\nbrokerRole=SLAVE\nbrokerId=1\ngrpcServerPort={port}", scene.cluster.nameserver());
     let slave = Broker::start(&own).await;

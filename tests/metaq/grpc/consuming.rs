@@ -53,7 +53,7 @@ async fn a_waiting_receive_gets_the_next_message_that_passes_its_filter() {
 
 #[tokio::test]
 async fn a_poll_ends_before_the_deadline_with_a_status_and_a_timestamp() {
-    let scene = Scene::start(Topics::AtThePort, "").await;
+    let scene = Scene::start(Topics::Local, "").await;
     let items = scene.grpc.responses(&scene.waiting(), ms(1500)).await.unwrap();
     let [first, last] = &items[..] else { panic!("{items:?}") };
     assert_eq!(
@@ -141,7 +141,7 @@ async fn a_push_consumer_is_a_member_and_holds_its_messages_until_it_terminates(
 
 #[tokio::test]
 async fn a_stop_ends_waiting_calls_and_keeps_what_was_acknowledged() {
-    let mut scene = Scene::start(Topics::AtThePort, "").await;
+    let mut scene = Scene::start(Topics::Local, "").await;
     scene.call(&SendMessageRequest { messages: vec![plain("done"), plain("open")] }).await;
     let got = scene.receive(&scene.receiving()).await;
     assert_eq!(scene.code(&acking(&got[..1])).await, code::OK);

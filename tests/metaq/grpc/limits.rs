@@ -12,7 +12,7 @@ fn with_properties(properties: impl IntoIterator<Item = (String, String)>) -> Me
 
 #[tokio::test]
 async fn a_message_beyond_a_limit_is_refused_with_that_limits_code() {
-    let scene = Scene::start(Topics::AtThePort, "maxMessageSize=1024").await;
+    let scene = Scene::start(Topics::Local, "maxMessageSize=1024").await;
     scene.topic("Fifo", 1, "+message.type=FIFO").await;
     let ahead = |ms| Some(Time::of_ms(scene.cluster.env.clock.now().0 + ms));
     let numbered = |count| with_properties((0..count).map(|number: i32| (number.to_string(), "v".into())));
@@ -123,7 +123,7 @@ async fn a_wrong_request_of_a_consumer_is_refused_with_its_code() {
 
 #[tokio::test]
 async fn what_is_not_served_is_refused_by_name() {
-    let scene = Scene::start(Topics::AtThePort, "").await;
+    let scene = Scene::start(Topics::Local, "").await;
     for method in ["SyncLiteSubscription", "PullMessage", "UpdateOffset", "GetOffset", "QueryOffset"] {
         let status = status_of(&scene.grpc, method, vec![0; 5]).await;
         assert!(status.code == NOT_IMPLEMENTED && status.message.starts_with(method), "{status:?}");
@@ -155,7 +155,7 @@ async fn what_is_not_served_is_refused_by_name() {
 
 #[tokio::test]
 async fn malformed_and_oversized_requests_harm_no_other_call_and_leave_no_memory_behind() {
-    let scene = Scene::start(Topics::AtThePort, "mappedFileSizeCommitLog=8388608").await;
+    let scene = Scene::start(Topics::Local, "mappedFileSizeCommitLog=8388608").await;
     let framed = |bytes: &[u8]| [&[0][..], &(bytes.len() as u32).to_be_bytes(), bytes].concat();
     let whole = frame::encode(&sending(plain("a")));
     let cases = [
@@ -190,7 +190,7 @@ async fn malformed_and_oversized_requests_harm_no_other_call_and_leave_no_memory
 
 #[tokio::test]
 async fn many_cancelled_calls_leave_their_connection_open() {
-    let scene = Scene::start(Topics::AtThePort, "").await;
+    let scene = Scene::start(Topics::Local, "").await;
     for _ in 0..200 {
         drop(scene.grpc.telemetry().await.unwrap());
     }

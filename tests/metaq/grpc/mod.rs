@@ -28,13 +28,13 @@ const ADMIN: (&str, &str) = ("admin", "secret of admin");
 /// Which broker has the topics. Calls always go to the port of `broker-a`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Topics {
-    AtThePort,
-    AtAnotherBroker,
-    AtBoth,
+    Local,
+    Forwarded,
+    Both,
 }
 
 /// Whatever holds for a broker's own queues holds for those that it forwards to.
-const BOTH_WAYS: [Topics; 2] = [Topics::AtThePort, Topics::AtAnotherBroker];
+const BOTH_WAYS: [Topics; 2] = [Topics::Local, Topics::Forwarded];
 
 struct Scene {
     cluster: Cluster,
@@ -48,7 +48,7 @@ impl Scene {
     async fn start(topics: Topics, settings: &str) -> Scene {
         let (mut cluster, port) = (Cluster::start(0, "").await, free_port());
         let own = [format!("grpcServerPort={port}"), "brokerName=broker-b".to_owned()];
-        for own in &own[..if topics == Topics::AtThePort { 1 } else { 2 }] {
+        for own in &own[..if topics == Topics::Local { 1 } else { 2 }] {
             let broker = Broker::start(&format!("namesrvAddr={}\n{own}\n{settings}", cluster.nameserver())).await;
             broker.handle().registered().await;
             cluster.brokers.push(Some(broker));
@@ -61,12 +61,12 @@ impl Scene {
     }
 
     fn holders(&self) -> impl Iterator<Item = &Broker> {
-        self.cluster.brokers.iter().flatten().skip((self.topics == Topics::AtAnotherBroker).into())
+        self.cluster.brokers.iter().flatten().skip((self.topics == Topics::Forwarded).into())
     }
 
     /// The name of the last broker that has the topics.
     fn holder(&self) -> &'static str {
-        if self.topics == Topics::AtThePort {
+        if self.topics == Topics::Local {
             "broker-a"
         } else {
             "broker-b"

@@ -38,7 +38,7 @@ async fn tls_and_plain_text_share_the_port_as_the_mode_says() {
 
 #[tokio::test]
 async fn a_call_behind_a_proxy_header_with_a_list_as_its_authority_is_served() {
-    let scene = Scene::start(Topics::AtThePort, "proxyProtocolAddresses=127.0.0.1").await;
+    let scene = Scene::start(Topics::Local, "proxyProtocolAddresses=127.0.0.1").await;
     let http2 = |kind: u8, flags: u8, stream: u8, payload: &[u8]| {
         [&(payload.len() as u32).to_be_bytes()[1..], &[kind, flags, 0, 0, 0, stream], payload].concat()
     };

@@ -46,7 +46,7 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
 
 #[tokio::test]
 async fn compressed_bodies_cross_between_the_protocols_unpacked() {
-    let (scene, body) = (Scene::start(Topics::AtThePort, "").await, "a book ".repeat(50_000));
+    let (scene, body) = (Scene::start(Topics::Local, "").await, "a book ".repeat(50_000));
     let mut zlib = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
     zlib.write_all(body.as_bytes()).unwrap();
     let mut command = send_command(TOPIC, "", &[("TAGS", "t"), ("own", "1")]).with_body(zlib.finish().unwrap());

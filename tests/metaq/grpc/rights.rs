@@ -36,7 +36,7 @@ async fn protected(topics: Topics) -> Scene {
 
 #[tokio::test]
 async fn each_call_needs_a_signature_and_its_rights() {
-    let scene = protected(Topics::AtThePort).await;
+    let scene = protected(Topics::Local).await;
     let broker = scene.holders().next().unwrap();
     for (credentials, why) in [(None, "not signed"), (Some(Credentials::new("admin", "a guess")), "secret is wrong")] {
         let status =
@@ -96,7 +96,7 @@ async fn a_transaction_belongs_to_the_topic_of_its_half_message() {
 
 #[tokio::test]
 async fn a_forwarded_call_needs_its_rights_at_both_brokers() {
-    let scene = protected(Topics::AtAnotherBroker).await;
+    let scene = protected(Topics::Forwarded).await;
     let [Some(port), Some(holder)] = &scene.cluster.brokers[..] else { panic!() };
     scene.topic("Payments", 1, "").await;
     allow(port, &["Pub"], "Topic:Orders").await;
