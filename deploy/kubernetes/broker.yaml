@@ -12,6 +12,7 @@ spec:
     app.kubernetes.io/component: broker
   ports:
     - {name: remoting, port: 10911}
+    - {name: grpc, port: 8081}
     - {name: metrics, port: 5557}
 ---
 apiVersion: policy/v1
@@ -77,6 +78,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
           ports:
             - {name: remoting, containerPort: 10911}
+            - {name: grpc, containerPort: 8081}
             - {name: metrics, containerPort: 5557}
           startupProbe:
             httpGet: {path: /healthz, port: metrics}
