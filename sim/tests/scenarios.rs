@@ -2,6 +2,7 @@
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
+//! Kept plans run with that variable, or when a filter names them.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -28,7 +29,7 @@ fn main() -> ExitCode {
     if let Some(scenario) = arguments.filter.as_deref().and_then(scenarios::find) {
         arguments.filter = Some(scenario.name.to_owned());
     }
-    match trials() {
+    match trials(arguments.filter.is_some()) {
         Ok(trials) => libtest_mimic::run(&arguments, trials).exit_code(),
         Err(error) => {
             eprintln!("error: {error:#}");
@@ -37,7 +38,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn trials() -> anyhow::Result<Vec<Trial>> {
+fn trials(has_filter: bool) -> anyhow::Result<Vec<Trial>> {
     let chosen = variable("METAQ_SIM_SEED", seeds)?;
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
@@ -62,7 +63,7 @@ fn trials() -> anyhow::Result<Vec<Trial>> {
     };
     let mut trials: Vec<Trial> = SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect();
     // A plan has its own seed and planted bugs.
-    if chosen.is_none() && canary.is_none() {
+    if chosen.is_none() && canary.is_none() && (has_filter || seeds_max > QUICK_SEEDS) {
         let plans = files::kept_plans()?;
         ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
         trials.extend(plans.into_iter().map(kept_plan));

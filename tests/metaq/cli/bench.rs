@@ -42,7 +42,7 @@ fn pop_acknowledges_messages_over_both_protocols() {
 #[test]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
-    let ended = bench(ON_DISK, "neighbour --messages 1000 --size 32768 --seconds 20 --json");
+    let ended = bench(ON_DISK, "neighbour --messages 4000 --size 8192 --seconds 20 --json");
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let result: Value = serde_json::from_str(ended.lines_with("\"rows\"").next().unwrap()).unwrap();
     let rows = result["rows"].as_array().unwrap();

@@ -38,9 +38,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 /// Send, receive and acknowledge messages at the same time, by POP
 ///
-/// It counts acknowledged messages; latency is from the send to the ack's response.
-/// Server CPU time is that of the topic's masters and the gRPC server together, and
-/// is shown if all of them run on this machine. It works against RocketMQ 5 too.
+/// It counts acknowledged messages; latency is from the send to the ack's
+/// response. Server CPU time is that of the topic's masters and the gRPC server
+/// together, and is shown if all of them run on this machine. It works against
+/// RocketMQ 5 too.
 ///
 ///   metaq bench pop --start
 ///   metaq bench pop --grpc 127.0.0.1:8081
