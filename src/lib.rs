@@ -3,7 +3,7 @@
 //! - [`client`] has producers, push and pull consumers, transactions and administration. Start at [`client::Client`].
 //! - [`Embedded`] runs a NameServer and a broker inside your process.
 //!
-//! ```edition2024
+//! ```
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! use metaq::client::{Client, Message};

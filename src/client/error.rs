@@ -4,7 +4,7 @@ use crate::proto::remoting::response;
 
 /// Why a request to a server failed.
 ///
-/// ```edition2024
+/// ```
 /// use metaq::client::Error;
 ///
 /// let late = Error::TimedOut { address: "10.0.0.1:10911".into(), limit_ms: 3000 };

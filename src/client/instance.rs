@@ -34,7 +34,7 @@ const ROUTE_AGE_MIN: Duration = Duration::from_millis(500);
 ///
 /// There is no global state: two clients in one process may talk to two clusters.
 ///
-/// ```edition2024
+/// ```
 /// use metaq::client::{Client, Message};
 /// use metaq::env::real;
 ///

@@ -17,7 +17,7 @@ use crate::proto::remoting::requests::PushReplyMessage;
 
 /// A message to be sent.
 ///
-/// ```edition2024
+/// ```
 /// use metaq::client::Message;
 ///
 /// let message = Message::new("Orders", "a book").tag("paid").key("order-17").property("region", "eu");

@@ -3,7 +3,7 @@
 //! Create a [`Client`] from the NameServer addresses, then build producers and consumers from it. This example runs
 //! against [`Embedded`](crate::Embedded), a NameServer and a broker inside the process:
 //!
-//! ```edition2024
+//! ```
 //! use std::time::Duration;
 //!
 //! use metaq::client::{Client, ConsumeFrom, Message};

@@ -7,7 +7,7 @@ use crate::net::tls::{self, KeyFiles};
 
 /// Credentials and TLS for [`Client::with_options`](super::Client::with_options). The default has neither.
 ///
-/// ```edition2024
+/// ```
 /// use metaq::client::{Client, ClientOptions, Credentials, Message, TlsOptions};
 ///
 /// # #[tokio::main(flavor = "current_thread")]

@@ -27,7 +27,7 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// Recorded messages get a property (`metaqAudit`) that says which one each is and what its body was; others are recorded
 /// by their place when they are consumed.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{Message, Recorder};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -21,7 +21,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// A NameServer and a broker in this process, on free ports of 127.0.0.1: what `metaq up` runs, for tests of applications
 /// and for small tools.
 ///
-/// ```edition2024
+/// ```
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// use metaq::client::{Client, Message};

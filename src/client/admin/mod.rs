@@ -40,7 +40,7 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(15);
 /// A change goes to each master of the cluster in turn. The first error ends it, and masters already changed stay
 /// changed. All changes are safe to repeat. Reads go to a slave while its master is down.
 ///
-/// ```edition2024
+/// ```
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);

@@ -13,7 +13,7 @@ use crate::proto::remoting::{request, Command};
 
 /// The target of an offset reset.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{ConsumeFrom, Message, ResetTo};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]

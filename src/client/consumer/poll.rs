@@ -34,7 +34,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 /// is therefore at least once if you finish with them before you poll again. There are no retries and no dead-letter
 /// queue.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{ConsumeFrom, Message};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
@@ -78,7 +78,7 @@ impl Client {
 
     /// Returns a builder for a consumer without a group. It reads the queues that you assign and commits no offsets.
     ///
-    /// ```edition2024
+    /// ```
     /// # use metaq::client::{ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -219,7 +219,7 @@ impl PullConsumer {
     /// consumed. If you drop the stream, its last message is treated like the last poll's, and consumption resumes
     /// after it.
     ///
-    /// ```edition2024
+    /// ```
     /// # use futures::StreamExt;
     /// # use metaq::client::{ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]

@@ -24,7 +24,7 @@ use crate::proto::filter::ExpressionType;
 /// The members of a group share the queues of its topics, and each message is consumed at least once by one of them.
 /// Shut it down with [`PushConsumer::stop`]: dropping it does not wait for running listener calls.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{Action, ConsumeFrom, Message};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]
@@ -60,7 +60,7 @@ use crate::proto::filter::ExpressionType;
 ///
 /// An orderly consumer, which then rewinds a queue to its first message:
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{ConsumeFrom, Message, OrderlyAction, Position};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {

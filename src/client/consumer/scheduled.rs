@@ -39,7 +39,7 @@ pub(super) type Task = Arc<dyn Fn(MessageQueue, Vec<Arc<Received>>) -> BoxFuture
 /// When a rebalance revokes a queue, the consumer waits up to 500 ms for the running call and honours its result if it
 /// ends in time. There are no retries and no dead-letter queue.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{ConsumeFrom, Message, NextPull};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]

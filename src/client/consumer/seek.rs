@@ -15,7 +15,7 @@ use crate::env::Millis;
 
 /// A position to seek to in a queue.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{Message, Position};
 /// # use std::time::Duration;
 /// # #[tokio::main(flavor = "current_thread")]

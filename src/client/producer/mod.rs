@@ -38,7 +38,7 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 /// One timeout covers all attempts of a send. Dropping the future cancels the send; as after a timeout, the message may
 /// or may not be stored.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::Message;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -72,7 +72,7 @@ impl Default for AutoBatch {
 
 /// Configures and starts a [`Producer`].
 ///
-/// ```edition2024
+/// ```
 /// # use std::time::Duration;
 /// # use metaq::client::{AutoBatch, Client, CompressionType};
 /// # #[tokio::main(flavor = "current_thread")]

@@ -45,7 +45,7 @@ impl RequestError {
 impl Producer {
     /// Sends a message and waits until a consumer has [replied](Producer::reply) to it, `limit` at most.
     ///
-    /// ```edition2024
+    /// ```
     /// # use std::time::Duration;
     /// # use metaq::client::{Action, ConsumeFrom, Message};
     /// # #[tokio::main(flavor = "current_thread")]

@@ -58,7 +58,7 @@ pub struct Transacted {
 /// arrives, because this process crashed or a request was lost, it sends a back-check to any live producer of the
 /// group. Each producer must therefore be able to look up the outcome from the message alone.
 ///
-/// ```edition2024
+/// ```
 /// # use metaq::client::{LocalTransaction, Message};
 /// # async fn reserve(id: &str) -> bool { true }
 /// # async fn is_reserved(key: Option<&str>) -> bool { true }

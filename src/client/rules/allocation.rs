@@ -14,7 +14,7 @@ const VIRTUAL_NODES: usize = 10;
 
 /// How the members of a group share a topic's queues. All members have to use the same one.
 ///
-/// ```edition2024
+/// ```
 /// use metaq::client::{Allocation, MessageQueue};
 ///
 /// let queue = |queue_id| MessageQueue { topic: "Orders".into(), broker_name: "broker-a".into(), queue_id };
@@ -47,7 +47,7 @@ pub enum Allocation {
 
 /// Maps brokers and clients to machine rooms (data centers).
 ///
-/// ```edition2024
+/// ```
 /// use std::sync::Arc;
 /// use metaq::client::{Allocation, MachineRooms, MessageQueue};
 ///

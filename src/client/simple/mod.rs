@@ -44,7 +44,7 @@ const STORE_LIMIT: Duration = Duration::from_secs(8);
 ///
 /// Several tasks may use one consumer at the same time. Traces and [`Recorder`](super::Recorder)s do not cover it.
 ///
-/// ```no_run,edition2024
+/// ```no_run
 /// use std::time::Duration;
 ///
 /// # async fn bill(client: metaq::client::Client) -> Result<(), metaq::client::Error> {
