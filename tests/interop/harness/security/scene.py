@@ -89,7 +89,9 @@ class SecuredUp(MetaqUp):
 
     def __init__(self, binary: Path, directory: Path, settings: dict[str, object], with_slave: bool = False):
         port = free_port(below=2, above=1 + SLAVE_PORTS * with_slave)
-        settings = {"brokerClusterName": CLUSTER, "brokerName": "broker-a", **BROKER_SETTINGS, **settings}
+        # A run keeps the folders of all its brokers, so their files are small.
+        files = {"mappedFileSizeCommitLog": 64 << 20, "maxHashSlotNum": 1000, "maxIndexNum": 40000}
+        settings = {"brokerClusterName": CLUSTER, "brokerName": "broker-a", **files, **BROKER_SETTINGS, **settings}
         super().__init__(binary, directory, f"127.0.0.1:{free_port()}", f"127.0.0.1:{port}", settings)
         self.slave = f"127.0.0.1:{port + SLAVE_PORTS}" if with_slave else None
 
