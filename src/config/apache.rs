@@ -41,7 +41,7 @@ const PLUGINS: &str = "plugins for access control";
 const BOTH: &[Refused] = &[unless("socksProxyConfig", &["{}", ""], "SOCKS client")];
 
 const NAME_SERVER: &[Refused] = &[
-    unless("enableControllerInNamesrv", OFF, "controller"),
+    unless("enableControllerInNamesrv", OFF, "controller for Apache's brokers (`--peers` starts its own)"),
     unless("metricsExporterType", &["DISABLE", ""], "controller metrics; `--http` serves the NameServer's"),
     unless("clusterTest", OFF, "route lookup in another environment"),
 ];
@@ -146,6 +146,7 @@ mod tests {
 
     use super::*;
     use crate::config::broker::BrokerSettings;
+    use crate::config::controller::ControllerConfig;
     use crate::config::keys;
     use crate::config::nameserver::NameServerSettings;
     use crate::config::security::SecurityConfig;
@@ -156,7 +157,12 @@ mod tests {
             (Server::Broker, keys::list(&BrokerSettings::default())),
             (
                 Server::NameServer,
-                [keys::list(&NameServerSettings::default()), keys::list(&SecurityConfig::default())].concat(),
+                [
+                    keys::list(&NameServerSettings::default()),
+                    keys::list(&SecurityConfig::default()),
+                    keys::list(&ControllerConfig::default()),
+                ]
+                .concat(),
             ),
         ] {
             let mut seen: BTreeSet<&str> = served.iter().map(|(key, _)| key.as_str()).collect();

@@ -29,6 +29,7 @@ macro_rules! settings {
 
 mod apache;
 pub mod broker;
+pub mod controller;
 pub(crate) mod encoding;
 pub mod keys;
 pub mod nameserver;

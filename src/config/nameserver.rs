@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::apache::Server;
+use super::controller::ControllerConfig;
 use super::keys::{self, SetError};
 use super::{security, values};
 
@@ -96,6 +97,7 @@ impl NameServerSettings {
             || values::is_path(key)
             || listed()
             || security::default_of(key).is_some()
+            || ControllerConfig::has(key)
     }
 
     /// These settings changed by the body of UPDATE_NAMESRV_CONFIG, a properties text. Unknown keys are ignored, as in

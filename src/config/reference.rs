@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::apache::Server;
 use super::broker::{BrokerConfig, ExtraConfig, RUNTIME_KEYS, STORE_KEYS};
+use super::controller::ControllerConfig;
 use super::keys;
 use super::nameserver::NameServerSettings;
 use super::security::{AccessConfig, SecurityConfig};
@@ -38,6 +39,7 @@ pub(crate) fn page() -> String {
         rows(&ExtraConfig::default(), ExtraConfig::DESCRIPTIONS, broker_change),
         format!("\n## NameServer\n\n{KEYS_HEAD}"),
         rows(&name_server, NameServerSettings::DESCRIPTIONS, name_server_change),
+        rows(&ControllerConfig::default(), ControllerConfig::DESCRIPTIONS, name_server_change),
         format!("\n## TLS and inner credentials\n\nBoth servers take these keys. [Security](../security.md) is the guide.\n\n{KEYS_HEAD}"),
         rows(&SecurityConfig::default(), SecurityConfig::DESCRIPTIONS, broker_change),
         format!("\n## Access control\n\nOnly brokers take these keys.\n\n{KEYS_HEAD}"),

@@ -19,6 +19,7 @@ use self::files::{Files, Lock};
 use self::service::NameServerService;
 use super::security::{Security, Site};
 use crate::broker::flow::Permit;
+use crate::config::controller::ControllerConfig;
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
 use crate::env::{Canary, ConnectionId, Env, Millis};
@@ -59,6 +60,24 @@ impl NameServerHandle {
         address: SocketAddr,
         data: &Path,
     ) -> Result<Self> {
+        let controller = ControllerConfig::default();
+        NameServerHandle::start_with_controller(env, settings, security, &controller, address, data).await
+    }
+
+    /// [`NameServerHandle::start_with`] with settings for automatic failover. If they name peers, the NameServer runs a
+    /// controller with its files in `controller/` below `data`. The start does not wait for the peers.
+    ///
+    /// # Errors
+    /// Also if the controller's folder cannot be used.
+    pub async fn start_with_controller(
+        env: &Env,
+        settings: NameServerSettings,
+        security: &SecurityConfig,
+        controller: &ControllerConfig,
+        address: SocketAddr,
+        data: &Path,
+    ) -> Result<Self> {
+        controller.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
