@@ -9,6 +9,7 @@ use ractor::{Actor, ActorRef};
 use tokio::sync::watch;
 
 use super::children::{Children, TableFiles};
+use super::front::Front;
 use super::identity::{role_of, OwnHosts};
 use super::replication::{OpenedReplication, RunningReplication};
 use super::{modules, opening, security};
@@ -28,11 +29,8 @@ use crate::broker::Effect;
 use crate::compat::Shared;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::env::{Env, Listener};
-use crate::frontend::grpc::GrpcPort;
 use crate::frontend::metrics::{add_broker, Report};
-use crate::frontend::remoting::service::BrokerService;
 use crate::frontend::Backend;
-use crate::net::{ListenerHandle, ListenerOptions, SessionThreads};
 use crate::store::Opened;
 
 /// How long sessions get to take their last answers.
@@ -42,9 +40,7 @@ const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 pub struct BrokerHandle {
     backend: Arc<Backend>,
     facade: Arc<Shared>,
-    listener: ListenerHandle,
-    old_clients: Option<ListenerHandle>,
-    grpc: Option<GrpcPort>,
+    front: Front,
     children: Children,
     replication: RunningReplication,
     root: ActorRef<RoleMessage>,
@@ -181,15 +177,15 @@ impl BrokerHandle {
         }
         children.start_writers(files.delays.0).await?;
 
-        let (listener, old_clients, grpc) = listen(env, &backend, listener, grpc).await?;
+        let front = Front::open(env, &backend, listener, grpc).await?;
         owner.registrar.register();
         let facade = Arc::new(Shared::over(&backend, owner));
-        Ok(BrokerHandle { backend, facade, listener, old_clients, grpc, children, replication, root, failure })
+        Ok(BrokerHandle { backend, facade, front, children, replication, root, failure })
     }
 
     /// The address it listens on.
     pub fn address(&self) -> SocketAddr {
-        self.listener.address()
+        self.front.address()
     }
 
     /// The address clients are told, with a host name resolved.
@@ -199,12 +195,12 @@ impl BrokerHandle {
 
     /// Where old clients, which use the port two below, are served; `None` if that port was taken.
     pub fn old_clients_address(&self) -> Option<SocketAddr> {
-        self.old_clients.as_ref().map(ListenerHandle::address)
+        self.front.old_clients_address()
     }
 
     /// Where gRPC clients are served; `None` without such a port.
     pub fn grpc_address(&self) -> Option<SocketAddr> {
-        self.grpc.as_ref().map(GrpcPort::address)
+        self.front.grpc_address()
     }
 
     /// Completes once its NameServers have been told of it, as it is now.
@@ -260,13 +256,7 @@ impl BrokerHandle {
     /// What could not be saved; the next start recovers it.
     pub async fn stop(self, limit: Duration) -> Result<()> {
         self.children.owner.registrar.unregister(DRAIN_LIMIT).await;
-        if let Some(grpc) = &self.grpc {
-            grpc.drain(DRAIN_LIMIT).await;
-        }
-        self.listener.drain(DRAIN_LIMIT).await;
-        if let Some(old_clients) = &self.old_clients {
-            old_clients.drain(DRAIN_LIMIT).await;
-        }
+        self.front.drain(DRAIN_LIMIT).await;
         self.backend.node.access.stop_copying().await;
         let saved = self.children.stop().await;
         self.replication.stop().await;
@@ -275,39 +265,6 @@ impl BrokerHandle {
         closed?;
         Ok(saved?)
     }
-}
-
-/// The main listener, one two ports below for clients of RocketMQ before 4.5, and the gRPC port.
-async fn listen(
-    env: &Env,
-    backend: &Arc<Backend>,
-    listener: Box<dyn Listener>,
-    grpc: Option<Box<dyn Listener>>,
-) -> Result<(ListenerHandle, Option<ListenerHandle>, Option<GrpcPort>)> {
-    let config = &backend.node.settings().config;
-    let options = ListenerOptions {
-        connections_max: config.sessions_max,
-        idle_max: match config.server_channel_max_idle_time_seconds {
-            0 => Duration::MAX,
-            seconds => Duration::from_secs(seconds),
-        },
-        large_frame_bytes_max: config.in_flight_bytes_per_broker,
-    };
-    let threads = backend.node.extra().session_thread_count(env.net.cores());
-    let threads = Arc::new(SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?);
-    let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
-    let grpc = grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads)).transpose()?;
-    let listener = ListenerHandle::serve(env, listener, Arc::clone(&service), options).await?;
-    let address = listener.address();
-    let below = SocketAddr::new(address.ip(), address.port().saturating_sub(2));
-    let old_clients = match ListenerHandle::start(env, below, service, options).await {
-        Ok(listener) => Some(listener),
-        Err(error) => {
-            tracing::warn!("{error:#}: clients before RocketMQ 4.5 cannot send here");
-            None
-        }
-    };
-    Ok((listener, old_clients, grpc))
 }
 
 impl BrokerHandle {

@@ -3,6 +3,7 @@
 mod broker;
 mod children;
 mod embedded;
+mod front;
 mod identity;
 mod modules;
 mod opening;
