@@ -23,6 +23,7 @@ mod secure;
 mod send;
 mod serve;
 mod serve_grpc;
+mod serve_peers;
 mod settings;
 mod show;
 #[cfg(feature = "tokio")]
@@ -42,6 +43,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand};
 
 use self::console::tell;
 use self::http::HttpArgs;
+use self::serve_peers::PeersArgs;
 use self::settings::Given;
 
 /// Something was refused or not found.
@@ -89,11 +91,18 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start a NameServer and a broker in one process, for development and tests
+    /// Start a NameServer and a broker in one process
+    ///
+    /// Alone, it serves development and tests. Three with the same --peers are a
+    /// cluster that survives the loss of any one. On each of three machines:
+    ///
+    ///   metaq up --broker 0.0.0.0:10911 --peers 'a:9876;b:9876;c:9876'
     #[command(verbatim_doc_comment)]
     Up {
         #[command(flatten)]
         args: Given<UpArgs>,
+        #[command(flatten)]
+        peers: PeersArgs,
         /// Require TLS and credentials. Creates a certificate and the super user `admin`, and prints how to connect. The data
         /// directory stays secure from then on
         #[arg(long)]
@@ -109,12 +118,18 @@ enum Command {
         #[command(flatten)]
         args: Given<NameserverArgs>,
         #[command(flatten)]
+        peers: PeersArgs,
+        #[command(flatten)]
         http: HttpArgs,
     },
     /// Start a broker, or administer one: promote, drain, undrain, lag, producers, clean
     Broker {
         #[command(flatten)]
         args: BrokerArgs,
+        /// Let the controllers elect the master among the brokers of this brokerName. The NameServers need --peers. Sets
+        /// enableFailover
+        #[arg(long)]
+        failover: bool,
         #[command(flatten)]
         grpc: serve_grpc::GrpcArgs,
         #[command(flatten)]
@@ -166,7 +181,7 @@ pub struct UpArgs {
     /// `slave-N` in the data directory
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u16).range(0..=9))]
     pub slaves: u16,
-    /// Set a broker.conf key; repeatable
+    /// Set a broker.conf or namesrv.conf key; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 }
@@ -239,10 +254,10 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { args, secure, grpc, http } => serve::up(args, secure, grpc, http),
-        Command::Nameserver { args, http } => serve::nameserver(args, http),
+        Command::Up { args, peers, secure, grpc, http } => serve::up(args, &peers, secure, grpc, http),
+        Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
-        Command::Broker { args, grpc, http } => serve::broker(args, grpc, http),
+        Command::Broker { args, failover, grpc, http } => serve::broker(args, failover, grpc, http),
         Command::Console(args) => http::run_console(args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),

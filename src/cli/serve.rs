@@ -10,11 +10,12 @@ use std::time::Duration;
 use anyhow::{anyhow, Context, Result};
 use futures::future::LocalBoxFuture;
 
-use super::console::{say, start_logging, tell};
+use super::console::{say, start_logging, tell, words};
 use super::http::{Host, Http, HttpArgs, Protection};
 use super::secure::{self, Administrator};
 use super::serve_grpc::{self, GrpcArgs};
-use super::settings::{self, Given};
+use super::serve_peers::{self, PeersArgs};
+use super::settings::{self, Given, OfNameServer};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
 use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::with_tls_file;
@@ -30,12 +31,16 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
+pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
         }
     }
+    let OfNameServer { settings, controller, .. } =
+        settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
+    serve_peers::check_flags(&args, secure, &controller)?;
+    let has_peers = !controller.peers().is_empty();
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
         let stop = signals::stop_requested();
@@ -46,9 +51,13 @@ pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> 
         let administrator = Administrator::of(&env, &args.data, secure);
         let defaults = administrator.iter().flat_map(|_| secure::SETTINGS).map(str::to_owned);
         let sets: Vec<String> = defaults.chain(args.set.iter().cloned()).collect();
-        let mut configs = vec![member_config(&args, &sets, broker_address, master, true)?];
+        let config_of = |member| member_config(&args, &sets, broker_address, member, member == master, has_peers);
+        let mut configs = vec![config_of(master)?];
         for member in (0..=args.slaves).filter(|member| *member != master) {
-            configs.push(member_config(&args, &sets, broker_address, member, false)?);
+            configs.push(config_of(member)?);
+        }
+        if has_peers {
+            serve_peers::check_secrets(&configs[0], &with_tls_file(&env, &configs[0].security)?)?;
         }
         let (root, is_new) = store_of(&configs[0].config);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
@@ -62,12 +71,20 @@ pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> 
         let http = Http::start(&env, http, broker_address.port() != 0, host).await?;
         let default_for = Some(broker_address).filter(|address| address.port() != 0);
         let grpc = grpc.listen(&env, &mut configs[0].extra, default_for).await?;
-        let settings = settings::nameserver_in(&args.data)?;
-        let nameserver = NameServerHandle::start_with(&env, settings, &security, nameserver_address, &args.data)
-            .await
-            .context("the NameServer did not start")?;
+        let nameserver = NameServerHandle::start_with_controller(
+            &env,
+            settings,
+            &security,
+            &controller,
+            nameserver_address,
+            &args.data,
+        )
+        .await
+        .context("the NameServer did not start")?;
         let mut members = Vec::new();
-        let started = start_members(&env, configs, broker_address, grpc, &nameserver, &mut members).await;
+        let nameservers = serve_peers::nameservers(&controller, reachable(nameserver.address()));
+        configs.iter_mut().for_each(|settings| settings.config.namesrv_addr = nameservers.clone());
+        let started = start_members(&env, configs, broker_address, grpc, has_peers, &mut members).await;
         if let Err(error) = started {
             // What is not stopped in order is recovered at the next start.
             let _ = stop_members(members).await;
@@ -75,6 +92,7 @@ pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> 
             return Err(error).context("the broker did not start");
         }
         say!("nameserver  {}", nameserver.address());
+        serve_peers::announce(&controller);
         let (broker, slaves) = (&members[0], &members[1..]);
         if !until_in_sync(&env, broker, slaves.len()).await {
             tell!("warning: the slaves are not in sync yet; `metaq cluster list` shows their lag");
@@ -85,18 +103,20 @@ pub fn up(args: Given<UpArgs>, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> 
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
         serve_grpc::announce(broker);
-        http.announce(reachable(nameserver.address()).to_string(), true, &members);
+        http.announce(nameservers.clone(), true, &members);
         let flags = match administrator {
             Some(administrator) => {
                 administrator.announce(&broker.node().stored_settings(), reachable(nameserver.address()))
             }
+            None if has_peers => words!(" -n {}", nameservers),
             None => named(reachable(nameserver.address())),
         };
         say!("ready       try: metaq send Orders 'a book'{flags}");
         let code = serve_until_stopped(&members, stop).await?;
-        stop_members(members).await?;
+        // A master hands over through the controllers, and so does their leader, whatever became of the store.
+        let stopped = stop_members(members).await;
         nameserver.stop().await;
-        Ok(code)
+        stopped.map(|()| code)
     })
 }
 
@@ -154,13 +174,14 @@ fn member_config(
     address: SocketAddr,
     id: u16,
     is_master: bool,
+    has_peers: bool,
 ) -> Result<BrokerSettings> {
     let data = member_data(args, id);
     let mut config = BrokerConfig { broker_name: "broker-a".to_owned(), ..BrokerConfig::default() };
     if !address.ip().is_unspecified() {
         config.broker_ip1 = address.ip().to_string();
     }
-    let mut settings = settings::member(config, &data, sets)?;
+    let mut settings = settings::member(config, &data, sets, has_peers)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
     config.listen_port = member_port(address, id)?;
@@ -192,15 +213,16 @@ async fn start_members(
     configs: Vec<BrokerSettings>,
     address: SocketAddr,
     mut grpc: Option<Box<dyn Listener>>,
-    nameserver: &NameServerHandle,
+    has_peers: bool,
     members: &mut Vec<BrokerHandle>,
 ) -> Result<()> {
-    for mut settings in configs {
-        settings.config.namesrv_addr = reachable(nameserver.address()).to_string();
+    for settings in configs {
         let address = SocketAddr::new(address.ip(), settings.config.listen_port);
         let member = BrokerHandle::start_with_grpc(env, settings, address, grpc.take()).await?;
-        // The next one asks for its master at once, and who is told that all is ready for a route.
-        member.registered().await;
+        // The next one asks for its master at once, and who is told that all is ready for a route. Peers may not run yet.
+        if !has_peers {
+            member.registered().await;
+        }
         members.push(member);
     }
     Ok(())
@@ -228,8 +250,9 @@ async fn stop_members(members: Vec<BrokerHandle>) -> Result<()> {
 }
 
 /// `metaq nameserver`
-pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCode> {
-    let (mut settings, security, data) = settings::nameserver(&args)?;
+pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs) -> Result<ExitCode> {
+    let (OfNameServer { mut settings, security, controller }, data) =
+        settings::nameserver(&args, peers.peers.as_deref())?;
     let listen = args.listen.as_deref().map(resolve).transpose()?;
     if let Some(address) = listen {
         settings::override_bind_address(&mut settings.bind_address, "--listen", address);
@@ -237,7 +260,9 @@ pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCod
     }
     if args.print {
         let security = with_tls_file(&real::env(), &security)?;
-        (settings.to_properties() + &security.to_properties()).lines().for_each(|line| say!("{line}"));
+        (settings.to_properties() + &controller.to_properties() + &security.to_properties())
+            .lines()
+            .for_each(|line| say!("{line}"));
         return Ok(ExitCode::SUCCESS);
     }
     let address = listen.map_or_else(|| resolve_bind_address(&settings.bind_address, settings.listen_port), Ok)?;
@@ -246,14 +271,21 @@ pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCod
         let stop = signals::stop_requested();
         let env = real::env();
         let kv_config = settings.kv_config_path.clone();
-        let nameserver = NameServerHandle::start_with(&env, settings, &security, address, &data).await?;
+        let nameserver =
+            NameServerHandle::start_with_controller(&env, settings, &security, &controller, address, &data).await?;
         let (folder, names) = (data.join(&kv_config).with_file_name(""), vec![address.ip().to_string()]);
         let host = Host { security, folder, names, protection: Protection::Unknown(None), exporter: None };
         let http = Http::start(&env, http, false, host).await?;
         say!("nameserver  {}", nameserver.address());
+        serve_peers::announce(&controller);
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
         http.announce(reachable(nameserver.address()).to_string(), true, &[]);
-        say!("ready       try: metaq broker -n {}", reachable(nameserver.address()));
+        let nameservers = serve_peers::nameservers(&controller, reachable(nameserver.address()));
+        if controller.peers().is_empty() {
+            say!("ready       try: metaq broker -n {nameservers}");
+        } else {
+            say!("ready       try: {}", words!("metaq broker -n {} --set brokerName=broker-a --failover", nameservers));
+        }
         stop.await?;
         nameserver.stop().await;
         Ok(ExitCode::SUCCESS)
@@ -261,8 +293,8 @@ pub fn nameserver(args: Given<NameserverArgs>, http: HttpArgs) -> Result<ExitCod
 }
 
 /// `metaq broker`
-pub fn broker(args: BrokerArgs, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
-    let mut settings = settings::broker(&args)?;
+pub fn broker(args: BrokerArgs, failover: bool, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
+    let mut settings = settings::broker(&args, failover)?;
     grpc.apply(&mut settings.extra)?;
     let config = &mut settings.config;
     let listen = args.listen.as_deref().map(resolve).transpose()?;

@@ -16,6 +16,8 @@ use super::console::tell;
 use super::{BrokerArgs, NameserverArgs, UsageError};
 use crate::actors::overrides::Overrides;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
+use crate::config::controller::ControllerConfig;
+use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::SecurityConfig;
 use crate::config::security::APACHE_TLS_FILE;
@@ -25,9 +27,41 @@ pub(super) use self::given::Given;
 pub(super) use self::places::{announce_store, holds_store};
 
 const STORE: &str = "storePathRootDir";
+const FAILOVER: &str = "enableFailover";
+
+/// All that a NameServer is started with.
+#[derive(Default)]
+pub(super) struct OfNameServer {
+    pub settings: NameServerSettings,
+    pub security: SecurityConfig,
+    pub controller: ControllerConfig,
+}
+
+impl OfNameServer {
+    fn set(&mut self, key: &str, value: &str) -> Result<(), SetError> {
+        if SecurityConfig::has(key) {
+            self.security.set(key, value)
+        } else if ControllerConfig::has(key) {
+            self.controller.set(key, value)
+        } else {
+            self.settings.set(key, value)
+        }
+    }
+}
+
+/// A NameServer's keys and defaults, without those of security.
+fn nameserver_keys() -> Vec<(String, String)> {
+    [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
+}
+
+/// Whether only the NameServer of `up` has this key. Of the keys that both servers have, it gets those of failover.
+fn is_only_nameservers(key: &str) -> bool {
+    let has = |listed: Vec<(String, String)>| listed.iter().any(|(known, _)| known == key);
+    has(nameserver_keys()) && !has(keys::list(&BrokerSettings::default()))
+}
 
 /// The settings of `metaq broker`.
-pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
+pub(super) fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     let (sets, mut variables) = (Layers::sets(&args.set)?, environment::of_broker()?);
     let mut layers = Layers::default();
     if let Some(path) = &args.config {
@@ -66,6 +100,9 @@ pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
             layers.flag("--broker-id", "brokerRole", "ASYNC_MASTER");
         }
     }
+    if failover {
+        layers.flag("--failover", FAILOVER, "true");
+    }
     layers.extend(sets);
     if let ("", Ok(nameservers)) = (layers.last("namesrvAddr").unwrap_or_default(), std::env::var("NAMESRV_ADDR")) {
         layers.flag("NAMESRV_ADDR", "namesrvAddr", &nameservers);
@@ -78,7 +115,7 @@ pub(super) fn broker(args: &BrokerArgs) -> Result<BrokerSettings> {
 }
 
 /// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
-pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Result<BrokerSettings> {
+pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: bool) -> Result<BrokerSettings> {
     let (sets, mut variables) = (Layers::sets(sets)?, environment::of_broker()?);
     for (key, flag) in [(STORE, "--data"), ("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if variables.last(key).is_some() {
@@ -91,8 +128,12 @@ pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String]) -> Re
     layers.saved(&saved_path(&settings, &sets, &variables))?;
     layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;
     layers.remove(STORE);
+    if has_peers {
+        layers.flag("--peers", FAILOVER, "true");
+    }
     layers.extend(variables);
     layers.extend(sets);
+    layers.retain(|key| !is_only_nameservers(key));
     default_acl_file(&mut layers, None);
     layers.apply(|key, value| settings.set(key, value))?;
     Ok(settings)
@@ -139,11 +180,10 @@ fn saved_path(settings: &BrokerSettings, sets: &Layers, variables: &Layers) -> P
 }
 
 /// The settings of `metaq nameserver`, with absolute paths, and its data folder.
-pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSettings, SecurityConfig, PathBuf)> {
-    // No flag but `--set` names a key here, so the environment can go with it.
-    let mut sets = environment::of_nameserver()?;
-    sets.extend(Layers::sets(&args.set)?);
-    let mut settings = NameServerSettings::default();
+pub(super) fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(OfNameServer, PathBuf)> {
+    let sets = given(environment::of_nameserver()?, peers, &args.set)?;
+    let mut all = OfNameServer::default();
+    let settings = &mut all.settings;
     let mut layers = Layers::default();
     if let Some(path) = &args.config {
         layers.file(path)?;
@@ -163,22 +203,34 @@ pub(super) fn nameserver(args: &Given<NameserverArgs>) -> Result<(NameServerSett
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, &data))?;
     layers.extend(sets);
     default_tls_file(&mut layers);
-    let mut security = SecurityConfig::default();
-    layers.apply(
-        |key, value| if SecurityConfig::has(key) { security.set(key, value) } else { settings.set(key, value) },
-    )?;
+    layers.apply(|key, value| all.set(key, value))?;
+    let settings = &mut all.settings;
     settings.kv_config_path = absolute(&data.join(&settings.kv_config_path));
     settings.config_store_path = absolute(&data.join(&settings.config_store_path));
-    Ok((settings, security, data))
+    Ok((all, data))
 }
 
-/// The settings of the NameServer of `metaq up`: what requests saved in its data folder.
-pub(super) fn nameserver_in(data: &Path) -> Result<NameServerSettings> {
-    let (mut settings, mut layers) = (NameServerSettings::default(), Layers::default());
-    layers.saved(&data.join(&settings.config_store_path))?;
+/// What a NameServer is told at its start: the environment, `--peers`, and `--set`.
+fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Layers> {
+    if let Some(peers) = peers {
+        layers.flag("--peers", "controllerPeers", peers);
+    }
+    layers.extend(Layers::sets(sets)?);
+    Ok(layers)
+}
+
+/// The settings of the NameServer of `metaq up`: what requests saved in its data folder, and its keys among those given. The
+/// caller adds its broker's security settings.
+pub(super) fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
+    let mut sets = given(environment::of_nameserver()?, peers, sets)?;
+    sets.retain(|key| ControllerConfig::has(key) || is_only_nameservers(key));
+    let (mut all, mut layers) = (OfNameServer::default(), Layers::default());
+    layers
+        .saved(&data.join(sets.last("configStorePath").map_or(all.settings.config_store_path.as_path(), Path::new)))?;
     layers.overrides(&Overrides::of_nameserver(&real::env().disk, data))?;
-    layers.apply(|key, value| settings.set(key, value))?;
-    Ok(settings)
+    layers.extend(sets);
+    layers.apply(|key, value| all.set(key, value))?;
+    Ok(all)
 }
 
 /// Replaces `bindAddress` by the address that `flag` names. A `bindAddress` that loses is never dropped silently.

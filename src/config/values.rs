@@ -145,7 +145,7 @@ pub(crate) fn doubt(key: &str, value: &str) -> Option<&'static str> {
 }
 
 /// The entries of a list of addresses.
-pub(super) fn addresses(list: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn addresses(list: &str) -> impl Iterator<Item = &str> {
     list.split([';', ',']).map(str::trim).filter(|address| !address.is_empty())
 }
 
@@ -165,7 +165,7 @@ fn is_host(host: &str) -> bool {
 }
 
 /// An IPv6 address may have brackets and a zone.
-pub(super) fn ip(host: &str) -> Option<IpAddr> {
+pub(crate) fn ip(host: &str) -> Option<IpAddr> {
     let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     bare.split_once('%').filter(|(ip, _)| ip.contains(':')).map_or(bare, |(ip, _)| ip).parse().ok()
 }

@@ -21,7 +21,7 @@ pub(super) fn of_broker() -> Result<Layers, UsageError> {
 /// A NameServer's settings in this process's environment.
 pub(super) fn of_nameserver() -> Result<Layers, UsageError> {
     layers(std::env::vars_os(), |name| {
-        let served = [keys::list(&NameServerSettings::default()), keys::list(&SecurityConfig::default())].concat();
+        let served = [super::nameserver_keys(), keys::list(&SecurityConfig::default())].concat();
         key_of(name, &served, |key| NameServerSettings::default().set(key, ""))
     })
 }

@@ -117,6 +117,11 @@ impl Layers {
         self.entries.retain(|entry| entry.key != key);
     }
 
+    /// Forgets the keys that are not `wanted`.
+    pub(super) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
+        self.entries.retain(|entry| wanted(&entry.key));
+    }
+
     /// The value of a key that counts so far.
     pub(super) fn last(&self, key: &str) -> Option<&str> {
         self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())

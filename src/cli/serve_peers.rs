@@ -1,0 +1,84 @@
+//! The `--peers` option of `metaq up` and `metaq nameserver`, and what a node of such a cluster cannot do.
+
+use std::net::SocketAddr;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::console::say;
+use super::fail::Failure;
+use super::settings::Given;
+use super::UpArgs;
+use crate::config::broker::BrokerSettings;
+use crate::config::controller::ControllerConfig;
+use crate::config::security::SecurityConfig;
+use crate::config::values;
+
+const SHARED_SECRETS: &str = "give all nodes the same certificate authority and `innerCredentialsFile` with --set; \
+                              docs/security.md lists the keys";
+
+/// The option that makes a NameServer a controller.
+#[derive(Clone, Debug, Default, Args)]
+pub(super) struct PeersArgs {
+    /// Take part in automatic failover. Lists the NameServers of all nodes, this one included, separated by `;`; sets
+    /// controllerPeers
+    #[arg(long, value_name = "HOST:PORT;...", value_parser = listed)]
+    pub peers: Option<String>,
+}
+
+/// An unset shell variable must not start a node without failover.
+fn listed(text: &str) -> Result<String, &'static str> {
+    values::addresses(text).next().map(|_| text.to_owned()).ok_or("it lists no address")
+}
+
+/// Refuses the flags of `up` that do not go with peers.
+pub(super) fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerConfig) -> Result<()> {
+    let peers = controller.peers();
+    let remote = peers.iter().find(|peer| !is_loopback(peer));
+    let failure = match remote {
+        _ if peers.is_empty() => return Ok(()),
+        _ if args.slaves > 0 => Failure::usage("--slaves cannot be used with --peers")
+            .hint("each peer is a replica: start one `metaq up --peers` for each"),
+        _ if secure => Failure::usage("--secure cannot be used with --peers: each node would make its own secrets")
+            .hint(SHARED_SECRETS),
+        Some(peer) if !args.has("broker") => {
+            Failure::usage(format!("the peer {peer} cannot reach a broker on the default address {}", args.broker))
+                .hint("add `--broker 0.0.0.0:10911`")
+        }
+        _ => return Ok(()),
+    };
+    Err(failure.into())
+}
+
+fn is_loopback(address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host == "localhost" || values::ip(host).is_some_and(|ip| ip.is_loopback())
+}
+
+/// Refuses settings with which `up` would make secrets that its peers do not have. `security` includes the TLS file's keys.
+pub(super) fn check_secrets(settings: &BrokerSettings, security: &SecurityConfig) -> Result<()> {
+    let missing = if settings.access.is_on() && !security.has_inner_credentials() {
+        "access control needs the inner credentials of all nodes"
+    } else if (security.client_tls || security.mode() == "enforcing") && security.server_cert_path.is_empty() {
+        "TLS needs a tls.server.certPath that the other nodes trust"
+    } else {
+        return Ok(());
+    };
+    Err(Failure::usage(format!("with --peers, {missing}")).hint(SHARED_SECRETS).into())
+}
+
+/// The NameServers that this process's broker and tools use: the peers, or else its own.
+pub(super) fn nameservers(controller: &ControllerConfig, own: SocketAddr) -> String {
+    match controller.peers().join(";") {
+        peers if peers.is_empty() => own.to_string(),
+        peers => peers,
+    }
+}
+
+/// Prints the `peers` line, if there are any.
+pub(super) fn announce(controller: &ControllerConfig) {
+    let peers = controller.peers();
+    if !peers.is_empty() {
+        say!("peers       {}; the first start waits for all of them", peers.join(", "));
+    }
+}
