@@ -11,13 +11,17 @@ from pathlib import Path
 
 from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, sdk, security, toolchain
 from .cluster import ApacheCluster, MetaqCluster
+from .failover import group as failover
 from .report import Report
 
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
+GROUPS += ["failover"]
 # These follow the drivers, which end long before the other groups do.
 AFTER_DRIVERS = ["grpc", "pop"]
+# These measure times, so they come last, when nothing else runs.
+ALONE = ["failover"]
 
 
 def main():
@@ -91,7 +95,7 @@ class Target:
             self.guard("cluster", lambda: self.run_drivers(chosen))
             self.run_groups([g for g in groups if g in AFTER_DRIVERS])
 
-        lanes = [clients, lambda: self.run_groups([g for g in groups if g not in AFTER_DRIVERS])]
+        lanes = [clients, lambda: self.run_groups([g for g in groups if g not in AFTER_DRIVERS + ALONE])]
         if self.name == "apache":
             for lane in lanes:  # its Java processes would be too many at once
                 lane()
@@ -101,6 +105,7 @@ class Target:
             thread.start()
         for thread in threads:
             thread.join()
+        self.run_groups([g for g in groups if g in ALONE])
 
     def wanted(self, name):
         return not self.options.only or name in self.options.only
@@ -136,6 +141,7 @@ class Target:
             "security": self.run_security,
             "grpc": self.run_grpc,
             "pop": self.run_pop,
+            "failover": self.run_failover,
         }
         for group in groups:
             self.guard(group, actions[group])
@@ -181,6 +187,10 @@ class Target:
         if self.name == "metaq":
             binary, directory = self.options.metaq.resolve(), self.directory / "pop"
             sdk.pop.run(self.report, binary, self.classpath, directory, self.options.full)
+
+    def run_failover(self) -> None:
+        binary, directory = self.options.metaq.resolve(), self.directory / "failover"
+        failover.run(self.report, binary, self.classpath, self.java, directory, self.options.full)
 
     def run_processes(self):
         directory = self.directory / "processes"

@@ -40,6 +40,7 @@ public final class Driver {
         AcrossChecks.addTo(checks);
         SecurityChecks.addTo(checks);
         Load.addTo(checks);
+        FailoverLoad.addTo(checks);
     }
 
     public static void main(String[] arguments) throws Exception {
