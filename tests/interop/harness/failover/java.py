@@ -38,7 +38,7 @@ class Client:
         self.since = 0.0
 
     def times(self, event: str) -> list[float]:
-        return [int(millis) / 1000 for millis in re.findall(rf"^{event} (\d+) ", self.child.output(), re.M)]
+        return [int(millis) / 1000 for millis in re.findall(rf"^{event} (\d+) ", self.child.output(), re.MULTILINE)]
 
     def await_more(self, *events: str) -> None:
         now = time.time()
@@ -56,7 +56,7 @@ class Client:
         return max(times[n] - times[n - 1] for n in range(1, len(times)) if times[n] > self.since)
 
     def failures(self) -> list[str]:
-        found = re.findall(r"^failed (\d+) (.*)", self.child.output(), re.M)
+        found = re.findall(r"^failed (\d+) (.*)", self.child.output(), re.MULTILINE)
         return [why for millis, why in found if int(millis) / 1000 > self.since]
 
     def finish(self) -> None:
