@@ -36,6 +36,8 @@ pub mod store;
 #[doc(hidden)]
 pub mod nameserver;
 #[doc(hidden)]
+pub mod controller;
+#[doc(hidden)]
 pub mod broker;
 #[doc(hidden)]
 pub mod ha;

@@ -13,6 +13,7 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         "access",
         "store",
         "nameserver",
+        "controller",
         "broker",
         "ha",
         "net",
@@ -33,7 +34,7 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
 }
 
 /// Modules that hold the rules of the servers.
-const RULES: [&str; 4] = ["access", "nameserver", "broker", "ha"];
+const RULES: [&str; 5] = ["access", "nameserver", "controller", "broker", "ha"];
 /// All that rules may name of the store: plain values, and traits that the caller implements.
 const STORE_VALUES: [&str; 13] = [
     "EntryForFilter",
@@ -55,7 +56,7 @@ const ENV_TRAITS: [&str; 6] = ["Env", "Disk", "File", "Net", "Clock", "real"];
 /// Calls that change a broker's role.
 const CHANGES_ROLE: [&str; 3] = [".fence()", ".set_master_registered(", "Promotion::begin("];
 /// Modules whose code decides and therefore names no runtime.
-const DECIDE: [&str; 8] = ["proto", "access", "store", "nameserver", "broker", "ha", "config", "audit"];
+const DECIDE: [&str; 9] = ["proto", "access", "store", "nameserver", "controller", "broker", "ha", "config", "audit"];
 /// They panic when nobody reads any more.
 const LOUD: [&str; 4] = [" println!(", " eprintln!(", " print!(", " eprint!("];
 /// The world, which only `env/real` touches.

@@ -52,6 +52,13 @@ const FIXED: &[&str] = &[
     "storePathRootDir",
     "storePathCommitLog",
     "filterModulesDir",
+    // Failover, which its scenarios set for themselves.
+    "enableFailover",
+    "controllerAddr",
+    "brokerHeartbeatInterval",
+    "controllerHeartBeatTimeoutMills",
+    "haMaxTimeSlaveNotCatchup",
+    "asyncLearner",
     // A check of one gRPC request.
     "maxDelayTimeMills",
     // A simulation has one thread.

@@ -21,6 +21,7 @@
 
 pub(crate) mod address;
 pub mod broker;
+pub mod failover;
 pub mod ha;
 pub(crate) mod log_maintenance;
 pub mod log_writer;

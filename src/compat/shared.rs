@@ -146,7 +146,17 @@ impl Shared {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
         let (extra, protection) = (ExtraConfig::default(), Protection::none(&env));
-        let node = Node::new(NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection });
+        let node = Node::new(NodeArguments {
+            env,
+            advertised,
+            ha_address,
+            role,
+            settings,
+            extra,
+            modules,
+            protection,
+            failover: None,
+        });
         let tables =
             Tables::new(&node, LoadedTables { topics, groups, locks, offsets, delays, modes: Default::default() });
         let log = Log::new(&node, store, writer);

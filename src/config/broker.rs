@@ -120,7 +120,8 @@ settings! {
     slave_timeout: u64 = 3_000;
     /// Replicas that must have a message before a `SYNC_MASTER` acknowledges it, including the master. 0 means 2.
     in_sync_replicas: u32 = 0;
-    /// A `SYNC_MASTER` refuses sends while fewer replicas are in sync, including the master.
+    /// A `SYNC_MASTER` refuses sends while fewer replicas are in sync, including the master. With failover the default is
+    /// 2, and the in-sync set never shrinks below it.
     min_in_sync_replicas: u32 = 1;
 
     // Replication.

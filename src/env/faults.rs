@@ -305,6 +305,30 @@ pub enum Canary {
     PopFifoTrustsClock,
     /// A promoted slave keeps the offsets of a topic that its log shows to be deleted and made again.
     OldTopicsOffsetsKept,
+    /// One slave's report confirms a byte for the whole in-sync set.
+    AnySlaveConfirms,
+    /// A slave that joins the in-sync set counts only from the controllers' response on.
+    JoinerNotCounted,
+    /// A slave that leaves the in-sync set stops counting before that is committed.
+    ShrinkAtOnce,
+    /// The in-sync set shrinks below `minInSyncReplicas`, and the master goes on alone.
+    ShrinkBelowMin,
+    /// A member that has crashed is not doubted.
+    CrashedTrusted,
+    /// Of doubted members, the first one that is back is elected.
+    FirstBackWins,
+    /// A change of the in-sync set is taken whatever version it was made for.
+    StaleAlterTaken,
+    /// A slave joins the in-sync set with the confirmed log, although the epoch began later.
+    JoinBeforeEpochStart,
+    /// A controller that has lost its files votes under its old id.
+    EmptyVoterKeepsId,
+    /// A change of a table is acknowledged before the slaves have saved it.
+    TablesNotAwaited,
+    /// A master's lease counts from the response to its probe.
+    LeaseFromAnswer,
+    /// The loss of a slave leads to an election.
+    SlaveLossElects,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -5,6 +5,7 @@
 
 pub mod follower;
 pub mod group;
+pub(crate) mod in_sync;
 pub(crate) mod leadership;
 pub mod link;
 pub mod part_buffer;

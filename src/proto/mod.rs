@@ -3,6 +3,8 @@
 pub(crate) mod addresses;
 pub(crate) mod allocation;
 pub mod body;
+#[doc(hidden)]
+pub mod controller;
 pub mod filter;
 pub(crate) mod foreign;
 #[doc(hidden)]

@@ -153,6 +153,7 @@ impl BrokerHandle {
             extra,
             modules,
             protection,
+            failover: None,
         });
         let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
         let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);

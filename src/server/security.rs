@@ -18,7 +18,7 @@ use crate::store::private_file;
 
 /// The `Env` for the broker's own connections, and what guards its ports.
 pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, Membership)> {
-    let BrokerSettings { config, extra, security, access } = settings;
+    let BrokerSettings { config, extra, security, access, .. } = settings;
     access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
     if is_slave(config) && access.authentication_enabled && !security.has_inner_credentials() {
         bail!("settings: with authenticationEnabled, a slave needs innerClientAuthenticationCredentials or innerCredentialsFile");

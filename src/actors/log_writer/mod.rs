@@ -29,6 +29,7 @@ use following::Surgery;
 pub use following::{Change, Replicate, Replicated};
 use handle::Gathered;
 pub use handle::LogWriterHandle;
+pub(crate) use quorum::NotConfirmed;
 pub use quorum::{Quorum, QuorumLimits};
 use reply::Reply;
 pub use reply::{Appended, Durability, Inbox, Ticket};

@@ -4,6 +4,7 @@ use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use super::Settings;
+use crate::actors::failover::{Failover, Phase};
 use crate::actors::security::AccessControl;
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
@@ -41,6 +42,9 @@ pub(crate) struct Node {
     pub access: Arc<AccessControl>,
     /// Takes PROXY headers and TLS off accepted connections.
     pub entrance: Option<Arc<Entrance>>,
+    /// With `enableFailover`, also while the group moves in or out. Most code asks [`Node::member`].
+    pub failover: Option<Failover>,
+    is_member: bool,
     settings: RwLock<Arc<Settings>>,
     /// These cannot change at run time.
     security: (SecurityConfig, AccessConfig),
@@ -58,6 +62,7 @@ pub(crate) struct NodeArguments {
     pub extra: ExtraConfig,
     pub modules: Modules,
     pub protection: Protection,
+    pub failover: Option<Failover>,
 }
 
 /// TLS and access control of a [`Node`], and the settings that they were opened with.
@@ -76,7 +81,8 @@ impl Protection {
 
 impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
-        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection } = arguments;
+        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection, failover } =
+            arguments;
         let (config, incarnation) = (&settings.config, env.rng.next_u64());
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
@@ -91,12 +97,19 @@ impl Node {
             access: protection.access,
             entrance: protection.entrance,
             security: protection.settings,
+            is_member: failover.as_ref().is_some_and(|failover| failover.standing().phase != Phase::Manual),
+            failover,
             env,
             advertised,
             ha_address,
             role,
             incarnation,
         })
+    }
+
+    /// `Some` for the whole of a run in which the controllers decide this broker's role.
+    pub(crate) fn member(&self) -> Option<&Failover> {
+        self.failover.as_ref().filter(|_| self.is_member)
     }
 
     /// Wall-clock time.
@@ -142,7 +155,13 @@ impl Node {
     pub(crate) fn stored_settings(&self) -> BrokerSettings {
         let extra = self.extra.read().unwrap_or_else(PoisonError::into_inner).1.clone();
         let (security, access) = self.security.clone();
-        BrokerSettings { config: self.settings().stored.clone(), extra, security, access }
+        BrokerSettings {
+            config: self.settings().stored.clone(),
+            extra,
+            security,
+            access,
+            min_in_sync_is_set: Default::default(),
+        }
     }
 
     /// Takes settings that were saved. The keys that can change at run time take effect.

@@ -68,7 +68,7 @@ pub(super) struct Host {
 
 impl Host {
     pub(super) fn of_broker(settings: &BrokerSettings, address: SocketAddr) -> Result<Host> {
-        let BrokerSettings { config, extra, security, access } = settings;
+        let BrokerSettings { config, extra, security, access, .. } = settings;
         Ok(Host {
             security: security.clone(),
             folder: config.store_path_root_dir.as_str().into(),

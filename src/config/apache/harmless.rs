@@ -36,10 +36,10 @@ pub(super) const BROKER: &[&str] = &[
      statefulAuthenticationCacheExpiredSecond statefulAuthenticationCacheMaxNum statefulAuthorizationCacheExpiredSecond
      statefulAuthorizationCacheMaxNum userCacheExpiredSecond userCacheMaxNum userCacheRefreshSecond",
     // Options of controller mode, DLedger, acting masters and broker containers.
-    "asyncLearner brokerContainer brokerElectionPriority brokerHeartbeatInterval brokerNotActiveTimeoutMillis
-     checkSyncStateSetPeriod controllerAddr controllerHeartBeatTimeoutMills dLegerGroup dLegerPeers dLegerSelfId
+    "brokerContainer brokerElectionPriority brokerNotActiveTimeoutMillis
+     checkSyncStateSetPeriod dLegerGroup dLegerPeers dLegerSelfId
      enableAutoInSyncReplicas enableBatchPush enableRemoteEscape fetchControllerAddrByDnsLookup forwardTimeout
-     haMaxTimeSlaveNotCatchup haSendHeartbeatInterval inBrokerContainer isBrokerContainer isEnableBatchPush
+     haSendHeartbeatInterval inBrokerContainer isBrokerContainer isEnableBatchPush
      isInBrokerContainer maxChecksumRange preferredLeaderId sendHeartbeatTimeoutMillis skipPreOnline
      storePathBrokerIdentity storePathDLedgerCommitLog storePathEpochFile syncBrokerMemberGroupPeriod
      syncBrokerMetadataPeriod syncControllerMetadataPeriod syncFromLastFile syncMasterFlushOffsetWhenStartup

@@ -196,6 +196,8 @@ impl BrokerConfig {
 trait Table: Clone + PartialEq + Serialize + DeserializeOwned {
     fn config(&self) -> &BrokerConfig;
     fn check_values(&self) -> Result<(), String>;
+    /// Keeps what is no key: this table was made from `before` by setting `key`.
+    fn carry_over(&mut self, _before: &Self, _key: &str) {}
 }
 
 impl Table for BrokerConfig {
@@ -211,6 +213,10 @@ impl Table for BrokerConfig {
 impl Table for BrokerSettings {
     fn config(&self) -> &BrokerConfig {
         &self.config
+    }
+
+    fn carry_over(&mut self, before: &Self, key: &str) {
+        self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
     }
 
     fn check_values(&self) -> Result<(), String> {
@@ -232,7 +238,8 @@ fn apply(table: &mut impl Table, text: &str) -> Result<Vec<Warning>, SetError> {
 
 /// Returns the table as it was before; `None` for a key without effect.
 fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, SetError> {
-    let Some(changed) = keys::changed(table, Server::Broker, key, value)? else { return Ok(None) };
+    let Some(mut changed) = keys::changed(table, Server::Broker, key, value)? else { return Ok(None) };
+    changed.carry_over(table, key);
     changed.check_values().map_err(|reason| SetError::bad_value(key, value, reason))?;
     Ok(Some(std::mem::replace(table, changed)))
 }

@@ -57,6 +57,25 @@ settings! {
 
     /// Port of the exporter.
     metrics_prom_exporter_port: u16 = 5557;
+
+    /// The controllers elect the master among the brokers of this name, and `brokerRole` has no effect. `--failover` and
+    /// `up --peers` set it. metaq only.
+    enable_failover: bool = false;
+
+    /// With failover, the controllers as `host:port;host:port`. Empty: the NameServers.
+    controller_addr: String = String::new();
+
+    /// With failover, the time between two heartbeats to each controller, in ms.
+    broker_heartbeat_interval: u64 = 250;
+
+    /// With failover, a master that is silent for this many ms counts as lost. The NameServers have the same key.
+    controller_heart_beat_timeout_mills: u64 = 2_000;
+
+    /// With failover, a slave that lacks a message or a change of a table for this many ms leaves the in-sync set.
+    ha_max_time_slave_not_catchup: u64 = 2_000;
+
+    /// With failover, this broker copies the log, but never joins the in-sync set and is never elected.
+    async_learner: bool = false;
 }
 
 impl ExtraConfig {
@@ -117,6 +136,19 @@ pub struct BrokerSettings {
     /// Users and rights.
     #[serde(flatten)]
     pub access: AccessConfig,
+    /// `minInSyncReplicas` was set by its key. With failover, 1 is not the default.
+    #[serde(skip)]
+    pub(crate) min_in_sync_is_set: Note,
+}
+
+/// A fact about how settings came about. Settings with the same values are equal, whatever it says.
+#[derive(Clone, Copy, Debug, Default, Eq)]
+pub(crate) struct Note(pub bool);
+
+impl PartialEq for Note {
+    fn eq(&self, _: &Note) -> bool {
+        true
+    }
 }
 
 impl From<BrokerConfig> for BrokerSettings {
@@ -133,6 +165,35 @@ impl BrokerSettings {
     pub fn check(&self) -> Result<(), String> {
         self.config.check()?;
         self.extra.check()
+    }
+
+    /// The controllers of a broker with failover, each `host:port`.
+    pub(crate) fn controllers(&self) -> Vec<String> {
+        let list =
+            if self.extra.controller_addr.is_empty() { &self.config.namesrv_addr } else { &self.extra.controller_addr };
+        values::addresses(list).map(str::to_owned).collect()
+    }
+
+    /// Fills in the defaults that differ with failover, and checks the keys that only count then.
+    pub(crate) fn prepare_failover(&mut self) -> Result<(), String> {
+        if !self.min_in_sync_is_set.0 {
+            self.config.min_in_sync_replicas = self.config.min_in_sync_replicas.max(2);
+        }
+        let (interval, extra) = (self.extra.broker_heartbeat_interval, &self.extra);
+        let longest = extra.controller_heart_beat_timeout_mills.min(extra.ha_max_time_slave_not_catchup);
+        if self.controllers().is_empty() {
+            Err("failover needs controllers: list the NameServers that run with --peers in namesrvAddr".to_owned())
+        } else if !(10..=10_000).contains(&interval) || longest < 2 * interval {
+            Err("brokerHeartbeatInterval has to be 10 to 10000, and at most half of controllerHeartBeatTimeoutMills and \
+                 of haMaxTimeSlaveNotCatchup"
+                .to_owned())
+        } else if !self.config.ha_master_address.is_empty() {
+            Err("haMasterAddress cannot be used with failover, because the controllers name the master".to_owned())
+        } else if self.config.broker_id >= 1 << 32 {
+            Err("with failover, brokerId has to be below 4294967296".to_owned())
+        } else {
+            Ok(())
+        }
     }
 
     /// GET_BROKER_CONFIG: all keys with their values, `key=value` a line. Secrets are hidden.

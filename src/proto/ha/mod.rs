@@ -3,6 +3,7 @@
 //! [`plain`] is what RocketMQ speaks outside controller mode (DefaultHA), [`switch`] what it speaks in it
 //! (AutoSwitchHA), with epochs and the confirmed position. metaq's brokers speak the second among themselves.
 
+pub(crate) mod member;
 pub mod plain;
 pub mod switch;
 

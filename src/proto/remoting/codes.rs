@@ -228,6 +228,14 @@ pub mod own_request {
         WAIT_ACCESS_CHANGE = 70013;
         /// NameServer to broker: whether the user who signed the request in the body has the right to it.
         CHECK_ACCESS = 70014;
+        /// Broker to every controller: it lives. The response waits for news of its group.
+        CONTROLLER_HEARTBEAT = 70015;
+        /// Master to the leading controller: change the in-sync set, hand over, or confirm the mastership.
+        CHANGE_GROUP = 70016;
+        /// Tool to the leading controller: promote or forget a member, or go back to promotion by hand.
+        ORDER_GROUP = 70017;
+        /// Tool to controller: the controllers and the groups that they manage.
+        GET_CONTROLLERS = 70018;
     }
 }
 

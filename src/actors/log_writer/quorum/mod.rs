@@ -1,10 +1,14 @@
 //! What slaves have said, shared by their sessions, the log writer, and whoever asks.
 
+mod elected;
+
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use ractor::ActorRef;
 
+use self::elected::Elected;
+pub(crate) use self::elected::NotConfirmed;
 use super::LogMessage;
 use crate::env::{Canary, Env, Millis};
 use crate::ha::replicas::{Replicas, SlaveId, SlaveView};
@@ -35,6 +39,8 @@ struct Inner {
     /// The log writer has been told and has not looked yet.
     told: AtomicBool,
     writer: OnceLock<ActorRef<LogMessage>>,
+    /// With failover it decides, and `replicas` only lists the slaves.
+    elected: OnceLock<Elected>,
 }
 
 impl Quorum {
@@ -50,6 +56,7 @@ impl Quorum {
             waits: AtomicBool::new(needed > 1),
             told: AtomicBool::new(false),
             writer: OnceLock::new(),
+            elected: OnceLock::new(),
         }))
     }
 
@@ -66,11 +73,17 @@ impl Quorum {
 
     /// Nodes that have to hold what is replicated, the master included.
     pub fn needed(&self) -> usize {
-        self.replicas().needed()
+        match self.0.elected.get() {
+            Some(elected) => elected.with(|set| set.counted().count().max(set.group().min_in_sync)).unwrap_or(1),
+            None => self.replicas().needed(),
+        }
     }
 
     /// From now on so many nodes have to hold what is replicated.
     pub fn set_needed(&self, needed: usize) {
+        if self.is_for_member() {
+            return;
+        }
         self.replicas().set_needed(needed);
         self.0.waits.store(needed > 1, Ordering::Relaxed);
         // A writer whose sends waited for nobody has not reset this.
@@ -88,12 +101,20 @@ impl Quorum {
     /// Up to where enough nodes hold the log; `None` if too few are there.
     pub fn replicated(&self) -> Option<u64> {
         self.0.told.store(false, Ordering::Release);
-        self.replicas().replicated(self.0.store.end().0)
+        let end = self.0.store.end().0;
+        match self.0.elected.get() {
+            Some(elected) => elected.with(|set| set.replicated(end)),
+            None => self.replicas().replicated(end),
+        }
     }
 
     /// Whether enough nodes are there for what is stored now to be replicated.
     pub fn is_enough(&self) -> bool {
-        self.replicas().is_enough(self.0.store.end().0)
+        match self.0.elected.get() {
+            // A slave that is missing may be back, or out of the set, before the send's time is over.
+            Some(elected) => elected.with(|_| ()).is_some(),
+            None => self.replicas().is_enough(self.0.store.end().0),
+        }
     }
 
     /// Whether enough nodes have said anything within these milliseconds; always, where sends do not wait for slaves.
@@ -104,7 +125,10 @@ impl Quorum {
 
     /// Slaves in sync and the master.
     pub fn in_sync(&self) -> usize {
-        self.replicas().in_sync(self.0.store.end().0)
+        match self.0.elected.get() {
+            Some(elected) => elected.with(|set| set.group().trusted().count()).unwrap_or(1),
+            None => self.replicas().in_sync(self.0.store.end().0),
+        }
     }
 
     /// Why a SYNC_MASTER takes nothing at present, before anything is written.
@@ -116,7 +140,10 @@ impl Quorum {
         let (gap_max, in_sync_min) =
             (self.0.gap_max.load(Ordering::Relaxed), self.0.in_sync_min.load(Ordering::Relaxed));
         let reason = match self.in_sync() {
-            in_sync if in_sync < in_sync_min => {
+            _ if self.is_stuck() => {
+                "the in-sync set confirms nothing at present: too few of its members are in reach".to_owned()
+            }
+            in_sync if in_sync < in_sync_min && !self.is_for_member() => {
                 format!("in-sync replicas not enough: {in_sync}, and minInSyncReplicas is {in_sync_min}")
             }
             _ if end - confirmed > gap_max => {
@@ -152,13 +179,19 @@ impl Quorum {
     /// A slave's connection has ended.
     pub fn closed(&self, id: SlaveId, connection: u64) {
         self.replicas().on_closed(id, connection);
+        self.member_closed(connection);
         self.tell();
     }
 
     /// All slaves.
     pub fn views(&self) -> Vec<SlaveView> {
         let now = self.now();
-        self.replicas().views(self.0.store.end().0, now)
+        let mut views = self.replicas().views(self.0.store.end().0, now);
+        if let Some(elected) = self.0.elected.get() {
+            let trusts = |id| elected.with(|set| set.group().trusts(id)).unwrap_or(false);
+            views.iter_mut().for_each(|view| view.in_sync = matches!(view.id, SlaveId::Broker(id) if trusts(id)));
+        }
+        views
     }
 
     /// One message to the log writer for all that is said before it looks.

@@ -1,0 +1,170 @@
+//! A broker's connections to the controllers: heartbeats to each of them, and requests to the leader.
+
+use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use futures::stream::{FuturesUnordered, StreamExt};
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+use tokio::sync::watch;
+
+use crate::actors::state::lock;
+use crate::env::Env;
+use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
+use crate::proto::remoting::{own_request, response, Command};
+
+/// How long a connection attempt may take, and how late the response to a heartbeat may be.
+const LIMIT: Duration = Duration::from_millis(1_500);
+/// The other controllers are asked too if the one that led last has not responded after this.
+const ASK_OTHERS_AFTER: Duration = Duration::from_millis(100);
+
+/// What the controllers have said.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct News {
+    /// The highest version.
+    pub group: Option<Arc<Group>>,
+    /// The start that the leader's last response was for, and that response without its group.
+    pub leader: Option<(u64, HeartbeatAnswer)>,
+}
+
+struct Link {
+    address: String,
+    connection: Mutex<Option<ConnectionHandle>>,
+    /// Why the last heartbeat got no response.
+    trouble: Mutex<Option<String>>,
+}
+
+/// See the module's text.
+pub(super) struct Links {
+    env: Env,
+    interval: Duration,
+    links: Vec<Link>,
+    /// Which of them last said that it leads.
+    leader: AtomicUsize,
+    /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
+    pub heartbeat: watch::Sender<Option<Heartbeat>>,
+    pub news: watch::Sender<News>,
+}
+
+impl Links {
+    pub(super) fn new(env: &Env, controllers: Vec<String>, interval: Duration) -> Arc<Links> {
+        let link = |address| Link { address, connection: Mutex::default(), trouble: Mutex::default() };
+        Arc::new(Links {
+            env: env.clone(),
+            interval,
+            links: controllers.into_iter().map(link).collect(),
+            leader: AtomicUsize::new(0),
+            heartbeat: watch::Sender::new(None),
+            news: watch::Sender::default(),
+        })
+    }
+
+    /// Sends heartbeats until [`Links::heartbeat`] is `None`.
+    pub(super) fn start(self: &Arc<Self>) {
+        for index in 0..self.links.len() {
+            let links = Arc::clone(self);
+            ractor::concurrency::spawn(async move { links.beat(index).await });
+        }
+    }
+
+    /// The controllers that do not respond, each with the reason.
+    pub(super) fn troubles(&self) -> Vec<String> {
+        let trouble = |link: &Link| Some(format!("{} ({})", link.address, lock(&link.trouble).as_ref()?));
+        self.links.iter().filter_map(trouble).collect()
+    }
+
+    async fn beat(&self, index: usize) {
+        let link = &self.links[index];
+        while self.heartbeat.borrow().is_some() {
+            let trouble = match connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT).await {
+                Ok(connection) => {
+                    *lock(&link.connection) = Some(connection.clone());
+                    self.beat_over(index, &OwnedConnection(connection)).await
+                }
+                Err(error) => error.to_string(),
+            };
+            (*lock(&link.connection), *lock(&link.trouble)) = (None, Some(trouble));
+            self.env.clock.sleep(self.interval).await;
+        }
+    }
+
+    /// Returns why the connection is of no more use.
+    async fn beat_over(&self, index: usize, connection: &ConnectionHandle) -> String {
+        let mut heartbeats = self.heartbeat.subscribe();
+        loop {
+            let Some(mut heartbeat) = heartbeats.borrow_and_update().clone() else { return "stopped".to_owned() };
+            heartbeat.seen = self.news.borrow().group.as_ref().map_or(0, |group| group.version);
+            heartbeat.wait_ms = self.interval.as_millis() as u64;
+            let limit = self.interval + LIMIT;
+            let call = self.call::<HeartbeatAnswer>(connection, own_request::CONTROLLER_HEARTBEAT, &heartbeat, limit);
+            let mut answer = match select(pin!(call), pin!(heartbeats.changed())).await {
+                Either::Left((Ok(answer), _)) => answer,
+                Either::Left((Err(trouble), _)) => return trouble,
+                Either::Right(_) => continue,
+            };
+            *lock(&self.links[index].trouble) = None;
+            if let Some(group) = answer.group.take() {
+                self.take(group);
+            }
+            if answer.leads {
+                self.leader.store(index, Ordering::Relaxed);
+                let said = Some((heartbeat.start, answer));
+                self.news.send_if_modified(|news| std::mem::replace(&mut news.leader, said.clone()) != said);
+            }
+        }
+    }
+
+    fn take(&self, group: Group) {
+        self.news.send_if_modified(|news| {
+            let is_newer = news.group.as_ref().is_none_or(|known| known.version < group.version);
+            if is_newer {
+                news.group = Some(Arc::new(group));
+            }
+            is_newer
+        });
+    }
+
+    /// Asks the controller that led last, and soon the others: a request that arrives twice does no harm. The group in the
+    /// response is news as well.
+    pub(super) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
+        let leader = self.leader.load(Ordering::Relaxed);
+        let ask = |index: usize| async move {
+            if index != leader {
+                self.env.clock.sleep(ASK_OTHERS_AFTER).await;
+            }
+            let connection = lock(&self.links[index].connection).clone().ok_or("no controller leads")?;
+            self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await
+        };
+        let mut calls: FuturesUnordered<_> = (0..self.links.len()).map(ask).collect();
+        let mut first_trouble = None;
+        while let Some(outcome) = calls.next().await {
+            match outcome {
+                Ok(group) => {
+                    self.take(group.clone());
+                    return Ok(group);
+                }
+                Err(trouble) => first_trouble = first_trouble.or(Some(trouble)),
+            }
+        }
+        Err(first_trouble.unwrap_or_default())
+    }
+
+    async fn call<T: DeserializeOwned>(
+        &self,
+        connection: &ConnectionHandle,
+        code: i32,
+        body: &impl Serialize,
+        limit: Duration,
+    ) -> Result<T, String> {
+        let command = Command::request(code).with_body(serde_json::to_vec(body).map_err(|error| error.to_string())?);
+        let answer = connection.call(&*self.env.clock, command, limit).await.map_err(|error| error.to_string())?;
+        match answer.code {
+            response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|error| error.to_string()),
+            code => Err(answer.remark.unwrap_or_else(|| format!("code {code}"))),
+        }
+    }
+}

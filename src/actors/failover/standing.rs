@@ -1,0 +1,75 @@
+//! What a broker with failover is to its group.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::proto::controller::{Group, Member};
+use crate::store::epoch::Epochs;
+
+/// What a broker with failover does at present.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Phase {
+    /// It waits until the controllers have committed its start.
+    #[default]
+    Joining,
+    /// It copies the master, or waits for one.
+    Slave,
+    /// It was elected, and takes the steps of a promotion.
+    Promoting,
+    /// It takes sends.
+    Master,
+    /// It is the master, and lets what is under way finish before another member is elected.
+    HandingOver,
+    /// Its run is ending: it opens its store again, or stops.
+    Reopening,
+    /// Its group is moving in or out, and it has the role that its settings give it.
+    Manual,
+}
+
+/// A broker's place in its group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Standing {
+    /// The newest version that it has received.
+    pub group: Option<Arc<Group>>,
+    /// Its id in the group, once this start is committed.
+    pub id: Option<u64>,
+    /// The number of its start. Each run has its own.
+    pub start: u64,
+    /// What it does.
+    pub phase: Phase,
+}
+
+impl Standing {
+    /// The group's epoch; 0 while no group is known.
+    pub fn epoch(&self) -> i32 {
+        self.group.as_ref().map_or(0, |group| group.epoch)
+    }
+
+    /// Whether the group's master is this start of this broker.
+    pub fn is_elected(&self) -> bool {
+        self.group.as_ref().and_then(|group| group.master_member()).is_some_and(|master| master.start == self.start)
+    }
+
+    /// The group's master, if there is one and it is another broker. It may still be in its promotion.
+    pub fn other_master(&self) -> Option<&Member> {
+        self.group.as_ref()?.master_member().filter(|master| master.start != self.start)
+    }
+}
+
+/// A broker with failover as a whole, for checkers and metrics.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FailoverStatus {
+    /// Its place in its group.
+    pub standing: Standing,
+    /// At a master: its epoch, and the members whose reports it waits for, itself included.
+    pub counted: Option<(i32, BTreeSet<u64>)>,
+    /// Of its log.
+    pub epochs: Arc<Epochs>,
+    /// Where its log ends.
+    pub end: u64,
+    /// Up to here consumers may read.
+    pub confirmed: u64,
+}

@@ -1,0 +1,193 @@
+//! The quorum of a broker with failover: the in-sync set decides.
+
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use tokio::sync::{watch, Notify};
+
+use super::Quorum;
+use crate::actors::state::lock;
+use crate::ha::in_sync::{InSyncSet, Own};
+use crate::proto::controller::{Alter, Group};
+use crate::proto::ha::member::Hello;
+
+/// How long a change of a table waits for the set. A silent slave has left it by then.
+const TABLES_LIMIT: Duration = Duration::from_secs(3);
+
+/// The in-sync set has not saved a change in time, or this broker is no longer the master.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the in-sync set has not confirmed the change, so it may be lost; try again")]
+pub(crate) struct NotConfirmed;
+
+pub(super) struct Elected {
+    /// `haMaxTimeSlaveNotCatchup`.
+    lag_ms_max: u64,
+    /// While this broker is the master.
+    set: Mutex<Option<InSyncSet>>,
+    /// The highest confirmed stamp; `None` while this broker is not the master.
+    tables: watch::Sender<Option<u64>>,
+    /// There may be a change of the set to ask for.
+    wished: Notify,
+}
+
+impl Elected {
+    pub(super) fn with<T>(&self, work: impl FnOnce(&mut InSyncSet) -> T) -> Option<T> {
+        lock(&self.set).as_mut().map(work)
+    }
+
+    fn confirm_tables(&self) {
+        let Some(stamp) = self.with(InSyncSet::tables_replicated) else { return };
+        self.tables.send_if_modified(|known| match known {
+            Some(known) if *known < stamp => {
+                *known = stamp;
+                true
+            }
+            _ => false,
+        });
+    }
+}
+
+impl Quorum {
+    /// From now on nothing is confirmed but by an in-sync set. Before the log writer starts.
+    pub(crate) fn set_for_member(&self, lag_ms_max: u64) {
+        let (set, tables, wished) = Default::default();
+        self.0.elected.get_or_init(|| Elected { lag_ms_max, set, tables, wished });
+        self.0.waits.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the controllers decide this broker's role.
+    pub(crate) fn is_for_member(&self) -> bool {
+        self.0.elected.get().is_some()
+    }
+
+    fn with_set<T>(&self, work: impl FnOnce(&mut InSyncSet) -> T) -> Option<T> {
+        self.0.elected.get()?.with(work)
+    }
+
+    fn own(&self) -> Own {
+        let (store, min_in_sync) = (&self.0.store, self.0.in_sync_min.load(Ordering::Relaxed));
+        Own { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
+    }
+
+    /// Member `own` is the master of `group`, and its epoch begins where the log ends.
+    pub(crate) fn lead(&self, own: u64, group: Arc<Group>) {
+        let Some(elected) = self.0.elected.get() else { return };
+        let set = InSyncSet::new(own, group, self.0.store.end().0, elected.lag_ms_max, self.0.env.canaries());
+        *lock(&elected.set) = Some(set);
+        elected.tables.send_replace(Some(0));
+        elected.confirm_tables();
+        self.look_again();
+    }
+
+    /// Nothing is confirmed any more.
+    pub(crate) fn resign(&self) {
+        let Some(elected) = self.0.elected.get() else { return };
+        *lock(&elected.set) = None;
+        elected.tables.send_replace(None);
+    }
+
+    /// The controllers have committed this version.
+    pub(crate) fn on_group(&self, group: &Arc<Group>) {
+        let Some(elected) = self.0.elected.get() else { return };
+        if elected.with(|set| set.on_group(Arc::clone(group))).is_some() {
+            elected.confirm_tables();
+            self.look_again();
+        }
+    }
+
+    /// Notes the time, and returns the change of the set that is to be asked for.
+    pub(crate) fn wish(&self) -> Option<Alter> {
+        let (own, now) = (self.own(), self.now());
+        self.with_set(|set| {
+            set.on_tick(own, now);
+            set.wish(own, now).cloned()
+        })?
+    }
+
+    /// Completes when [`Quorum::wish`] should be called before the next tick.
+    pub(crate) async fn wished(&self) {
+        match self.0.elected.get() {
+            Some(elected) => elected.wished.notified().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// A member has said up to where it has the log. Call [`Quorum::acked`] afterwards.
+    pub(crate) fn member_acked(&self, hello: &Hello, connection: u64, acked: u64) {
+        let Some(elected) = self.0.elected.get() else { return };
+        // Under load a slave that catches up is level only now and then, so each of its reports is judged.
+        let joins = elected.with(|set| {
+            set.on_acked(hello, connection, acked);
+            set.is_outside(hello.id) && set.wish(self.own(), self.now()).is_some()
+        });
+        if joins == Some(true) {
+            elected.wished.notify_one();
+        }
+    }
+
+    pub(super) fn member_closed(&self, connection: u64) {
+        let Some(elected) = self.0.elected.get() else { return };
+        elected.with(|set| set.on_closed(connection));
+        elected.wished.notify_one();
+    }
+
+    /// For how long an elected master could confirm nothing, in ms.
+    pub(crate) fn stuck_ms(&self) -> u64 {
+        self.with_set(|set| set.stuck_ms(self.now())).unwrap_or(0)
+    }
+
+    /// Whether sends would be stored in vain.
+    pub(super) fn is_stuck(&self) -> bool {
+        self.0.elected.get().is_some_and(|elected| self.stuck_ms() > 2 * elected.lag_ms_max)
+    }
+
+    /// At an elected master: its epoch, and the members whose reports it waits for, itself included.
+    pub(crate) fn counted(&self) -> Option<(i32, BTreeSet<u64>)> {
+        self.with_set(|set| (set.group().epoch, set.counted().collect()))
+    }
+
+    /// The master has saved a change of its tables, and gives it to slaves from now on. Returns the change's stamp; 0 if this
+    /// is no elected master.
+    pub(crate) fn tables_changed(&self) -> u64 {
+        let stamp = self.with_set(InSyncSet::on_tables_changed).unwrap_or(0);
+        self.0.elected.get().inspect(|elected| elected.confirm_tables());
+        stamp
+    }
+
+    /// The stamp of the last change: 1 when an epoch begins, 0 if this is no elected master.
+    pub(crate) fn tables_stamp(&self) -> u64 {
+        self.with_set(|set| set.stamp()).unwrap_or(0)
+    }
+
+    /// This start of member `id` has saved the tables that the master of `epoch` had at `stamp`.
+    pub(crate) fn tables_saved(&self, id: u64, start: u64, epoch: i32, stamp: u64) {
+        let Some(elected) = self.0.elected.get() else { return };
+        let is_outside = elected.with(|set| {
+            set.on_tables_saved(id, start, epoch, stamp);
+            set.is_outside(id)
+        });
+        elected.confirm_tables();
+        if is_outside == Some(true) {
+            elected.wished.notify_one();
+        }
+    }
+
+    /// Completes once the whole set has saved the change with this stamp; without failover, at once.
+    pub(crate) async fn tables_confirmed(&self, stamp: u64) -> Result<(), NotConfirmed> {
+        let Some(elected) = self.0.elected.get() else { return Ok(()) };
+        let mut tables = elected.tables.subscribe();
+        let confirmed = async {
+            let known = tables.wait_for(|known| known.is_none_or(|known| known >= stamp)).await;
+            known.is_ok_and(|known| known.is_some())
+        };
+        let confirmed = pin!(confirmed);
+        match select(confirmed, self.0.env.clock.sleep(TABLES_LIMIT)).await {
+            Either::Left((true, _)) => Ok(()),
+            _ => Err(NotConfirmed),
+        }
+    }
+}

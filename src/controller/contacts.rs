@@ -1,0 +1,115 @@
+//! The last heartbeat of each broker process.
+
+use std::collections::BTreeMap;
+
+use crate::env::Millis;
+use crate::proto::controller::{Application, Group, Heartbeat, Report};
+
+/// Broker processes whose heartbeats are kept.
+const CONTACTS_MAX: usize = 10_000;
+/// The longest name or address, in bytes.
+const TEXT_MAX: usize = 300;
+/// The longest epoch file, in bytes.
+const EPOCHS_TEXT_MAX: usize = 64 << 10;
+/// The most ids that a store may remember.
+const EXPECTED_MAX: usize = 1_000;
+/// Ids are below this, as the replication handshake demands.
+const ID_LIMIT: u64 = 1 << 32;
+
+/// One start of one store.
+pub(super) struct Contact {
+    pub heartbeat: Heartbeat,
+    /// When its first heartbeat came.
+    pub since: Millis,
+    heard: Millis,
+    connection: u64,
+    closed: bool,
+}
+
+/// See the module's text.
+pub(super) struct Contacts {
+    timeout_ms: u64,
+    /// By broker name and start.
+    all: BTreeMap<String, BTreeMap<u64, Contact>>,
+    count: usize,
+}
+
+impl Contacts {
+    pub(super) fn new(timeout_ms: u64) -> Contacts {
+        Contacts { timeout_ms, all: BTreeMap::new(), count: 0 }
+    }
+
+    pub(super) fn on_heartbeat(&mut self, connection: u64, heartbeat: &Heartbeat, now: Millis) -> Result<(), String> {
+        check(heartbeat)?;
+        let since = self.get(&heartbeat.name, heartbeat.start).map(|known| known.since);
+        if since.is_none() {
+            if self.count >= CONTACTS_MAX {
+                return Err(format!("this controller hears from {CONTACTS_MAX} brokers already"));
+            }
+            self.count += 1;
+        }
+        let since = since.unwrap_or(now);
+        let contact = Contact { heartbeat: heartbeat.clone(), since, heard: now, connection, closed: false };
+        let of_name = self.all.entry(heartbeat.name.clone()).or_default();
+        // A broker that reopens its store goes on over the same connection, under another start.
+        of_name.values_mut().filter(|it| it.connection == connection).for_each(|earlier| earlier.closed = true);
+        of_name.insert(heartbeat.start, contact);
+        Ok(())
+    }
+
+    pub(super) fn on_closed(&mut self, connection: u64) {
+        let contacts = self.all.values_mut().flat_map(BTreeMap::values_mut);
+        contacts.filter(|contact| contact.connection == connection).for_each(|contact| contact.closed = true);
+    }
+
+    /// Forgets those that have been silent for a time-out.
+    pub(super) fn sweep(&mut self, now: Millis) {
+        self.all.retain(|_, of_name| {
+            of_name.retain(|_, contact| now.since(contact.heard) < self.timeout_ms);
+            !of_name.is_empty()
+        });
+        self.count = self.all.values().map(BTreeMap::len).sum();
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.all.keys().map(String::as_str)
+    }
+
+    pub(super) fn get(&self, name: &str, start: u64) -> Option<&Contact> {
+        self.all.get(name)?.get(&start)
+    }
+
+    fn lives(&self, contact: &Contact, now: Millis) -> bool {
+        !contact.closed && now.since(contact.heard) < self.timeout_ms
+    }
+
+    /// The reports of the members whose committed start sends heartbeats, by id.
+    pub(super) fn living(&self, name: &str, group: &Group, now: Millis) -> BTreeMap<u64, &Report> {
+        let report = |start| self.get(name, start).filter(|it| self.lives(it, now)).map(|it| &it.heartbeat.report);
+        group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect()
+    }
+
+    /// The living starts that ask to be committed, oldest first.
+    pub(super) fn applicants(&self, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
+        let living = self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(|it| self.lives(it, now));
+        let mut all: Vec<_> = living.filter_map(|it| Some((it.heartbeat.application.as_ref()?, it.since))).collect();
+        all.sort_by_key(|(_, since)| *since);
+        all
+    }
+}
+
+fn check(heartbeat: &Heartbeat) -> Result<(), String> {
+    let is_text = |text: &str| (1..=TEXT_MAX).contains(&text.len()) && !text.contains(char::is_control);
+    let fits = |Application { cluster, member, id, past, .. }: &Application| {
+        [cluster, &member.address, &member.ha_address].into_iter().all(|text| is_text(text))
+            && (member.store, member.start) == (heartbeat.store, heartbeat.start)
+            && id.is_none_or(|id| (1..ID_LIMIT).contains(&id))
+            && past.expected.len() <= EXPECTED_MAX
+            && past.expected.iter().all(|id| *id < ID_LIMIT)
+            && past.version < 1 << 53
+    };
+    let is_valid = is_text(&heartbeat.name)
+        && heartbeat.report.epochs.as_ref().is_none_or(|epochs| epochs.len() <= EPOCHS_TEXT_MAX)
+        && heartbeat.application.as_ref().is_none_or(fits);
+    is_valid.then_some(()).ok_or_else(|| "a field of the heartbeat is missing or out of range".to_owned())
+}

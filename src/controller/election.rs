@@ -1,0 +1,128 @@
+//! When a group needs another master, and who that is.
+
+use std::collections::BTreeMap;
+
+use super::groups::Step;
+use crate::env::{Canaries, Canary};
+use crate::proto::controller::{Group, Report};
+use crate::proto::PhysicalOffset;
+use crate::store::epoch::{Epochs, Lineage};
+
+/// A group and the reports of its living members.
+pub(super) struct Ballot<'a> {
+    pub group: &'a Group,
+    pub living: BTreeMap<u64, &'a Report>,
+    pub canaries: &'a Canaries,
+}
+
+impl Ballot<'_> {
+    /// The reports of slaves that know the present master.
+    fn slaves(&self) -> impl Iterator<Item = (u64, &Report)> {
+        let group = self.group;
+        let all = self.living.iter().map(|(id, report)| (*id, *report));
+        all.filter(move |(id, report)| group.master != Some(*id) && report.epoch == group.epoch)
+    }
+
+    /// Whether there is no master, or neither this controller nor a slave hears from it.
+    pub(super) fn master_is_lost(&self) -> bool {
+        let Some(master) = self.group.master else { return true };
+        if self.canaries.has(Canary::SlaveLossElects) && self.group.set.iter().any(|id| !self.living.contains_key(id)) {
+            return true;
+        }
+        !self.living.contains_key(&master) && self.slaves().any(|(_, report)| report.misses_master)
+    }
+
+    /// The longest time for which a member of the set has seen nothing confirmed, in ms.
+    pub(super) fn stuck_ms(&self) -> u64 {
+        let reports = self.group.set.iter().filter_map(|id| self.living.get(id));
+        reports.filter(|report| report.epoch == self.group.epoch).map(|report| report.stuck_ms).max().unwrap_or(0)
+    }
+
+    pub(super) fn master_is_promoting(&self) -> bool {
+        self.group.master.and_then(|id| self.living.get(&id)).is_some_and(|report| report.promoting)
+    }
+
+    /// Whether this member can take over without loss.
+    pub(super) fn can_take_over(&self, id: u64) -> bool {
+        self.group.trusts(id) && self.is_ready(id)
+    }
+
+    pub(super) fn is_ready(&self, id: u64) -> bool {
+        let is_learner = self.group.members.get(&id).is_none_or(|member| member.learner);
+        self.group.master != Some(id) && !is_learner && self.living.get(&id).is_some_and(|report| report.ready)
+    }
+
+    /// The best of those that can take over. The last master comes last: its promotion may have failed.
+    pub(super) fn successor(&self) -> Option<u64> {
+        self.best_of(self.group.trusted().filter(|id| self.is_ready(*id)))
+    }
+
+    /// Whom a forced election takes if nobody is named.
+    pub(super) fn anybody(&self) -> Option<u64> {
+        let ready = || self.living.keys().copied().filter(|id| self.is_ready(*id));
+        let newest = |ids: &mut dyn Iterator<Item = u64>| ids.max_by_key(|id| self.living[id].end);
+        self.successor()
+            .or_else(|| best_log(ready().filter_map(|id| Some((id, self.log_of(id)?)))))
+            .or_else(|| newest(&mut ready().filter(|id| self.group.set.contains(id))))
+            .or_else(|| newest(&mut ready()))
+    }
+
+    fn best_of(&self, ids: impl Iterator<Item = u64>) -> Option<u64> {
+        ids.max_by_key(|id| (*id != self.group.elected, self.living[id].end, std::cmp::Reverse(*id)))
+    }
+
+    /// A member's log as it stays until the next election.
+    fn log_of(&self, id: u64) -> Option<Lineage> {
+        let is_final = |report: &&&Report| self.group.master.is_none() && report.version >= self.group.masterless_since;
+        let report = self.living.get(&id).filter(is_final).filter(|report| report.ready)?;
+        let epochs = Epochs::decode(report.epochs.as_ref()?.as_bytes()).ok()?;
+        Some(epochs.up_to(PhysicalOffset(report.end)))
+    }
+
+    /// How many members of the set have to show their logs if none is trusted. What was confirmed under SYNC_FLUSH survives a
+    /// crash on each of them; the second one is there for a disk that lost it all the same.
+    fn logs_needed(&self) -> usize {
+        let set = &self.group.set;
+        let all_sync = set.iter().all(|id| self.group.members.get(id).is_some_and(|member| member.sync_flush));
+        match all_sync {
+            _ if self.canaries.has(Canary::FirstBackWins) => 1,
+            true => set.len().min(2),
+            false => set.len(),
+        }
+    }
+
+    /// What replaces a lost master, if anything can.
+    pub(super) fn replacement(&self) -> Option<Step> {
+        let Group { version, set, master, .. } = self.group;
+        let elect = |id| Step::Elect { version: *version, id, forced: false };
+        if let Some(id) = self.successor() {
+            return Some(elect(id));
+        }
+        // One that lives and is trusted will be ready soon.
+        if self.group.trusted().any(|id| self.living.contains_key(&id)) {
+            return None;
+        }
+        if master.is_some() {
+            let ready = set.iter().filter(|id| self.is_ready(**id)).count();
+            return (ready >= self.logs_needed()).then_some(Step::Depose { version: *version });
+        }
+        let logs: Vec<_> = set.iter().filter_map(|id| Some((*id, self.log_of(*id)?))).collect();
+        best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
+    }
+
+    /// Whom the group waits for, if it has no master that lives.
+    pub(super) fn awaited(&self) -> Option<String> {
+        if self.group.manual || self.group.master.is_some_and(|id| self.living.contains_key(&id)) {
+            return None;
+        }
+        let absent = self.group.set.iter().filter(|id| !self.living.contains_key(id));
+        let named = absent.filter_map(|id| Some(format!("member {id} at {}", self.group.members.get(id)?.address)));
+        let named: Vec<String> = named.collect();
+        (!named.is_empty() && self.successor().is_none()).then(|| named.join(", "))
+    }
+}
+
+/// Of equal logs, that of the lowest id.
+fn best_log(logs: impl Iterator<Item = (u64, Lineage)>) -> Option<u64> {
+    logs.reduce(|best, next| if next.1.compare(&best.1).is_gt() { next } else { best }).map(|(id, _)| id)
+}

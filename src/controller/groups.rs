@@ -1,0 +1,270 @@
+//! The replicated state of all groups, and the changes to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::env::{Canaries, Canary};
+use crate::proto::controller::{Alter, Application, Group};
+
+/// Broker names that the controllers keep.
+pub(super) const GROUPS_MAX: usize = 1_000;
+/// Members of one group.
+pub(super) const MEMBERS_MAX: usize = 32;
+/// An epoch's last three digits name the member, as those of a promotion by hand do.
+const EPOCH_IDS: i32 = 1_000;
+
+/// All groups, by broker name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Groups(BTreeMap<String, Group>);
+
+/// One entry of the Raft log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    /// The broker name.
+    pub name: String,
+    /// What happens to its group.
+    pub step: Step,
+}
+
+/// What happens to a group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Step {
+    /// It is made, or takes the place of one that went back to promotion by hand.
+    Adopt(Box<Group>),
+    /// A broker has started.
+    Start(Box<Application>),
+    /// Its master changes the in-sync set.
+    Alter {
+        /// The master's epoch.
+        epoch: i32,
+        /// The change.
+        alter: Alter,
+    },
+    /// It has no master from now on, so that doubted members stop copying and report their logs.
+    Depose {
+        /// Of the group.
+        version: u64,
+    },
+    /// A member becomes the master.
+    Elect {
+        /// Of the group.
+        version: u64,
+        /// The member.
+        id: u64,
+        /// An operator has accepted the risk.
+        forced: bool,
+    },
+    /// A member is removed.
+    Forget {
+        /// Of the group.
+        version: u64,
+        /// The member.
+        id: u64,
+    },
+    /// It goes back to promotion by hand.
+    Release {
+        /// Of the group.
+        version: u64,
+    },
+}
+
+/// Why a change was not made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Refusal {
+    /// Another change came first.
+    #[error("the group has changed meanwhile; try again")]
+    Stale,
+    /// There is no such group.
+    #[error("the controllers manage no group of that name")]
+    Unknown,
+    /// The text names the cause and the way out.
+    #[error("{0}")]
+    Because(String),
+}
+
+pub(super) fn because<T>(reason: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::Because(reason.into()))
+}
+
+impl Groups {
+    /// The group of this broker name.
+    pub fn get(&self, name: &str) -> Option<&Group> {
+        self.0.get(name)
+    }
+
+    /// All groups.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &Group)> {
+        self.0.iter().map(|(name, group)| (name.as_str(), group))
+    }
+
+    /// The group of this name, unless it went back to promotion by hand.
+    pub(super) fn managed(&self, name: &str) -> Option<&Group> {
+        self.get(name).filter(|group| !group.manual)
+    }
+
+    /// Applies a committed change. The outcome depends on nothing but the state and the change.
+    ///
+    /// # Errors
+    /// Why nothing has changed.
+    pub fn apply(&mut self, change: &Change, canaries: &Canaries) -> Result<(), Refusal> {
+        let group = match &change.step {
+            Step::Adopt(group) => return self.adopt(&change.name, group),
+            _ => self.0.get_mut(&change.name).filter(|group| !group.manual).ok_or(Refusal::Unknown)?,
+        };
+        let current = group.version;
+        let at = |version: u64| if version == current { Ok(()) } else { Err(Refusal::Stale) };
+        match &change.step {
+            Step::Adopt(_) => unreachable!("an adoption needs no group"),
+            Step::Start(application) if group.members.values().any(|it| it.start == application.member.start) => {
+                return Ok(());
+            }
+            Step::Start(application) => start(group, application, canaries)?,
+            Step::Alter { epoch, alter } => {
+                if !canaries.has(Canary::StaleAlterTaken) {
+                    at(alter.version)?;
+                }
+                alter_set(group, *epoch, alter, canaries)?;
+            }
+            Step::Depose { version } => at(*version).map(|()| depose(group))?,
+            Step::Elect { version, id, forced } => at(*version).and_then(|()| elect(group, *id, *forced))?,
+            Step::Forget { version, id } => at(*version).and_then(|()| forget(group, *id))?,
+            Step::Release { version } => at(*version).map(|()| group.manual = true)?,
+        }
+        group.version += 1;
+        Ok(())
+    }
+
+    fn adopt(&mut self, name: &str, group: &Group) -> Result<(), Refusal> {
+        match self.0.get(name) {
+            Some(known) if !known.manual || known.version >= group.version => return Err(Refusal::Stale),
+            None if self.0.len() >= GROUPS_MAX => return because(format!("the controllers keep {GROUPS_MAX} groups")),
+            _ => {}
+        }
+        self.0.insert(name.to_owned(), group.clone());
+        Ok(())
+    }
+}
+
+/// The id that a start gets in a group that exists.
+pub(super) fn admit(group: &Group, application: &Application) -> Result<u64, Refusal> {
+    if application.group.is_some_and(|id| id != group.id) {
+        return because(
+            "this store belongs to a group of the same brokerName in another cluster; check --peers or namesrvAddr, \
+             and --data. To join this cluster, start with an empty folder",
+        );
+    }
+    if application.cluster != group.cluster {
+        return because(format!(
+            "the group of this brokerName has brokerClusterName={}; use that, or another brokerName",
+            group.cluster
+        ));
+    }
+    if let Some(id) = group.id_of(application.member.store) {
+        if application.member.learner && group.set.contains(&id) && !may_leave(group, id) {
+            return because(
+                "the in-sync set needs this member, so it cannot become a learner; start it without asyncLearner",
+            );
+        }
+        return Ok(id);
+    }
+    if group.members.len() >= MEMBERS_MAX {
+        return because(format!("the group has {MEMBERS_MAX} members; remove one with `metaq broker forget`"));
+    }
+    match application.id {
+        None => Ok(group.next_id),
+        Some(id) => match group.members.get(&id) {
+            None => Ok(id),
+            Some(other) => because(format!(
+                "brokerId {id} belongs to another store, last seen at {}. If this disk was wiped, start without a \
+                 brokerId to join as a new member, or first run `metaq broker forget NAME --id {id}`",
+                other.address
+            )),
+        },
+    }
+}
+
+fn start(group: &mut Group, application: &Application, canaries: &Canaries) -> Result<(), Refusal> {
+    let id = admit(group, application)?;
+    let mut member = application.member.clone();
+    if let Some(before) = group.members.get(&id) {
+        let is_clean = application.clean_start == Some(before.start);
+        // What the run that crashed had reported counts, not what this one will.
+        member.sync_flush &= is_clean || before.sync_flush;
+        if !is_clean && group.set.contains(&id) && !canaries.has(Canary::CrashedTrusted) {
+            group.doubted.insert(id);
+        }
+    }
+    if member.learner {
+        group.set.remove(&id);
+        group.doubted.remove(&id);
+    }
+    if group.master == Some(id) {
+        depose(group);
+    }
+    group.members.insert(id, member);
+    group.next_id = group.next_id.max(id.saturating_add(1));
+    Ok(())
+}
+
+fn alter_set(group: &mut Group, epoch: i32, alter: &Alter, canaries: &Canaries) -> Result<(), Refusal> {
+    let Some(master) = group.master.filter(|_| epoch == group.epoch) else { return Err(Refusal::Stale) };
+    let may_join = |id: &u64| group.members.get(id).is_some_and(|member| !member.learner);
+    let trusted: BTreeSet<u64> = alter.set.difference(&alter.doubted).copied().collect();
+    if !trusted.contains(&master) || !alter.set.iter().all(may_join) || !alter.doubted.is_subset(&alter.set) {
+        return because("the set has to hold the master, and members only");
+    }
+    let shrinks = !group.set.is_subset(&alter.set);
+    if shrinks && trusted.len() < alter.min_in_sync && !canaries.has(Canary::ShrinkBelowMin) {
+        return because("the set would have fewer than minInSyncReplicas trusted members");
+    }
+    (group.set, group.doubted) = (alter.set.clone(), alter.doubted.clone());
+    group.min_in_sync = alter.min_in_sync.max(1);
+    Ok(())
+}
+
+fn depose(group: &mut Group) {
+    (group.master, group.masterless_since) = (None, group.version + 1);
+}
+
+/// Whether enough trusted members stay without this one.
+fn may_leave(group: &Group, id: u64) -> bool {
+    group.trusted().filter(|other| *other != id).count() >= group.min_in_sync
+}
+
+fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
+    let member = group.members.get(&id).filter(|member| !member.learner && (forced || group.set.contains(&id)));
+    let min_in_sync = member.ok_or(Refusal::Stale)?.min_in_sync.max(1);
+    let digits = (id.saturating_sub(1) % (EPOCH_IDS as u64 - 1)) as i32 + 1;
+    let epoch = (group.epoch / EPOCH_IDS + 1).checked_mul(EPOCH_IDS).and_then(|base| base.checked_add(digits));
+    let Some(epoch) = epoch else { return because("the group has used up its epoch numbers") };
+    if !group.trusts(id) {
+        group.unsure_epoch = epoch;
+        group.doubted.remove(&id);
+        if forced {
+            // The others may have what this log lacks, so none of them is a copy of it.
+            (group.set, group.doubted) = ([id].into(), BTreeSet::new());
+        }
+    }
+    group.min_in_sync = min_in_sync;
+    if let Some(old) = group.master.filter(|old| *old != id && may_leave(group, *old)) {
+        group.set.remove(&old);
+    }
+    (group.master, group.elected, group.epoch) = (Some(id), id, epoch);
+    Ok(())
+}
+
+fn forget(group: &mut Group, id: u64) -> Result<(), Refusal> {
+    if group.set.contains(&id) {
+        return because(format!(
+            "member {id} is in the in-sync set, and may hold the only other copy; it leaves the set once another member \
+             has joined"
+        ));
+    }
+    group.members.remove(&id).map(drop).ok_or_else(|| Refusal::Because(format!("the group has no member {id}")))
+}

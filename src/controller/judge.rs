@@ -1,0 +1,339 @@
+//! What a controller makes of heartbeats and requests.
+
+use std::collections::BTreeMap;
+
+use super::adoption::{copy_of, Adoption};
+use super::contacts::Contacts;
+use super::election::Ballot;
+use super::groups::{admit, because, Change, Groups, Refusal, Step};
+use crate::env::{Canaries, Millis};
+use crate::proto::controller::{
+    Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish,
+};
+
+/// How often [`Judge::on_tick`] is to be called, in ms.
+pub(crate) const TICK_MS: u64 = 125;
+/// A master that lives is replaced for being stuck no sooner than this after its election, in ms.
+const STUCK_ELECTION_EVERY_MS: u64 = 10_000;
+/// How long a master is asked to hand over, in ms.
+const HAND_OVER_WISH_MS: i64 = 3_000;
+/// A start that conflicts with a living one is refused after so many time-outs: the other may just have died.
+const CONFLICT_TIMEOUTS: u64 = 3;
+
+/// Every controller feeds one, so that a new leader knows who lives. Times are monotonic.
+pub(crate) struct Judge {
+    timeout_ms: u64,
+    canaries: Canaries,
+    contacts: Contacts,
+    /// Since when this process has run without a pause.
+    awake_since: Millis,
+    ticked: Millis,
+    watches: BTreeMap<String, Watch>,
+}
+
+/// What is noted of one group.
+struct Watch {
+    epoch: i32,
+    epoch_since: Millis,
+    /// The master of this epoch was last seen in its promotion.
+    promoting: bool,
+    /// Promotions in a row that an election has cut short. Each doubles the time that the next one gets.
+    cut_short: u32,
+    /// Whom an operator wants as the master, and until when the master is told so.
+    wish: Option<(u64, Millis)>,
+}
+
+/// What an [`Order`] comes to.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Ordered {
+    /// Propose this, and respond with its outcome.
+    Propose(Change),
+    /// The same, but then judge the order again once the members have acted on it (a second is enough).
+    First(Change),
+    /// Respond to the master's waiting heartbeat now, and to the order once the group's epoch is above this one. If that takes
+    /// more than a few seconds, the master has not handed over.
+    Await { epoch: i32 },
+}
+
+impl Judge {
+    /// `timeout_ms` is `controllerHeartBeatTimeoutMills`.
+    pub(crate) fn new(timeout_ms: u64, canaries: Canaries, now: Millis) -> Judge {
+        let (contacts, watches) = (Contacts::new(timeout_ms), BTreeMap::new());
+        Judge { timeout_ms, canaries, contacts, awake_since: now, ticked: now, watches }
+    }
+
+    /// A heartbeat came over this connection.
+    ///
+    /// # Errors
+    /// The remark with which it is refused.
+    pub(crate) fn on_heartbeat(&mut self, connection: u64, heartbeat: &Heartbeat, now: Millis) -> Result<(), String> {
+        self.contacts.on_heartbeat(connection, heartbeat, now)
+    }
+
+    pub(crate) fn on_closed(&mut self, connection: u64) {
+        self.contacts.on_closed(connection);
+    }
+
+    /// Every [`TICK_MS`], at every controller.
+    pub(crate) fn on_tick(&mut self, groups: &Groups, now: Millis) {
+        if self.has_paused(now) {
+            self.awake_since = now;
+        }
+        self.ticked = now;
+        self.contacts.sweep(now);
+        for (name, group) in groups.iter() {
+            let promoting = self.ballot(name, group, now).master_is_promoting();
+            let new = |cut_short| Watch { epoch: group.epoch, epoch_since: now, promoting, cut_short, wish: None };
+            match self.watches.get_mut(name) {
+                Some(watch) if watch.epoch == group.epoch => watch.promoting = promoting,
+                Some(watch) => *watch = new(if watch.promoting { watch.cut_short + 1 } else { 0 }),
+                None => drop(self.watches.insert(name.to_owned(), new(0))),
+            }
+        }
+    }
+
+    fn has_paused(&self, now: Millis) -> bool {
+        now.since(self.ticked) > TICK_MS + self.timeout_ms / 2
+    }
+
+    /// Whether every living broker has had the time to send a heartbeat.
+    fn has_listened(&self, now: Millis) -> bool {
+        !self.has_paused(now) && now.since(self.awake_since) >= self.timeout_ms
+    }
+
+    fn ballot<'a>(&'a self, name: &str, group: &'a Group, now: Millis) -> Ballot<'a> {
+        Ballot { group, living: self.contacts.living(name, group, now), canaries: &self.canaries }
+    }
+
+    /// What the leader proposes for this broker name. Ask after each of its heartbeats and applied changes, and for all
+    /// [`Judge::names`] after a tick or a closed connection; but not while a proposal for the name is under way, nor before the
+    /// leader has applied an entry of its own term. `drawn` is any random number.
+    pub(crate) fn decide(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Change> {
+        let step = match groups.managed(name) {
+            Some(group) => self.start(name, group, now).or_else(|| self.election(name, group, now)),
+            None => self.adoption_step(groups, name, now, drawn),
+        };
+        step.map(|step| Change { name: name.to_owned(), step })
+    }
+
+    /// The broker names that anybody sends heartbeats for.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.contacts.names()
+    }
+
+    fn start(&self, name: &str, group: &Group, now: Millis) -> Option<Step> {
+        let mut applicants = self.contacts.applicants(name, now).into_iter().map(|(application, _)| application);
+        let is_new = |it: &&Application| group.members.values().all(|member| member.start != it.member.start);
+        let next = applicants.find(|it| is_new(it) && self.check_start(name, group, it, now).is_ok());
+        next.map(|application| Step::Start(Box::new(application.clone())))
+    }
+
+    fn check_start(&self, name: &str, group: &Group, application: &Application, now: Millis) -> Result<(), Refusal> {
+        let id = admit(group, application)?;
+        let elsewhere = group.members.get(&id).filter(|member| member.address != application.member.address);
+        match elsewhere.filter(|_| self.contacts.living(name, group, now).contains_key(&id)) {
+            Some(running) => Err(copy_of(&running.address)),
+            None => Ok(()),
+        }
+    }
+
+    fn election(&self, name: &str, group: &Group, now: Millis) -> Option<Step> {
+        if !self.has_listened(now) {
+            return None;
+        }
+        let ballot = self.ballot(name, group, now);
+        if ballot.master_is_lost() {
+            return ballot.replacement();
+        }
+        let watch = self.watches.get(name).filter(|watch| watch.epoch == group.epoch)?;
+        let patience = STUCK_ELECTION_EVERY_MS << if ballot.master_is_promoting() { watch.cut_short.min(8) } else { 0 };
+        if ballot.stuck_ms() >= 2 * self.timeout_ms && now.since(watch.epoch_since) >= patience {
+            return ballot.successor().map(|id| Step::Elect { version: group.version, id, forced: false });
+        }
+        replaced_member(&ballot).map(|id| Step::Forget { version: group.version, id })
+    }
+
+    /// The applicants for a group that is not managed, and when the last of those came that it cannot do without.
+    fn adoption(&self, groups: &Groups, name: &str, now: Millis) -> (Adoption<'_>, Option<Millis>) {
+        let (mut adoption, mut complete_since) = (Adoption::default(), None);
+        for (application, since) in self.applicants(groups, name, now) {
+            if adoption.add(application).is_ok() {
+                complete_since = complete_since.or(Some(since)).filter(|_| adoption.awaited().is_none());
+            }
+        }
+        (adoption, complete_since)
+    }
+
+    /// Without the stores that have yet to learn that their group went back to promotion by hand.
+    fn applicants(&self, groups: &Groups, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
+        let released = groups.get(name).filter(|group| group.manual).map(|group| group.id);
+        let mut applicants = self.contacts.applicants(name, now);
+        applicants.retain(|(application, _)| released.is_none() || application.group != released);
+        applicants
+    }
+
+    fn adoption_step(&self, groups: &Groups, name: &str, now: Millis, drawn: u64) -> Option<Step> {
+        let (adoption, complete_since) = self.adoption(groups, name, now);
+        let is_due = self.has_listened(now) && now.since(complete_since?) >= self.timeout_ms;
+        adoption.group(groups.get(name), drawn).filter(|_| is_due).map(|group| Step::Adopt(Box::new(group)))
+    }
+
+    /// Whether [`Judge::answer`] has something that should not wait: respond to the heartbeat now.
+    pub(crate) fn has_news(&self, groups: &Groups, heartbeat: &Heartbeat) -> bool {
+        newer_group(groups, heartbeat).is_some()
+    }
+
+    /// The response to a heartbeat, when it [has news](Judge::has_news) or has waited for its `wait_ms`. `leads`: this is the
+    /// leader, and it has applied an entry of its own term.
+    pub(crate) fn answer(&self, groups: &Groups, heartbeat: &Heartbeat, leads: bool, now: Millis) -> HeartbeatAnswer {
+        let mut answer =
+            HeartbeatAnswer { group: newer_group(groups, heartbeat).cloned(), leads, ..Default::default() };
+        if !leads {
+            return answer;
+        }
+        let name = &heartbeat.name;
+        let group = groups.managed(name);
+        answer.apply = group.is_none_or(|group| group.members.values().all(|it| it.start != heartbeat.start));
+        let watch = self.watches.get(name);
+        answer.hand_over = watch.and_then(|it| it.wish.filter(|(_, until)| now < *until).map(|(id, _)| (it.epoch, id)));
+        let Some(application) = heartbeat.application.as_ref().filter(|_| answer.apply) else { return answer };
+        let since = self.contacts.get(name, heartbeat.start).map_or(now, |contact| contact.since);
+        let has_lasted = now.since(since) >= CONFLICT_TIMEOUTS * self.timeout_ms;
+        let refusal = match group {
+            Some(group) => admit(group, application)
+                .err()
+                .or_else(|| self.check_start(name, group, application, now).err().filter(|_| has_lasted)),
+            None => {
+                let mut adoption = Adoption::default();
+                let all = self.applicants(groups, name, now).into_iter();
+                let added: Vec<_> = all.map(|(it, _)| (it.member.start, adoption.add(it))).collect();
+                answer.awaited = adoption.awaited();
+                let own = added.into_iter().find(|(start, _)| *start == heartbeat.start);
+                own.and_then(|(_, added)| added.err()).filter(|_| has_lasted)
+            }
+        };
+        answer.refusal = refusal.map(|refusal| refusal.to_string());
+        answer
+    }
+
+    /// The change that a master's request comes to; `None` for [`Wish::Probe`].
+    pub(crate) fn on_request(
+        &self,
+        groups: &Groups,
+        request: &MasterRequest,
+        now: Millis,
+    ) -> Result<Option<Change>, Refusal> {
+        let MasterRequest { name, id, epoch, wish } = request;
+        let group = groups.managed(name).ok_or(Refusal::Unknown)?;
+        if (group.master, group.epoch) != (Some(*id), *epoch) {
+            return Err(Refusal::Stale);
+        }
+        let step = match wish {
+            Wish::Probe => return Ok(None),
+            Wish::Alter(alter) => Step::Alter { epoch: *epoch, alter: alter.clone() },
+            Wish::HandOver(to) => {
+                let id = successor(&self.ballot(name, group, now), *to)?;
+                Step::Elect { version: group.version, id, forced: false }
+            }
+        };
+        Ok(Some(Change { name: name.clone(), step }))
+    }
+
+    /// An operator's request, at the leader. `drawn` is any random number.
+    pub(crate) fn on_order(
+        &mut self,
+        groups: &Groups,
+        order: &Order,
+        now: Millis,
+        drawn: u64,
+    ) -> Result<Ordered, Refusal> {
+        let name = order.name();
+        let change = |step| Change { name: name.to_owned(), step };
+        let Some(group) = groups.managed(name) else {
+            let (adoption, _) = self.adoption(groups, name, now);
+            let group = adoption.group(groups.get(name), drawn).ok_or(Refusal::Unknown)?;
+            return match order {
+                Order::Promote { force: true, .. } => Ok(Ordered::First(change(Step::Adopt(Box::new(group))))),
+                _ => because(format!(
+                    "the group is not adopted yet: it waits for {}; `metaq broker promote --force` goes on without",
+                    adoption.awaited().unwrap_or_else(|| "one more time-out".to_owned())
+                )),
+            };
+        };
+        let (ballot, version) = (self.ballot(name, group, now), group.version);
+        let master_lives = group.master.is_some_and(|id| ballot.living.contains_key(&id));
+        let step = match *order {
+            Order::Forget { id, .. } if ballot.living.contains_key(&id) => {
+                return because(format!("member {id} runs; stop it first"));
+            }
+            Order::Forget { id, .. } => Step::Forget { version, id },
+            Order::Manual { .. } if !master_lives => return because("the group has no master; promote a member first"),
+            Order::Manual { .. } => Step::Release { version },
+            Order::Promote { id, force, .. } => match successor(&ballot, id) {
+                Ok(id) if master_lives && !force => {
+                    if let Some(watch) = self.watches.get_mut(name) {
+                        watch.wish = Some((id, now.plus(HAND_OVER_WISH_MS)));
+                    }
+                    return Ok(Ordered::Await { epoch: group.epoch });
+                }
+                Ok(id) => Step::Elect { version, id, forced: force },
+                Err(refusal) => match id.or_else(|| ballot.anybody()).filter(|id| force && ballot.is_ready(*id)) {
+                    Some(id) => Step::Elect { version, id, forced: true },
+                    None => return Err(refusal),
+                },
+            },
+        };
+        Ok(Ordered::Propose(change(step)))
+    }
+
+    /// All groups for people to look at, also those whose adoption waits.
+    pub(crate) fn reports(&self, groups: &Groups, now: Millis) -> BTreeMap<String, GroupReport> {
+        let report = |name: &str| {
+            let applicants = self.applicants(groups, name, now);
+            let applicants = applicants.into_iter().map(|(it, _)| it.member.address.clone()).collect();
+            let mut report = GroupReport { group: groups.get(name).cloned(), applicants, ..Default::default() };
+            if let Some(group) = groups.managed(name) {
+                let ballot = self.ballot(name, group, now);
+                report.awaited = ballot.awaited();
+                report.living = ballot.living.into_iter().map(|(id, report)| (id, report.clone())).collect();
+            } else if !report.applicants.is_empty() {
+                report.awaited = self.adoption(groups, name, now).0.awaited();
+            }
+            (name.to_owned(), report)
+        };
+        let all = groups.iter().map(|(name, _)| name).chain(self.names()).map(report);
+        all.filter(|(_, report)| report.group.is_some() || !report.applicants.is_empty()).collect()
+    }
+}
+
+fn newer_group<'a>(groups: &'a Groups, heartbeat: &Heartbeat) -> Option<&'a Group> {
+    groups.get(&heartbeat.name).filter(|it| it.version > heartbeat.seen && it.id_of(heartbeat.store).is_some())
+}
+
+/// The member that takes over in a planned switch-over: `wanted`, or the best.
+fn successor(ballot: &Ballot<'_>, wanted: Option<u64>) -> Result<u64, Refusal> {
+    const RISK: &str = "--force elects it all the same, and can lose acknowledged messages";
+    match wanted {
+        Some(id) if ballot.can_take_over(id) => Ok(id),
+        Some(id) if ballot.group.master == Some(id) => because(format!("member {id} is the master")),
+        Some(id) if !ballot.group.members.contains_key(&id) => because(format!("the group has no member {id}")),
+        Some(id) if !ballot.is_ready(id) => because(format!("member {id} does not run, is starting, or is a learner")),
+        Some(id) => because(format!("member {id} is not known to have every acknowledged message; {RISK}")),
+        None => match (ballot.successor(), ballot.anybody()) {
+            (Some(id), _) => Ok(id),
+            (None, Some(id)) => successor(ballot, Some(id)),
+            (None, None) => because("no other member runs"),
+        },
+    }
+}
+
+/// An absent member outside the set whose address a new store has taken, as after a wiped disk. It is forgotten once the new one
+/// is trusted.
+fn replaced_member(ballot: &Ballot<'_>) -> Option<u64> {
+    let group = ballot.group;
+    let is_taken = |address: &str| {
+        group.trusted().any(|id| ballot.living.contains_key(&id) && group.members[&id].address == address)
+    };
+    let mut absent = group.members.iter().filter(|(id, _)| !group.set.contains(id) && !ballot.living.contains_key(id));
+    absent.find(|(_, member)| is_taken(&member.address)).map(|(id, _)| *id)
+}

@@ -1,0 +1,278 @@
+//! An elected master's view of its in-sync set: what is confirmed, and which change to ask the controllers for.
+//!
+//! The master counts the committed set and every member that it has asked to add, until it sees a higher version. So it
+//! counts every set that the controllers can hold for its epoch (INV-FO-5), and whoever they elect has all that it confirmed.
+//!
+//! Tables are a second log here. Each saved change gets a *stamp*, and slaves report the stamp up to which they have saved them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::env::{Canaries, Canary, Millis};
+use crate::proto::controller::{Alter, Group};
+use crate::proto::ha::member::Hello;
+
+/// For how long something has lacked what it should have.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Lack(Option<(u64, Millis)>);
+
+impl Lack {
+    /// Call it regularly. Progress counts once it covers all that was lacking at the last such time.
+    pub(crate) fn note(&mut self, has: u64, wanted: u64, now: Millis) {
+        if has >= wanted {
+            self.0 = None;
+        } else if self.0.is_none_or(|(target, _)| has >= target) {
+            self.0 = Some((wanted, now));
+        }
+    }
+
+    /// In ms.
+    pub(crate) fn age(&self, now: Millis) -> u64 {
+        self.0.map_or(0, |(_, since)| now.since(since))
+    }
+}
+
+/// The master's own log, and its settings.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Own {
+    pub min: u64,
+    pub confirmed: u64,
+    pub end: u64,
+    /// `minInSyncReplicas`.
+    pub min_in_sync: usize,
+}
+
+/// One start of one slave.
+#[derive(Default)]
+struct Slave {
+    /// Its newest connection, while that is open.
+    connection: Option<u64>,
+    /// It has had a connection.
+    was_connected: bool,
+    /// It has lost the log before this position.
+    lost_before: u64,
+    acked: Option<u64>,
+    stamp: u64,
+    log_lack: Lack,
+    tables_lack: Lack,
+}
+
+/// See the module's text.
+pub(crate) struct InSyncSet {
+    own: u64,
+    epoch: i32,
+    /// Where the log ended at the election. An earlier master may have confirmed up to there.
+    epoch_start: u64,
+    /// `haMaxTimeSlaveNotCatchup`.
+    lag_ms_max: u64,
+    group: Arc<Group>,
+    asked: Option<Alter>,
+    /// By id and start. A start that is not committed yet counts once it is.
+    slaves: BTreeMap<(u64, u64), Slave>,
+    stamp: u64,
+    /// The highest position and stamp that were ever called confirmed.
+    granted: (u64, u64),
+    unconfirmed: Lack,
+    /// Since when a member that is counted, or needed, has been missing.
+    short_since: Option<Millis>,
+    canaries: Canaries,
+}
+
+impl InSyncSet {
+    /// `own` is the master of `group`.
+    pub(crate) fn new(own: u64, group: Arc<Group>, epoch_start: u64, lag_ms_max: u64, canaries: Canaries) -> InSyncSet {
+        InSyncSet {
+            own,
+            epoch: group.epoch,
+            epoch_start,
+            lag_ms_max,
+            group,
+            asked: None,
+            slaves: BTreeMap::new(),
+            stamp: 1,
+            granted: (0, 1),
+            unconfirmed: Lack::default(),
+            short_since: None,
+            canaries,
+        }
+    }
+
+    /// A version in which this broker is not the master of its epoch changes nothing: the set that it counts fences it.
+    pub(crate) fn on_group(&mut self, group: Arc<Group>) {
+        if group.version > self.group.version && (group.epoch, group.master) == (self.epoch, Some(self.own)) {
+            // The reports of a slave's earlier start say nothing of what it has now.
+            let replaced = |id, start| start_of(&self.group, id) == Some(start) && start_of(&group, id) != Some(start);
+            self.slaves.retain(|(id, start), _| !replaced(*id, *start));
+            (self.group, self.asked) = (group, None);
+        }
+    }
+
+    /// The members whose reports a confirmation waits for, the master included.
+    pub(crate) fn counted(&self) -> impl Iterator<Item = u64> + '_ {
+        let (mut one, mut other) = (&self.group.set, self.asked.as_ref().map_or(&self.group.set, |asked| &asked.set));
+        if self.canaries.has(Canary::JoinerNotCounted) {
+            other = one;
+        } else if self.canaries.has(Canary::ShrinkAtOnce) {
+            one = other;
+        }
+        one.union(other).copied()
+    }
+
+    pub(crate) fn group(&self) -> &Group {
+        &self.group
+    }
+
+    fn slave(&self, id: u64) -> Option<&Slave> {
+        self.slaves.get(&(id, start_of(&self.group, id)?))
+    }
+
+    /// `None` for a slave that was told of another epoch, or of which too many starts are known.
+    fn entry(&mut self, id: u64, start: u64, epoch: i32) -> Option<&mut Slave> {
+        /// Starts that are not committed, over all members.
+        const UNKNOWN_MAX: usize = 64;
+        if epoch != self.epoch || id == self.own {
+            return None;
+        }
+        if self.slaves.len() >= self.group.members.len() + UNKNOWN_MAX {
+            let group = &self.group;
+            self.slaves.retain(|(id, start), it| start_of(group, *id) == Some(*start) || it.connection.is_some());
+        }
+        Some(self.slaves.entry((id, start)).or_default())
+    }
+
+    /// A slave has reported over a connection that began with `hello`.
+    pub(crate) fn on_acked(&mut self, hello: &Hello, connection: u64, acked: u64) {
+        let Some(slave) = self.entry(hello.id, hello.start, hello.epoch) else { return };
+        if slave.connection.is_none_or(|newest| newest <= connection) {
+            (slave.connection, slave.was_connected) = (Some(connection), true);
+            (slave.acked, slave.lost_before) = (Some(acked), hello.lost_before);
+        }
+    }
+
+    pub(crate) fn on_closed(&mut self, connection: u64) {
+        self.slaves.values_mut().filter(|it| it.connection == Some(connection)).for_each(|it| it.connection = None);
+    }
+
+    /// The master has saved a change of its tables. Returns the change's stamp.
+    pub(crate) fn on_tables_changed(&mut self) -> u64 {
+        self.stamp += 1;
+        self.stamp
+    }
+
+    pub(crate) fn stamp(&self) -> u64 {
+        self.stamp
+    }
+
+    pub(crate) fn on_tables_saved(&mut self, id: u64, start: u64, epoch: i32, stamp: u64) {
+        let stamp = stamp.min(self.stamp);
+        if let Some(slave) = self.entry(id, start, epoch) {
+            slave.stamp = slave.stamp.max(stamp);
+        }
+    }
+
+    fn is_large_enough(&self) -> bool {
+        self.group.set.len() >= self.group.min_in_sync || self.canaries.has(Canary::ShrinkBelowMin)
+    }
+
+    /// The least of what the counted slaves have, and of `own`.
+    fn least(&self, own: u64, of: impl Fn(&Slave) -> u64) -> u64 {
+        let all = self.counted().filter(|id| *id != self.own).map(|id| self.slave(id).map_or(0, &of));
+        let least = if self.canaries.has(Canary::AnySlaveConfirms) { all.max() } else { all.min() };
+        least.map_or(own, |least| least.min(own)) * u64::from(self.is_large_enough())
+    }
+
+    /// Up to where the whole set has the log, which ends at `end` here. The caller may confirm that much.
+    pub(crate) fn replicated(&mut self, end: u64) -> u64 {
+        let replicated = self.least(end, |slave| slave.acked.unwrap_or(0));
+        self.granted.0 = self.granted.0.max(replicated);
+        replicated
+    }
+
+    /// The stamp up to which the whole set has saved the tables. The caller may confirm that much.
+    pub(crate) fn tables_replicated(&mut self) -> u64 {
+        let replicated = self.least(self.stamp, |slave| slave.stamp);
+        self.granted.1 = self.granted.1.max(replicated);
+        replicated
+    }
+
+    /// Whether a report of this member may be what lets it join.
+    pub(crate) fn is_outside(&self, id: u64) -> bool {
+        self.asked.is_none() && !self.group.trusts(id)
+    }
+
+    /// Call it several times a second.
+    pub(crate) fn on_tick(&mut self, own: Own, now: Millis) {
+        for id in self.group.set.iter().filter(|id| **id != self.own) {
+            self.slaves.entry((*id, start_of(&self.group, *id).unwrap_or(0))).or_default();
+        }
+        for slave in self.slaves.values_mut() {
+            // One that has said nothing lacks even an empty log.
+            slave.log_lack.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, now);
+            slave.tables_lack.note(slave.stamp, self.stamp, now);
+        }
+        self.unconfirmed.note(own.confirmed, own.end, now);
+        let is_gone =
+            |id| id != self.own && self.slave(id).is_none_or(|it| it.connection.is_none() || self.lags(it, now));
+        let is_short = !self.is_large_enough() || self.counted().any(is_gone);
+        self.short_since = self.short_since.or(Some(now)).filter(|_| is_short);
+    }
+
+    /// For how long nothing could be confirmed, in ms.
+    pub(crate) fn stuck_ms(&self, now: Millis) -> u64 {
+        self.unconfirmed.age(now).max(self.short_since.map_or(0, |since| now.since(since)))
+    }
+
+    fn lags(&self, slave: &Slave, now: Millis) -> bool {
+        slave.log_lack.age(now).max(slave.tables_lack.age(now)) >= self.lag_ms_max
+    }
+
+    fn must_leave(&self, id: u64, own: Own, now: Millis) -> bool {
+        let Some(slave) = self.slave(id) else { return false };
+        // One that has just restarted would hold up sends while it catches up.
+        let is_behind = self.group.doubted.contains(&id) && !self.may_join(id, own, now);
+        slave.was_connected && slave.connection.is_none() || self.lags(slave, now) || is_behind
+    }
+
+    fn may_join(&self, id: u64, own: Own, now: Millis) -> bool {
+        let Some(slave) = self.slave(id).filter(|_| !self.group.members[&id].learner) else { return false };
+        let epoch_start = if self.canaries.has(Canary::JoinBeforeEpochStart) { 0 } else { self.epoch_start };
+        let needed = own.confirmed.max(self.granted.0).max(epoch_start);
+        slave.connection.is_some()
+            && slave.acked.is_some_and(|acked| acked >= needed)
+            && slave.lost_before <= own.min
+            && slave.stamp >= self.granted.1
+            && !self.lags(slave, now)
+    }
+
+    /// The change that the controllers are to be asked for, until a higher version comes. It counts from this call on.
+    pub(crate) fn wish(&mut self, own: Own, now: Millis) -> Option<&Alter> {
+        if self.asked.is_none() && !self.group.manual {
+            self.asked = self.next_change(own, now);
+        }
+        self.asked.as_ref()
+    }
+
+    fn next_change(&self, own: Own, now: Millis) -> Option<Alter> {
+        let group = &self.group;
+        let (mut set, mut doubted) = (group.set.clone(), group.doubted.clone());
+        for id in group.members.keys().filter(|id| !group.trusts(**id) && self.may_join(**id, own, now)) {
+            set.insert(*id);
+            doubted.remove(id);
+        }
+        let min_in_sync = own.min_in_sync.max(1);
+        let least = if self.canaries.has(Canary::ShrinkBelowMin) { 1 } else { min_in_sync };
+        let leaving: BTreeSet<u64> = group.set.iter().copied().filter(|id| self.must_leave(*id, own, now)).collect();
+        for id in leaving {
+            if set.difference(&doubted).filter(|other| **other != id).count() >= least {
+                set.remove(&id);
+                doubted.remove(&id);
+            }
+        }
+        let is_same = set == group.set && doubted == group.doubted && min_in_sync == group.min_in_sync;
+        (!is_same).then_some(Alter { version: group.version, set, doubted, min_in_sync })
+    }
+}
+
+fn start_of(group: &Group, id: u64) -> Option<u64> {
+    group.members.get(&id).map(|member| member.start)
+}

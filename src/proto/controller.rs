@@ -1,0 +1,310 @@
+//! What brokers and tools tell a controller, and what it responds: JSON bodies of metaq's own requests.
+//!
+//! A missing field takes its default and an unknown one is skipped, so releases can be mixed. Drawn numbers have 53 bits,
+//! which every JSON reader keeps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// The brokers of one name, as the controllers have committed it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Group {
+    /// Drawn when the group is made. It tells this group from one of the same name in another cluster.
+    pub id: u64,
+    /// The `brokerClusterName`.
+    pub cluster: String,
+    /// Every change raises it.
+    pub version: u64,
+    /// Of the last election.
+    pub epoch: i32,
+    /// The member that won the last election, unless its mastership has ended.
+    pub master: Option<u64>,
+    /// The member that won the last election; 0 before the first.
+    pub elected: u64,
+    /// By id, which is above 0.
+    pub members: BTreeMap<u64, Member>,
+    /// The in-sync set. A byte is confirmed when all of these have it.
+    pub set: BTreeSet<u64>,
+    /// Members of the set that may have lost part of their log.
+    pub doubted: BTreeSet<u64>,
+    /// The master's `minInSyncReplicas`.
+    pub min_in_sync: usize,
+    /// The version that last took the master away.
+    pub masterless_since: u64,
+    /// The last epoch whose master may have lacked acknowledged messages. Tails of older epochs are quarantined.
+    pub unsure_epoch: i32,
+    /// No member has had this id or a higher one.
+    pub next_id: u64,
+    /// The group is back to promotion by hand. Nothing changes any more.
+    pub manual: bool,
+}
+
+/// One store of a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Member {
+    /// Drawn when the store first ran with failover.
+    pub store: u64,
+    /// Drawn by its last committed start.
+    pub start: u64,
+    /// For clients, `host:port`.
+    pub address: String,
+    /// For slaves, `host:port`.
+    pub ha_address: String,
+    /// It copies the log and never joins the set.
+    pub learner: bool,
+    /// It reports only what it has synced.
+    pub sync_flush: bool,
+    /// Its `minInSyncReplicas`.
+    pub min_in_sync: usize,
+}
+
+impl Group {
+    /// The members of the set that are not doubted. Each has all that was ever confirmed.
+    pub fn trusted(&self) -> impl Iterator<Item = u64> + '_ {
+        self.set.difference(&self.doubted).copied()
+    }
+
+    /// Whether `id` is among [`Group::trusted`].
+    pub fn trusts(&self, id: u64) -> bool {
+        self.set.contains(&id) && !self.doubted.contains(&id)
+    }
+
+    /// The member that is the master.
+    pub fn master_member(&self) -> Option<&Member> {
+        self.members.get(&self.master?)
+    }
+
+    /// The id of the member with this store.
+    pub fn id_of(&self, store: u64) -> Option<u64> {
+        self.members.iter().find(|(_, member)| member.store == store).map(|(id, _)| *id)
+    }
+}
+
+/// CONTROLLER_HEARTBEAT, from a broker to each controller. The response is a [`HeartbeatAnswer`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Heartbeat {
+    /// The `brokerName`.
+    pub name: String,
+    /// See [`Member::store`].
+    pub store: u64,
+    /// See [`Member::start`].
+    pub start: u64,
+    /// The response may wait this long for a version of the group above `seen`, in ms.
+    pub wait_ms: u64,
+    /// The newest version of the group that the broker has received.
+    pub seen: u64,
+    /// Until this start is committed.
+    pub application: Option<Application>,
+    /// How the broker stands.
+    pub report: Report,
+}
+
+/// How a member stands.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Report {
+    /// The version of the group that it has acted on.
+    pub version: u64,
+    /// The epoch of that version.
+    pub epoch: i32,
+    /// It is a slave that can be promoted.
+    pub ready: bool,
+    /// It was elected, and does not take sends yet.
+    pub promoting: bool,
+    /// It is a slave, and its connection to the master is closed or silent.
+    pub misses_master: bool,
+    /// For so many ms nothing could be confirmed, as far as it can tell.
+    pub stuck_ms: u64,
+    /// Where its log ends.
+    pub end: u64,
+    /// Its epoch file, once it has learned that there is no master and has stopped copying.
+    pub epochs: Option<String>,
+}
+
+/// A start that asks to be committed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Application {
+    /// The `brokerClusterName`.
+    pub cluster: String,
+    /// The member as it is with this start.
+    pub member: Member,
+    /// The id that it has had, or that its settings name.
+    pub id: Option<u64>,
+    /// The [`Group::id`] that its store belongs to.
+    pub group: Option<u64>,
+    /// Its previous start, if that ended in a clean stop and the log is as it was then.
+    pub clean_start: Option<u64>,
+    /// For the adoption of a group that the controllers do not know.
+    pub past: Past,
+}
+
+/// What a store remembers of its group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Past {
+    /// The highest version of the group.
+    pub version: u64,
+    /// The highest epoch in its log.
+    pub epoch: i32,
+    /// The `stateVersion` of its tables.
+    pub state_version: i64,
+    /// The ids of the group's brokers. 0 stands for a master that was not elected.
+    pub expected: BTreeSet<u64>,
+    /// Its settings make it the master.
+    pub was_master: bool,
+    /// It takes sends.
+    pub is_master: bool,
+}
+
+/// The response to a [`Heartbeat`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HeartbeatAnswer {
+    /// The group, if its version is above `seen` and the store is a member.
+    pub group: Option<Group>,
+    /// This controller is the leader. Only the leader fills in the other fields.
+    pub leads: bool,
+    /// The start is not committed: the next heartbeat has to bring an application.
+    pub apply: bool,
+    /// Whom the adoption of the group waits for, in words.
+    pub awaited: Option<String>,
+    /// Why the start will never be committed, and what to do.
+    pub refusal: Option<String>,
+    /// An operator wants the master of this epoch to hand over to this member.
+    pub hand_over: Option<(i32, u64)>,
+}
+
+/// CHANGE_GROUP, from a master to the leading controller. A successful response is the [`Group`] afterwards.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MasterRequest {
+    /// The `brokerName`.
+    pub name: String,
+    /// The master's id.
+    pub id: u64,
+    /// The master's epoch.
+    pub epoch: i32,
+    /// What it wants.
+    pub wish: Wish,
+}
+
+/// What a master wants.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Wish {
+    /// Another in-sync set.
+    Alter(Alter),
+    /// Elect another member: this one, or the best.
+    HandOver(Option<u64>),
+    /// Nothing but the group, read after a majority of controllers has confirmed the leader.
+    Probe,
+}
+
+/// A change of the in-sync set.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Alter {
+    /// It holds only for this version of the group.
+    pub version: u64,
+    /// The new [`Group::set`].
+    pub set: BTreeSet<u64>,
+    /// The new [`Group::doubted`].
+    pub doubted: BTreeSet<u64>,
+    /// The new [`Group::min_in_sync`].
+    pub min_in_sync: usize,
+}
+
+/// ORDER_GROUP, from a tool to the leading controller. A successful response is the [`Group`] afterwards.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Order {
+    /// Make another member the master.
+    Promote {
+        /// The `brokerName`.
+        name: String,
+        /// The member; `None` for the best.
+        id: Option<u64>,
+        /// Also one that may lack acknowledged messages, or of a group whose adoption still waits.
+        force: bool,
+    },
+    /// Remove a member that is gone for good.
+    Forget {
+        /// The `brokerName`.
+        name: String,
+        /// The member.
+        id: u64,
+    },
+    /// Go back to promotion by hand.
+    Manual {
+        /// The `brokerName`.
+        name: String,
+    },
+}
+
+impl Order {
+    /// The `brokerName` that it concerns.
+    pub fn name(&self) -> &str {
+        match self {
+            Order::Promote { name, .. } | Order::Forget { name, .. } | Order::Manual { name } => name,
+        }
+    }
+}
+
+/// The response to GET_CONTROLLERS: what one controller knows.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Overview {
+    /// The controller that responds is the leader.
+    pub leads: bool,
+    /// The leader's address, if one is known.
+    pub leader: Option<String>,
+    /// All controllers.
+    pub controllers: Vec<ControllerReport>,
+    /// By `brokerName`.
+    pub groups: BTreeMap<String, GroupReport>,
+}
+
+/// One controller.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ControllerReport {
+    /// Its voter id; 0 if that is not known yet.
+    pub id: u64,
+    /// Its NameServer's address.
+    pub address: String,
+    /// It votes; else it still learns.
+    pub votes: bool,
+    /// Whether the leader reaches it; `None` if the controller that responds cannot tell.
+    pub reached: Option<bool>,
+}
+
+/// One group and its members' heartbeats.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct GroupReport {
+    /// `None` while its adoption waits.
+    pub group: Option<Group>,
+    /// The members that send heartbeats.
+    pub living: BTreeMap<u64, Report>,
+    /// The addresses of brokers whose start is not committed yet.
+    pub applicants: Vec<String>,
+    /// Whom an election or the adoption waits for, in words.
+    pub awaited: Option<String>,
+}
