@@ -3,6 +3,7 @@
 //! [`run`] makes histories under load, [`verdict`] reads histories and judges them.
 
 mod load;
+mod pauses;
 mod reading;
 mod run;
 mod verdict;

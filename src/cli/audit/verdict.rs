@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use serde_json::{json, Value};
 
+use super::pauses::{pauses, Pause};
 use crate::audit::file::{decode, Recorded, EXTENSION, FILE_LEN_MAX};
 use crate::audit::judge::{is_broken, judge, Judged, Outcome, Terms};
 use crate::audit::merge::{merge, Merged};
@@ -57,7 +58,7 @@ pub fn verdict(env: &Env, paths: &[PathBuf], terms: TermsArgs, json: JsonArg) ->
     let merged = merge(&histories);
     let judged = judge(&merged, Terms { may_lose: terms.may_lose, unfinished: terms.unfinished });
     if json.json {
-        say!("{}", to_json(&merged, &judged));
+        say!("{}", to_json(&merged, &judged, &pauses(&histories)));
     } else {
         print(&merged, &judged);
     }
@@ -149,7 +150,7 @@ fn print(merged: &Merged, judged: &[Judged]) {
     }
 }
 
-fn to_json(merged: &Merged, judged: &[Judged]) -> Value {
+fn to_json(merged: &Merged, judged: &[Judged], pauses: &[Pause]) -> Value {
     let Counts { events, messages } = Counts::of(merged);
     let histories = merged
         .processes
@@ -174,5 +175,6 @@ fn to_json(merged: &Merged, judged: &[Judged]) -> Value {
         "untold": merged.untold,
         "histories": histories.collect::<Vec<_>>(),
         "promises": promises.collect::<Vec<_>>(),
+        "pauses": pauses,
     })
 }
