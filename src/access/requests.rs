@@ -217,6 +217,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | SUPERSEDE
         | EXCHANGE_BROKER_HA_INFO
         | CHECK_ACCESS
+        | RELAY_OPEN
         | REGISTER_BROKER
         | UNREGISTER_BROKER
         | BROKER_HEARTBEAT
@@ -253,6 +254,8 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_CONSUMER_STATUS_FROM_CLIENT
         | PUSH_REPLY_MESSAGE_TO_CLIENT
         | NOTIFY_MIN_BROKER_ID_CHANGE
+        | RELAY_LEAVE
+        | RELAY_RETURN
         | RESET_MASTER_FLUSH_OFFSET
         | UPDATE_AND_CREATE_ACL_CONFIG..=GET_BROKER_CLUSTER_ACL_CONFIG
         | POP_ROLLBACK => return Err(Unfit::NotServed),

@@ -138,8 +138,8 @@ impl ConnectionHandle {
         let _ = self.outbound.try_send(Outbound::Close);
     }
 
-    /// Has the session look at its budget.
-    pub(super) fn wake(&self) {
+    /// Gives the session a turn.
+    pub(crate) fn wake(&self) {
         // A session with a full queue has a turn coming.
         let _ = self.outbound.try_send(Outbound::Wake);
     }

@@ -74,6 +74,12 @@ pub trait Service: Send + Sync + 'static {
     /// A connection was accepted.
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;
 
+    /// `false` while no more is to be read from the peer. Asked again after each [`Service::answer`].
+    #[doc(hidden)]
+    fn takes_requests(&self, _connection: &Self::Connection) -> bool {
+        true
+    }
+
     /// A request came. The answer goes into `output` at once, or later as an [`Answer`] future given to it.
     ///
     /// # Errors

@@ -228,7 +228,10 @@ impl<S: Service> Running<S> {
 
     fn takes_requests(&mut self, cx: &mut Context<'_>) -> bool {
         self.delayed = self.delayed && self.session.budget.poll_full(cx);
-        !self.delayed && self.unwritten() < self.session.budget.unwritten_max() && self.output.waiting() < WAITING_MAX
+        !self.delayed
+            && self.unwritten() < self.session.budget.unwritten_max()
+            && self.output.waiting() < WAITING_MAX
+            && self.session.service.takes_requests(&self.state)
     }
 
     /// Whether a request to the peer would add to responses that it, or the other peers, do not read.

@@ -1,22 +1,39 @@
 //! A broker's listeners and client connections. In failover mode they outlive each run of the broker.
 
+use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::env::{Env, Listener};
+use crate::actors::state::lock;
+use crate::env::{BoxFuture, Env, Listener, Stream};
 use crate::frontend::grpc::GrpcPort;
+use crate::frontend::remoting::relay::MemberService;
 use crate::frontend::remoting::service::BrokerService;
 use crate::frontend::Backend;
-use crate::net::{ListenerHandle, ListenerOptions, SessionThreads};
+use crate::net::{ListenerHandle, ListenerOptions, Service, SessionThreads};
+
+/// How long gRPC calls get to finish when a run ends.
+const DETACH_LIMIT: Duration = Duration::from_millis(300);
 
 /// The main listener, one two ports below for clients of RocketMQ before 4.5, and the gRPC port.
 pub(super) struct Front {
     listener: ListenerHandle,
     old_clients: Option<ListenerHandle>,
-    grpc: Option<GrpcPort>,
+    grpc_address: Option<SocketAddr>,
+    /// Of the present run.
+    grpc: Mutex<Option<GrpcPort>>,
+    /// With failover.
+    member: Option<Member>,
+}
+
+/// What the next run is served with.
+struct Member {
+    service: Arc<MemberService>,
+    threads: Arc<SessionThreads>,
+    grpc: Mutex<Option<KeptListener>>,
 }
 
 impl Front {
@@ -27,30 +44,24 @@ impl Front {
         listener: Box<dyn Listener>,
         grpc: Option<Box<dyn Listener>>,
     ) -> Result<Front> {
-        let config = &backend.node.settings().config;
-        let options = ListenerOptions {
-            connections_max: config.sessions_max,
-            idle_max: match config.server_channel_max_idle_time_seconds {
-                0 => Duration::MAX,
-                seconds => Duration::from_secs(seconds),
-            },
-            large_frame_bytes_max: config.in_flight_bytes_per_broker,
-        };
         let threads = backend.node.extra().session_thread_count(env.net.cores());
         let threads = Arc::new(SessionThreads::start(&*env.net, threads).context("cannot start the sessionThreads")?);
-        let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
-        let grpc = grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads)).transpose()?;
-        let listener = ListenerHandle::serve(env, listener, Arc::clone(&service), options).await?;
-        let address = listener.address();
-        let below = SocketAddr::new(address.ip(), address.port().saturating_sub(2));
-        let old_clients = match ListenerHandle::start(env, below, service, options).await {
-            Ok(listener) => Some(listener),
-            Err(error) => {
-                tracing::warn!("{error:#}: clients before RocketMQ 4.5 cannot send here");
-                None
+        let grpc_address = grpc.as_ref().map(|grpc| grpc.local_addr()).transpose()?;
+        let ((listener, old_clients), grpc, member) = match &backend.node.failover {
+            None => {
+                let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
+                let grpc =
+                    grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads)).transpose()?;
+                (listen(env, backend, listener, service).await?, grpc, None)
+            }
+            Some(failover) => {
+                let service = MemberService::start(backend, failover, Arc::clone(&threads));
+                let kept = grpc.zip(grpc_address).map(|(grpc, address)| KeptListener(Arc::new(grpc.into()), address));
+                let member = Member { service: Arc::clone(&service), threads, grpc: Mutex::new(kept) };
+                (listen(env, backend, listener, service).await?, member.serve_grpc(backend), Some(member))
             }
         };
-        Ok(Front { listener, old_clients, grpc })
+        Ok(Front { listener, old_clients, grpc_address, grpc: Mutex::new(grpc), member })
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -62,17 +73,97 @@ impl Front {
     }
 
     pub(super) fn grpc_address(&self) -> Option<SocketAddr> {
-        self.grpc.as_ref().map(GrpcPort::address)
+        self.grpc_address
+    }
+
+    /// Lets go of the present run of a broker with failover. Remoting connections stay, and gRPC connections end with
+    /// GOAWAY. Sends that are under way keep the run until its log writer has responded or stopped.
+    pub(super) async fn detach(&self) {
+        if let Some(member) = &self.member {
+            member.service.detach().await;
+            self.drain_grpc(DETACH_LIMIT).await;
+        }
+    }
+
+    /// Serves with the next run.
+    pub(super) async fn attach(&self, backend: &Arc<Backend>) {
+        if let Some(member) = &self.member {
+            self.drain_grpc(DETACH_LIMIT).await;
+            member.service.attach(backend);
+            *lock(&self.grpc) = member.serve_grpc(backend);
+        }
     }
 
     /// Accepts no more connections, and ends each after the answers that it is owed. Each port gets at most `limit`.
     pub(super) async fn drain(&self, limit: Duration) {
-        if let Some(grpc) = &self.grpc {
-            grpc.drain(limit).await;
+        if let Some(member) = &self.member {
+            lock(&member.grpc).take();
+        }
+        self.drain_grpc(limit).await;
+        if let Some(member) = &self.member {
+            member.service.give_notice().await;
         }
         self.listener.drain(limit).await;
         if let Some(old_clients) = &self.old_clients {
             old_clients.drain(limit).await;
         }
+    }
+
+    async fn drain_grpc(&self, limit: Duration) {
+        let grpc = lock(&self.grpc).take();
+        if let Some(grpc) = grpc {
+            grpc.drain(limit).await;
+        }
+    }
+}
+
+impl Member {
+    fn serve_grpc(&self, backend: &Arc<Backend>) -> Option<GrpcPort> {
+        let listener = Box::new(lock(&self.grpc).clone()?);
+        let port = GrpcPort::serve(backend, listener, self.service.shared_budget(), Arc::clone(&self.threads));
+        Some(port.expect("a kept listener knows its address"))
+    }
+}
+
+/// Serves the remoting protocol on `listener`, and two ports below if that one is free.
+async fn listen<S: Service>(
+    env: &Env,
+    backend: &Backend,
+    listener: Box<dyn Listener>,
+    service: Arc<S>,
+) -> Result<(ListenerHandle, Option<ListenerHandle>)> {
+    let config = &backend.node.settings().config;
+    let options = ListenerOptions {
+        connections_max: config.sessions_max,
+        idle_max: match config.server_channel_max_idle_time_seconds {
+            0 => Duration::MAX,
+            seconds => Duration::from_secs(seconds),
+        },
+        large_frame_bytes_max: config.in_flight_bytes_per_broker,
+    };
+    let listener = ListenerHandle::serve(env, listener, Arc::clone(&service), options).await?;
+    let address = listener.address();
+    let below = SocketAddr::new(address.ip(), address.port().saturating_sub(2));
+    let old_clients = match ListenerHandle::start(env, below, service, options).await {
+        Ok(listener) => Some(listener),
+        Err(error) => {
+            tracing::warn!("{error:#}: clients before RocketMQ 4.5 cannot send here");
+            None
+        }
+    };
+    Ok((listener, old_clients))
+}
+
+/// A socket that one run after the other accepts from. What connects between two runs waits in its backlog.
+#[derive(Clone)]
+struct KeptListener(Arc<tokio::sync::Mutex<Box<dyn Listener>>>, SocketAddr);
+
+impl Listener for KeptListener {
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.1)
+    }
+
+    fn accept(&mut self) -> BoxFuture<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
+        Box::pin(async { self.0.lock().await.accept().await })
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use super::calls::Call;
 use super::links::{unreadable, SHORT_LIMIT_MS};
@@ -10,6 +11,7 @@ use crate::actors::state::{lock, Node};
 use crate::broker::groups::GroupView;
 use crate::broker::BrokerError;
 use crate::env::Millis;
+use crate::frontend::remoting::relay::{Course, HOLD};
 use crate::frontend::Backend;
 use crate::ops::admin::changes::find_or_create_group;
 use crate::proto::body::{
@@ -23,6 +25,9 @@ use crate::proto::remoting::{request, Command};
 /// How long a fact from another broker is used, and how many are kept.
 const FACT_MS: u64 = 5_000;
 const FACTS_MAX: usize = 10_000;
+
+/// How often a call that waits for the master of this broker's group looks for one.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// The master of another broker name, or of this one's if this is a slave.
 #[derive(Clone, Debug)]
@@ -51,7 +56,12 @@ impl Holder<'_> {
         if is_here(node, name) {
             return Some(Place::Here);
         }
-        Some(Place::There(Master { name: name.clone(), address: self.brokers.broker_addrs.get(&0)?.clone() }))
+        let address = match course(node, name) {
+            Some(Course::Relay(master)) => master.address,
+            Some(Course::Hold) => return None,
+            Some(Course::Serve) | None => self.brokers.broker_addrs.get(&0)?.clone(),
+        };
+        Some(Place::There(Master { name: name.clone(), address }))
     }
 
     pub(super) fn readable(&self) -> i32 {
@@ -72,7 +82,15 @@ impl Holder<'_> {
 }
 
 fn is_here(node: &Node, broker_name: &str) -> bool {
-    node.role.takes_writes() && node.settings().config.broker_name == broker_name
+    node.role.takes_writes()
+        && node.settings().config.broker_name == broker_name
+        && matches!(course(node, broker_name), None | Some(Course::Serve))
+}
+
+/// For the name of a broker with failover, which knows its master sooner than any route does.
+fn course(node: &Node, broker_name: &str) -> Option<Course> {
+    let failover = node.failover.as_ref().filter(|_| node.settings().config.broker_name == broker_name)?;
+    Some(Course::of(&failover.standing(), &node.route_address()))
 }
 
 /// A broker without NameServers serves its own topics.
@@ -110,6 +128,10 @@ pub(super) fn holders(route: &TopicRouteData) -> Vec<Holder<'_>> {
 pub(super) async fn place(backend: &Backend, topic: &str, broker_name: &str) -> Result<Place, Status> {
     if is_here(&backend.node, broker_name) {
         return Ok(Place::Here);
+    }
+    let (node, began) = (&backend.node, backend.node.env.clock.monotonic());
+    while course(node, broker_name) == Some(Course::Hold) && node.env.clock.monotonic() < began + HOLD {
+        node.env.clock.sleep(LOOK_EVERY).await;
     }
     let route = route(backend, topic).await?;
     let holder = holders(&route).into_iter().find(|holder| holder.queues.broker_name == broker_name);

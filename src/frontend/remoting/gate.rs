@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use super::owed::RunEnd;
 use crate::access::requests::{describe_change, needs, Needs};
 use crate::access::{Caller, Denied, Need, Rules};
 use crate::actors::security::{AccessControl, Snapshot};
@@ -29,6 +30,14 @@ pub(super) struct Admitted<'a> {
 }
 
 impl Admitted<'_> {
+    /// Also where authorization is off: a server names the client's address, and addresses can carry rights.
+    pub(super) fn require_super(self, access: &AccessControl) -> Result<(), Response> {
+        match self.caller.is_super() {
+            true => Ok(()),
+            false => Err(refuse(access, &self.ticket(), &Denied::NeedsSuper("act as a server of the cluster"))),
+        }
+    }
+
     /// For a request that outlives the read that brought it.
     pub(super) fn ticket(self) -> Ticket {
         let needs = self.needs.into_iter().map(Need::into_owned).collect();
@@ -63,13 +72,14 @@ impl Gate {
         &mut self,
         backend: &Arc<Backend>,
         connection: &ConnectionHandle,
+        run_end: &RunEnd,
         output: &mut Output,
     ) {
         if std::mem::replace(&mut self.is_watched, true) {
             return;
         }
         let (backend, connection, mut seen) = (Arc::clone(backend), connection.clone(), self.seen.clone());
-        output.hold(Box::pin(async move {
+        let watch = Box::pin(async move {
             let access = &backend.node.access;
             loop {
                 access.changed(&seen).await;
@@ -81,7 +91,8 @@ impl Gate {
                     return None;
                 }
             }
-        }));
+        });
+        output.hold(run_end.guard(None, watch));
     }
 }
 

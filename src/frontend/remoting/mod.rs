@@ -3,7 +3,9 @@
 mod connections;
 mod gate;
 pub(crate) mod handlers;
+mod owed;
 mod pull;
+pub(crate) mod relay;
 pub(crate) mod responses;
 mod send;
 pub(crate) mod service;

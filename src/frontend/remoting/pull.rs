@@ -8,6 +8,7 @@ use futures::future::{select, Either};
 use futures::FutureExt;
 
 use super::gate::{refuse, Admitted};
+use super::owed::{LongPoll, Owed};
 use super::responses::{refusal, ReplyTo};
 use super::service::{BrokerConnection, REQUEST_BYTES};
 use crate::actors::state::Lane;
@@ -60,7 +61,7 @@ pub(super) fn take(
     };
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
     match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {
-        Ok(pull) => serve(backend, connection, pull, reply, admitted, output),
+        Ok(pull) => serve(backend, connection, pull, header.queue_offset, reply, admitted, output),
         Err(error) => reply.write(&mut output.bytes, &pull_refusal(&error)),
     }
 }
@@ -70,6 +71,7 @@ fn serve(
     backend: &Arc<Backend>,
     connection: &BrokerConnection,
     mut pull: Pull,
+    offset: i64,
     reply: ReplyTo,
     admitted: Option<Admitted<'_>>,
     output: &mut Output,
@@ -97,14 +99,10 @@ fn serve(
         }),
         Ok(Attempt::Wait) => {
             out.truncate(start);
-            output.hold(Box::pin(finish(
-                Arc::clone(backend),
-                connection.lane.unmetered(),
-                pull,
-                Attempt::Wait,
-                reply,
-                ticket(),
-            )));
+            let finished =
+                finish(Arc::clone(backend), connection.lane.unmetered(), pull, Attempt::Wait, reply, ticket());
+            let owed = Owed { reply, long_poll: Some(LongPoll::Pull { offset }) };
+            output.hold(connection.run_end.guard(Some(owed), Box::pin(finished)));
         }
         Ok(Attempt::Cold) => {
             out.truncate(start);
@@ -112,7 +110,8 @@ fn serve(
                 Ok(permit) => {
                     let finished =
                         finish(Arc::clone(backend), connection.lane.clone(), pull, Attempt::Cold, reply, ticket());
-                    output.later(Box::pin(finished.inspect(|_| drop(permit))));
+                    let finished = Box::pin(finished.inspect(|_| drop(permit)));
+                    output.later(connection.run_end.guard(Some(Owed::plain(reply)), finished));
                 }
                 Err(error) => reply.write(out, &refusal(&error)),
             }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::task::Context;
 use std::thread::LocalKey;
 
+use super::owed::Owed;
 use super::responses::{send_refusal, ReplyTo};
 use super::service::BrokerConnection;
 use crate::actors::log_writer::Durability;
@@ -59,7 +60,7 @@ pub(super) fn take(
         Ok(Taken::Batched) => {}
         Ok(Taken::Alone(finished)) => {
             let node = Arc::clone(&backend.node);
-            output.later(Box::pin(async move {
+            let answer = Box::pin(async move {
                 match finished.await {
                     Ok(finished) => Some(Box::new(move |out: &mut Vec<u8>| {
                         let ids = &mut Vec::new();
@@ -67,7 +68,8 @@ pub(super) fn take(
                     }) as Answer),
                     Err(error) => reply.answer(send_refusal(&node.settings().send, &error)),
                 }
-            }));
+            });
+            output.later(connection.run_end.guard(Some(Owed::plain(reply)), answer));
         }
         Err(error) => reply.write(&mut output.bytes, &send_refusal(&backend.node.settings().send, &error)),
     }

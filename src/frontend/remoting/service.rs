@@ -8,9 +8,10 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use super::gate::{Admitted, Gate};
+use super::owed::{Owed, RunEnd};
 use super::responses::{refusal, ReplyTo};
 use super::{handlers, pull, send};
-use crate::actors::state::{Lane, QueueCache};
+use crate::actors::state::{Lane, Node, QueueCache};
 use crate::broker::directory::Cache;
 use crate::broker::flow::SessionFlow;
 use crate::broker::groups::GroupView;
@@ -21,7 +22,7 @@ use crate::net::{Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Gaug
 use crate::ops;
 use crate::ops::pull::ConsumedCache;
 use crate::ops::send::Sends;
-use crate::proto::remoting::{request, Command, Head, RawFrame};
+use crate::proto::remoting::{request, Command, Head, RawFrame, Response};
 
 /// Serves the connections of one broker.
 pub struct BrokerService {
@@ -30,6 +31,7 @@ pub struct BrokerService {
     /// The lookup caches of all connections.
     cached: Arc<Gauge>,
     threads: Arc<SessionThreads>,
+    end: RunEnd,
 }
 
 /// One connection and the handles it has looked up.
@@ -60,6 +62,7 @@ pub struct BrokerConnection {
     pub(super) lane: Lane,
     /// `None` if access control is off.
     gate: Option<Box<Gate>>,
+    pub(super) run_end: RunEnd,
 }
 
 /// Memory for the lookup caches of all connections. Above it a connection keeps only [`CACHED_BYTES_ALWAYS`] between reads.
@@ -90,15 +93,49 @@ pub(super) const REQUEST_BYTES: usize = 1024;
 
 impl BrokerService {
     pub(crate) fn serving(backend: Arc<Backend>) -> Self {
-        let extra = backend.node.extra();
+        let budget = BrokerService::budget_of(&backend.node);
+        BrokerService::within(backend, budget, RunEnd::default())
+    }
+
+    /// For one run of a broker whose connections outlive it.
+    pub(super) fn of_run(backend: Arc<Backend>, budget: Arc<Budget>) -> Self {
+        BrokerService::within(backend, budget, RunEnd::new())
+    }
+
+    fn within(backend: Arc<Backend>, budget: Arc<Budget>, end: RunEnd) -> Self {
+        backend.budget.get_or_init(|| Arc::clone(&budget));
+        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: Arc::default(), end }
+    }
+
+    pub(super) fn budget_of(node: &Node) -> Arc<Budget> {
+        let extra = node.extra();
         let bounds = BudgetOptions {
             unwritten_bytes_max: extra.unwritten_bytes_per_broker,
-            frame_bytes_max: backend.node.settings().config.in_flight_bytes_per_broker,
+            frame_bytes_max: node.settings().config.in_flight_bytes_per_broker,
             stall_period: Some(Duration::from_millis(extra.stalled_connection_millis)),
         };
-        let budget = Budget::new(&backend.node.env.clock, bounds);
-        backend.budget.get_or_init(|| Arc::clone(&budget));
-        BrokerService { backend, budget, cached: Gauge::new(CACHED_BYTES_MAX), threads: Arc::default() }
+        Budget::new(&node.env.clock, bounds)
+    }
+
+    pub(super) fn node(&self) -> &Node {
+        &self.backend.node
+    }
+
+    /// Ends all requests that are under way, but for sends that the log writer has.
+    pub(super) fn end_run(&self) {
+        self.end.reach();
+    }
+
+    /// Takes a connection out of a run that has ended. Its client keeps its locks for the next run.
+    pub(super) fn forget(&self, connection: &BrokerConnection) {
+        self.backend.remoting.remove(connection.handle.id());
+    }
+
+    /// Checks that a request comes from a server of the cluster. The error is the response.
+    pub(super) fn admit_server(&self, peer: SocketAddr, head: &Head<'_>, body: &[u8]) -> Result<(), Response> {
+        let Some(mut gate) = Gate::new(&self.backend.node.access) else { return Ok(()) };
+        let admitted = gate.admit(&self.backend, peer, head, body)?;
+        admitted.require_super(&self.backend.node.access)
     }
 
     pub(crate) fn on_threads(self, threads: Arc<SessionThreads>) -> Self {
@@ -145,8 +182,10 @@ impl BrokerService {
                     command,
                     ticket: admitted.map(Admitted::ticket),
                 };
+                let owed = Some(Owed::of(head, frame));
                 if head.code == request::POP_MESSAGE {
-                    output.hold(Box::pin(handlers::pop::receive(call, reply).inspect(|_| drop(permit))));
+                    let received = handlers::pop::receive(call, reply).inspect(|_| drop(permit));
+                    output.hold(self.end.guard(owed, Box::pin(received)));
                     return Ok(());
                 }
                 let answer = Box::pin(async move {
@@ -155,13 +194,34 @@ impl BrokerService {
                     reply.answer(response)
                 });
                 match head.code {
-                    request::NOTIFICATION => output.hold(answer),
-                    _ => output.later(answer),
+                    request::NOTIFICATION => output.hold(self.end.guard(owed, answer)),
+                    _ => output.later(self.end.guard(owed, answer)),
                 }
             }
         }
         Ok(())
     }
+}
+
+/// Producers go on, and consumers keep their queues, while pulls wait.
+pub(super) fn has_short_response(code: i32) -> bool {
+    matches!(
+        code,
+        request::SEND_MESSAGE
+            | request::SEND_MESSAGE_V2
+            | request::SEND_BATCH_MESSAGE
+            | request::END_TRANSACTION
+            | request::CONSUMER_SEND_MSG_BACK
+            | request::ACK_MESSAGE
+            | request::BATCH_ACK_MESSAGE
+            | request::CHANGE_MESSAGE_INVISIBLETIME
+            | request::HEART_BEAT
+            | request::UNREGISTER_CLIENT
+            | request::QUERY_CONSUMER_OFFSET
+            | request::UPDATE_CONSUMER_OFFSET
+            | request::LOCK_BATCH_MQ
+            | request::UNLOCK_BATCH_MQ
+    )
 }
 
 impl Service for BrokerService {
@@ -170,25 +230,8 @@ impl Service for BrokerService {
     /// Other clients decide what is pushed to this one. More than its own answers can take.
     const UNREAD_BYTES_MAX: usize = 32 << 20;
 
-    /// Producers go on, and consumers keep their queues, while pulls wait.
     fn has_short_response(&self, code: i32) -> bool {
-        matches!(
-            code,
-            request::SEND_MESSAGE
-                | request::SEND_MESSAGE_V2
-                | request::SEND_BATCH_MESSAGE
-                | request::END_TRANSACTION
-                | request::CONSUMER_SEND_MSG_BACK
-                | request::ACK_MESSAGE
-                | request::BATCH_ACK_MESSAGE
-                | request::CHANGE_MESSAGE_INVISIBLETIME
-                | request::HEART_BEAT
-                | request::UNREGISTER_CLIENT
-                | request::QUERY_CONSUMER_OFFSET
-                | request::UPDATE_CONSUMER_OFFSET
-                | request::LOCK_BATCH_MQ
-                | request::UNLOCK_BATCH_MQ
-        )
+        has_short_response(code)
     }
 
     fn budget(&self) -> Option<Arc<Budget>> {
@@ -220,6 +263,7 @@ impl Service for BrokerService {
             charge: None,
             lane: self.backend.log.cold_reads.lane(Some(Arc::clone(self.budget.unwritten()))),
             gate: Gate::new(&self.backend.node.access),
+            run_end: self.end.clone(),
         }
     }
 
@@ -239,7 +283,7 @@ impl Service for BrokerService {
             }
         };
         if head.code == request::HEART_BEAT {
-            gate.watch_heartbeats(&self.backend, &connection.handle, output);
+            gate.watch_heartbeats(&self.backend, &connection.handle, &self.end, output);
         }
         connection.gate = Some(gate);
         served

@@ -153,6 +153,11 @@ impl<R: ReplyToken> Sends<R> {
         added.map(|()| Taken::Batched)
     }
 
+    /// Whether the log writer has none of them.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.submitted.is_empty()
+    }
+
     /// Hands the gathered sends to the log writer. Returns the number of batches.
     pub(crate) fn submit(&mut self, node: &Node, log: &Log) -> usize {
         let Some(settings) = self.settings.take() else { return 0 };

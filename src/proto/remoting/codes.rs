@@ -236,6 +236,12 @@ pub mod own_request {
         ORDER_GROUP = 70017;
         /// Tool to controller: the controllers and the groups that they manage.
         GET_CONTROLLERS = 70018;
+        /// Member to master: this connection carries the frames of the client that it names.
+        RELAY_OPEN = 70025;
+        /// Member to former master, one-way: return what is not served, and close after the last response.
+        RELAY_LEAVE = 70026;
+        /// Former master to member, one-way: the next frame is a request of the client that was not served.
+        RELAY_RETURN = 70027;
     }
 }
 

@@ -29,7 +29,7 @@ const ACKS_MAX: usize = 65_536;
 
 /// 200050. The messages stay leased only if the response is written.
 pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
-    let nothing = |response: Response| reply.answer(response.with_ext(&fields(&Delivery::default())));
+    let nothing = |response: Response| reply.answer(nothing(response));
     match delivery(&call).await {
         Ok(delivery) if delivery.is_empty() => nothing(Response::error(response::POLLING_TIMEOUT, "no new message")),
         Ok(_) if reply.oneway => None,
@@ -44,6 +44,11 @@ pub(crate) async fn receive(call: Call, reply: ReplyTo) -> Option<Answer> {
         })),
         Err(Refused(response)) => nothing(response),
     }
+}
+
+/// A response to 200050 without messages. Java reads its fields whatever the code.
+pub(crate) fn nothing(response: Response) -> Response {
+    response.with_ext(&fields(&Delivery::default()))
 }
 
 async fn delivery(call: &Call) -> Result<Delivery, Refused> {

@@ -1,0 +1,94 @@
+//! The response to a request whose server goes away: a run that ends, or a master that is lost.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use futures::future::{select, BoxFuture, Either};
+
+use super::handlers::pop;
+use super::responses::ReplyTo;
+use crate::broker::pull::flag;
+use crate::net::watched::Changes;
+use crate::net::Answer;
+use crate::proto::remoting::requests::PullHeader;
+use crate::proto::remoting::{request, response, Head, RawFrame, Response};
+
+/// A long poll. After "nothing new" its client asks again at once; after an error it would pause.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LongPoll {
+    Pull { offset: i64 },
+    Pop,
+    Notification,
+}
+
+/// A request that has no response yet.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Owed {
+    pub reply: ReplyTo,
+    pub long_poll: Option<LongPoll>,
+}
+
+impl Owed {
+    pub(super) fn of(head: &Head<'_>, frame: &RawFrame<'_>) -> Owed {
+        let long_poll = match head.code {
+            request::PULL_MESSAGE | request::LITE_PULL_MESSAGE => {
+                let waits = PullHeader::decode(&head.ext).ok().filter(|pull| pull.sys_flag & flag::SUSPEND != 0);
+                waits.map(|pull| LongPoll::Pull { offset: pull.queue_offset })
+            }
+            request::POP_MESSAGE => Some(LongPoll::Pop),
+            request::NOTIFICATION => Some(LongPoll::Notification),
+            _ => None,
+        };
+        Owed { reply: ReplyTo::new(head, frame), long_poll }
+    }
+
+    /// A request that is no long poll.
+    pub(super) fn plain(reply: ReplyTo) -> Owed {
+        Owed { reply, long_poll: None }
+    }
+
+    /// "Nothing new" for a long poll, else code 1 with this remark.
+    pub(super) fn stand_in(self, remark: &str) -> Response {
+        match self.long_poll {
+            None => Response::error(response::SYSTEM_ERROR, remark),
+            Some(LongPoll::Pull { offset }) => Response::error(response::PULL_NOT_FOUND, remark)
+                .with("suggestWhichBrokerId", "0")
+                .with("nextBeginOffset", offset.to_string())
+                .with("minOffset", "0")
+                .with("maxOffset", offset.to_string()),
+            Some(LongPoll::Pop) => pop::nothing(Response::error(response::POLLING_TIMEOUT, remark)),
+            Some(LongPoll::Notification) => Response::success().with("hasMsg", "false").with("pollingFull", "false"),
+        }
+    }
+}
+
+/// The end of a run whose connections outlive it. The default never comes, and costs nothing.
+#[derive(Clone, Default)]
+pub(super) struct RunEnd(Option<Arc<Changes>>);
+
+type Later = BoxFuture<'static, Option<Answer>>;
+
+impl RunEnd {
+    pub(super) fn new() -> RunEnd {
+        RunEnd(Some(Arc::default()))
+    }
+
+    pub(super) fn reach(&self) {
+        self.0.iter().for_each(|ended| ended.add());
+    }
+
+    /// `answer`, which is dropped at the end of the run. A stand-in then takes its place, if a response is `owed`.
+    #[inline]
+    pub(super) fn guard(&self, owed: Option<Owed>, answer: Later) -> Later {
+        let Some(ended) = self.0.clone() else { return answer };
+        Box::pin(async move {
+            match select(pin!(ended.reached(1)), answer).await {
+                Either::Left(_) => {
+                    let owed = owed?;
+                    owed.reply.answer(owed.stand_in("the broker changed its role; the request may have taken effect"))
+                }
+                Either::Right((answer, _)) => answer,
+            }
+        })
+    }
+}

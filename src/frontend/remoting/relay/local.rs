@@ -1,0 +1,92 @@
+//! A connection's place in the runs of this member.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::task::Context;
+
+use tokio::sync::mpsc;
+
+use crate::frontend::remoting::service::{BrokerConnection, BrokerService};
+use crate::net::{ConnectionHandle, Output, Service};
+use crate::proto::remoting::{Head, RawFrame};
+
+/// One opening of the store.
+pub(super) struct Run {
+    pub service: Arc<BrokerService>,
+    /// Its sender learns when the last session has left the run.
+    pub _entered: mpsc::Receiver<()>,
+}
+
+#[derive(Default)]
+pub(super) struct Local {
+    run: Option<Arc<Run>>,
+    /// Made by the first request that the run serves.
+    connection: Option<BrokerConnection>,
+    /// Of runs that have ended, until their log writers have responded to all sends.
+    ending: Vec<(Arc<BrokerService>, BrokerConnection)>,
+}
+
+impl Local {
+    /// `None` between two runs.
+    pub(super) fn service(&self) -> Option<&BrokerService> {
+        self.run.as_ref().map(|run| &*run.service)
+    }
+
+    pub(super) fn has_served(&self) -> bool {
+        self.connection.is_some()
+    }
+
+    /// Moves to `run`. `false` if it is there already.
+    pub(super) fn enter(&mut self, run: Option<Arc<Run>>, output: &mut Output) -> bool {
+        if self.run.as_ref().map(Arc::as_ptr) == run.as_ref().map(Arc::as_ptr) {
+            return false;
+        }
+        self.submit(output);
+        if let (Some(old), Some(connection)) = (std::mem::replace(&mut self.run, run), self.connection.take()) {
+            self.ending.push((Arc::clone(&old.service), connection));
+        }
+        true
+    }
+
+    /// Does nothing between two runs.
+    #[inline]
+    pub(super) fn request(
+        &mut self,
+        (handle, peer): (&ConnectionHandle, SocketAddr),
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        let Some(Run { service, .. }) = self.run.as_deref() else { return Ok(()) };
+        let connection = self.connection.get_or_insert_with(|| service.connected(handle.clone(), peer));
+        service.request(connection, head, frame, output)
+    }
+
+    pub(super) fn submit(&mut self, output: &mut Output) {
+        if let (Some(run), Some(connection)) = (&self.run, &mut self.connection) {
+            run.service.submit(connection, output);
+        }
+    }
+
+    pub(super) fn answer(&mut self, cx: &mut Context<'_>, output: &mut Output) -> bool {
+        let mut progress = false;
+        for (service, mut connection) in std::mem::take(&mut self.ending) {
+            progress |= service.answer(&mut connection, cx, output);
+            match connection.sends.is_idle() {
+                true => service.forget(&connection),
+                false => self.ending.push((service, connection)),
+            }
+        }
+        if let (Some(run), Some(connection)) = (&self.run, &mut self.connection) {
+            progress |= run.service.answer(connection, cx, output);
+        }
+        progress
+    }
+
+    pub(super) fn disconnected(self) {
+        self.ending.iter().for_each(|(service, connection)| service.forget(connection));
+        if let (Some(run), Some(connection)) = (self.run, self.connection) {
+            run.service.disconnected(connection);
+        }
+    }
+}

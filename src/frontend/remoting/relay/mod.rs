@@ -1,0 +1,212 @@
+//! The remoting ports of a member of a failover group. docs/internals/relay.md describes them.
+//!
+//! Clients keep old routes for up to 30 s, so a member that is not the master passes their frames to the one that is.
+//! Connections outlive the runs of the broker.
+
+mod connection;
+mod course;
+mod held;
+mod link;
+mod local;
+mod upstream;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::task::Context;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, watch};
+
+use self::connection::MemberConnection;
+pub(crate) use self::course::{Course, HOLD};
+use self::local::Run;
+use super::service::{has_short_response, BrokerService};
+use crate::actors::failover::{Failover, Standing};
+use crate::actors::state::lock;
+use crate::env::{ConnectionId, Env, LogLimit, Pass};
+use crate::frontend::Backend;
+use crate::net::{Budget, ConnectionHandle, Entrance, Gauge, Output, Service, SessionThreads};
+use crate::proto::remoting::{Head, RawFrame};
+
+/// Memory for the last heartbeats of all clients.
+const INTRODUCTION_BYTES_MAX: usize = 64 << 20;
+/// How long a stopping member goes on for clients to turn to the master.
+const NOTICE: Duration = Duration::from_millis(200);
+/// How much longer it waits for other members to take their links away, in so many steps.
+const LEAVE_STEPS: (Duration, u32) = (Duration::from_millis(20), 25);
+const LOG_EVERY: Duration = Duration::from_secs(10);
+
+/// Serves the connections of one member, through all of its runs.
+pub(crate) struct MemberService {
+    env: Env,
+    own_address: String,
+    standing: watch::Receiver<Standing>,
+    /// The sender closes when the last session has left the run.
+    run: Mutex<Option<(Arc<Run>, mpsc::Sender<()>)>>,
+    /// Counts the changes of `run`.
+    runs: AtomicU64,
+    connections: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,
+    /// How many of them are links of other members.
+    relays: AtomicUsize,
+    is_stopping: AtomicBool,
+    budget: Arc<Budget>,
+    /// Requests that are held, or on their way to the master.
+    requests: Arc<Gauge>,
+    introductions: Arc<Gauge>,
+    threads: Arc<SessionThreads>,
+    entrance: Option<Arc<Entrance>>,
+    logged: Mutex<LogLimit<()>>,
+}
+
+impl MemberService {
+    /// Serves with `backend`, its first run.
+    pub(crate) fn start(backend: &Arc<Backend>, failover: &Failover, threads: Arc<SessionThreads>) -> Arc<Self> {
+        let node = &backend.node;
+        let service = Arc::new(MemberService {
+            env: node.env.clone(),
+            own_address: node.route_address(),
+            standing: failover.watch(),
+            run: Mutex::default(),
+            runs: AtomicU64::new(0),
+            connections: Mutex::default(),
+            relays: AtomicUsize::new(0),
+            is_stopping: AtomicBool::new(false),
+            budget: BrokerService::budget_of(node),
+            requests: Gauge::new(node.settings().config.in_flight_bytes_per_broker),
+            introductions: Gauge::new(INTRODUCTION_BYTES_MAX),
+            threads,
+            entrance: node.entrance.clone(),
+            logged: Mutex::new(LogLimit::new(LOG_EVERY)),
+        });
+        service.attach(backend);
+        ractor::concurrency::spawn(wake_at_changes(Arc::downgrade(&service), failover.watch()));
+        service
+    }
+
+    pub(crate) fn shared_budget(&self) -> Arc<Budget> {
+        Arc::clone(&self.budget)
+    }
+
+    /// Serves with a new run.
+    pub(crate) fn attach(&self, backend: &Arc<Backend>) {
+        let service = Arc::new(BrokerService::of_run(Arc::clone(backend), self.shared_budget()));
+        let (left, _entered) = mpsc::channel(1);
+        self.replace_run(Some((Arc::new(Run { service, _entered }), left)));
+    }
+
+    /// Returns once no session starts work in the present run any more.
+    pub(crate) async fn detach(&self) {
+        if let Some(left) = self.replace_run(None) {
+            left.closed().await;
+        }
+    }
+
+    fn replace_run(&self, run: Option<(Arc<Run>, mpsc::Sender<()>)>) -> Option<mpsc::Sender<()>> {
+        let old = std::mem::replace(&mut *lock(&self.run), run);
+        self.runs.fetch_add(1, Ordering::Release);
+        self.wake_all();
+        let (old, left) = old?;
+        old.service.end_run();
+        Some(left)
+    }
+
+    /// Before the ports close: gives clients and relays a moment to turn to another member that is the master.
+    pub(crate) async fn give_notice(&self) {
+        if !matches!(self.course(), Course::Relay(_)) || lock(&self.connections).is_empty() {
+            return;
+        }
+        self.is_stopping.store(true, Ordering::Relaxed);
+        self.env.clock.sleep(NOTICE).await;
+        let (step, steps) = LEAVE_STEPS;
+        for _ in (0..steps).take_while(|_| self.relays.load(Ordering::Relaxed) > 0) {
+            self.env.clock.sleep(step).await;
+        }
+    }
+
+    fn course(&self) -> Course {
+        Course::of(&self.standing.borrow(), &self.own_address)
+    }
+
+    fn run(&self) -> Option<Arc<Run>> {
+        lock(&self.run).as_ref().map(|(run, _)| Arc::clone(run))
+    }
+
+    fn wake_all(&self) {
+        lock(&self.connections).values().for_each(ConnectionHandle::wake);
+    }
+
+    fn now(&self) -> Duration {
+        self.env.clock.monotonic()
+    }
+
+    fn log_failure(&self, error: &std::io::Error) {
+        if let Some(Pass { held_back }) = lock(&self.logged).pass((), self.env.clock.monotonic_ms()) {
+            tracing::warn!(error = error.to_string(), held_back, "cannot relay a client to the master");
+        }
+    }
+}
+
+/// One task waits for all sessions: a `watch` wakes many tasks in an order that no simulation repeats.
+async fn wake_at_changes(service: Weak<MemberService>, mut standing: watch::Receiver<Standing>) {
+    while standing.changed().await.is_ok() {
+        let Some(service) = service.upgrade() else { return };
+        service.wake_all();
+    }
+}
+
+impl Service for MemberService {
+    type Connection = MemberConnection;
+
+    const UNREAD_BYTES_MAX: usize = BrokerService::UNREAD_BYTES_MAX;
+
+    fn has_short_response(&self, code: i32) -> bool {
+        has_short_response(code)
+    }
+
+    fn budget(&self) -> Option<Arc<Budget>> {
+        Some(self.shared_budget())
+    }
+
+    fn threads(&self) -> Option<&SessionThreads> {
+        Some(&self.threads)
+    }
+
+    fn entrance(&self) -> Option<&Arc<Entrance>> {
+        self.entrance.as_ref()
+    }
+
+    fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> MemberConnection {
+        lock(&self.connections).insert(handle.id(), handle.clone());
+        MemberConnection::new(self, handle, peer)
+    }
+
+    fn takes_requests(&self, connection: &MemberConnection) -> bool {
+        connection.takes_requests()
+    }
+
+    fn request(
+        &self,
+        connection: &mut MemberConnection,
+        head: &Head<'_>,
+        frame: &RawFrame<'_>,
+        output: &mut Output,
+    ) -> Result<(), String> {
+        connection.request(self, head, frame, output)
+    }
+
+    fn submit(&self, connection: &mut MemberConnection, output: &mut Output) {
+        connection.submit(output);
+    }
+
+    fn answer(&self, connection: &mut MemberConnection, cx: &mut Context<'_>, output: &mut Output) -> bool {
+        connection.answer(self, cx, output)
+    }
+
+    fn disconnected(&self, connection: MemberConnection) {
+        lock(&self.connections).remove(&connection.handle.id());
+        self.relays.fetch_sub(usize::from(connection.is_from_relay()), Ordering::Relaxed);
+        connection.local.disconnected();
+    }
+}
