@@ -4,10 +4,12 @@
 //! `crate::net`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use futures::future::{select, Either};
 use tracing::Instrument;
 
 use super::error::Error;
@@ -16,8 +18,9 @@ use super::rules::backoff::Backoff;
 use super::server_requests::ServerRequests;
 use super::timing::{within, Deadline};
 use crate::env::Env;
+use crate::net::watched::Changes;
 use crate::net::{connect, CallError, ConnectionHandle, Request};
-use crate::proto::remoting::Command;
+use crate::proto::remoting::{response, Command};
 
 /// Requests of one connection that may wait for their answers.
 const IN_FLIGHT_MAX: usize = 65_535;
@@ -40,6 +43,20 @@ struct Link {
     in_flight: AtomicUsize,
     /// Monotonic ms at which an answer came last.
     heard_at: AtomicU64,
+    /// The same as [`Connections::take_news`] last saw it.
+    heard_at_before: AtomicU64,
+    has_failed: AtomicBool,
+    abandoned: Changes,
+}
+
+/// How a server has done since this was last asked.
+#[derive(Default)]
+pub(super) struct News {
+    /// A request waits for a response or a connection now.
+    pub is_waiting: bool,
+    pub has_answered: bool,
+    /// A request has failed as it does when a master is lost.
+    pub has_failed: bool,
 }
 
 impl Connections {
@@ -70,13 +87,21 @@ impl Connections {
     }
 
     async fn exchange(&self, address: &str, request: Request, limit: Duration) -> Result<Command, Error> {
-        let deadline = Deadline::after(&*self.env.clock, limit);
         let link = self.link(address)?;
+        let answer = self.exchange_over(&link, request, limit).await;
+        if !answer.as_ref().is_ok_and(|answer| !matches!(answer.code, response::SYSTEM_ERROR | response::GO_AWAY)) {
+            link.has_failed.store(true, Ordering::Relaxed);
+        }
+        answer
+    }
+
+    async fn exchange_over(&self, link: &Link, request: Request, limit: Duration) -> Result<Command, Error> {
+        let deadline = Deadline::after(&*self.env.clock, limit);
         let (handle, asked_at) = match link.live() {
             Some(handle) => (handle, deadline.at().saturating_sub(limit)),
-            None => (self.connected(&link, deadline, limit).await?, self.env.clock.monotonic()),
+            None => (self.connected(link, deadline, limit).await?, self.env.clock.monotonic()),
         };
-        let _in_flight = InFlight::enter(&link)?;
+        let _in_flight = InFlight::enter(link)?;
         match handle.call_until(request, deadline.at()).await {
             Ok(answer) => {
                 link.heard_at.fetch_max(self.now_ms(), Ordering::Relaxed);
@@ -102,6 +127,29 @@ impl Connections {
             CallError::Busy => Error::Busy { address: address.to_owned() },
             CallError::Closed | CallError::TimedOut => Error::Disconnected { address: address.to_owned() },
         })
+    }
+
+    pub fn take_news(&self, address: &str) -> News {
+        let Some(link) = self.known(address) else { return News::default() };
+        let heard_at = link.heard_at.load(Ordering::Relaxed);
+        let is_connecting = link.connecting.try_lock().is_err();
+        News {
+            is_waiting: is_connecting || link.in_flight.load(Ordering::Relaxed) > 0,
+            has_answered: link.heard_at_before.swap(heard_at, Ordering::Relaxed) != heard_at,
+            has_failed: link.has_failed.swap(false, Ordering::Relaxed),
+        }
+    }
+
+    /// Fails the requests that wait for a server.
+    pub fn abandon(&self, address: &str) {
+        if let Some(link) = self.known(address) {
+            link.abandoned.add();
+            link.close();
+        }
+    }
+
+    fn known(&self, address: &str) -> Option<Arc<Link>> {
+        self.links.lock().expect("no holder panics").get(address).cloned()
     }
 
     /// Ends connections to servers that are not in `wanted`.
@@ -134,6 +182,9 @@ impl Connections {
             connecting: tokio::sync::Mutex::default(),
             in_flight: AtomicUsize::new(0),
             heard_at: AtomicU64::new(0),
+            heard_at_before: AtomicU64::new(0),
+            has_failed: AtomicBool::new(false),
+            abandoned: Changes::default(),
         });
         links.insert(address.to_owned(), Arc::clone(&link));
         Ok(link)
@@ -144,6 +195,16 @@ impl Connections {
         if let Some(handle) = link.live() {
             return Ok(handle);
         }
+        let abandoned = pin!(link.abandoned.since(link.abandoned.count()));
+        match select(Box::pin(self.connect(link, deadline, limit)), abandoned).await {
+            Either::Left((handle, _)) => handle,
+            Either::Right(_) => {
+                Err(Error::Unreachable { address: link.address.clone(), reason: "it has left the routes".to_owned() })
+            }
+        }
+    }
+
+    async fn connect(&self, link: &Link, deadline: Deadline, limit: Duration) -> Result<ConnectionHandle, Error> {
         let clock = &*self.env.clock;
         let unreachable =
             |reason: &str| Error::Unreachable { address: link.address.clone(), reason: reason.to_owned() };

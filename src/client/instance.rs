@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 
 use super::connections::Connections;
 use super::error::Error;
+use super::follow::Followed;
 use super::keys::MessageKeys;
 use super::members::Members;
 use super::nameservers::NameServers;
@@ -28,6 +29,8 @@ use crate::proto::remoting::{response, Command};
 const UPKEEP_PERIOD: Duration = Duration::from_secs(30);
 /// A route younger than this is not fetched again because something failed.
 const ROUTE_AGE_MIN: Duration = Duration::from_millis(500);
+/// The same where masters are elected, which takes less time than that.
+const ELECTED_ROUTE_AGE_MIN: Duration = Duration::from_millis(50);
 
 /// A connection to one cluster, and the entry point of the library. Cheap to clone. Producers, consumers and
 /// [`Admin`](super::Admin) handles created from it share its connections, routes and heartbeats.
@@ -60,6 +63,7 @@ pub struct Client {
 /// What the parts of one client share.
 pub(super) struct Shared {
     pub env: Env,
+    pub own: Weak<Shared>,
     /// Names this client among the members of its groups.
     pub id: String,
     pub connections: Connections,
@@ -68,6 +72,7 @@ pub(super) struct Shared {
     pub routes: Mutex<RouteTable>,
     /// Held while a topic's route is fetched, so that callers at the same time share the answer.
     fetching: Mutex<BTreeMap<String, Weak<tokio::sync::Mutex<()>>>>,
+    pub followed: Mutex<Followed>,
     pub members: Mutex<Members>,
     /// Told when a consumer has left its group.
     pub consumer_left: Notify,
@@ -116,6 +121,8 @@ impl Client {
             scope,
             routes: Mutex::default(),
             fetching: Mutex::default(),
+            own: Weak::clone(weak),
+            followed: Mutex::default(),
             members: Mutex::default(),
             consumer_left: Notify::new(),
             keys: MessageKeys::new(address, instance),
@@ -191,8 +198,14 @@ impl Shared {
 
     /// The route of a topic, fetched anew unless it is very young: something about the one at hand did not work.
     pub async fn fresh_route(&self, topic: &str) -> Result<Arc<Route>, Error> {
-        let since = self.env.clock.monotonic().saturating_sub(ROUTE_AGE_MIN);
-        self.fetch(topic, since, None).await
+        self.refresh_old(topic).await?;
+        self.known_route(topic).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
+    }
+
+    /// [`Shared::fresh_route`] that does not count as a use of the route.
+    pub async fn refresh_old(&self, topic: &str) -> Result<(), Error> {
+        let age = if self.topic_has_failover(topic) { ELECTED_ROUTE_AGE_MIN } else { ROUTE_AGE_MIN };
+        self.refresh(topic, self.env.clock.monotonic().saturating_sub(age), None).await
     }
 
     /// Has [`Shared::fresh_route`] done beside the caller, unless a fetch is under way: while NameServers are silent, each

@@ -53,6 +53,7 @@ mod consumer;
 mod error;
 #[doc(hidden)]
 pub mod grpc;
+mod follow;
 mod instance;
 mod keys;
 mod members;

@@ -1,5 +1,6 @@
 //! What the client asks of NameServers.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -9,9 +10,10 @@ use futures::{FutureExt, StreamExt};
 use super::error::Error;
 use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
-use super::rules::route::{Route, TEMPLATE_TOPIC};
-use super::timing::within;
-use crate::proto::body::{from_slice, ClusterInfo, TopicList, TopicRouteData};
+use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
+use super::timing::{within, Deadline};
+use crate::proto::body::route::FAILOVER_EPOCHS;
+use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
 
@@ -19,6 +21,8 @@ use crate::proto::remoting::{request, response, Command};
 const NEXT_AFTER: Duration = Duration::from_millis(300);
 /// How long silent ones may take to know better than one that refused. A send to a new topic has 3 s for two routes.
 const REFUSAL_STANDS_AFTER: Duration = Duration::from_secs(1);
+/// How long the others may take to know a newer master than the first that responded.
+const NEWER_WITHIN: Duration = Duration::from_millis(100);
 
 /// The NameServers of a cluster and the one that answered last.
 pub(super) struct NameServers {
@@ -82,11 +86,55 @@ impl Shared {
     pub async fn fetch_route(&self, topic: &str) -> Result<TopicRouteData, Error> {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
         let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header);
-        let answer = self.ask_nameservers(command).await.map_err(|error| match error.code() {
+        let answer = match self.topic_has_failover(topic) {
+            true => self.ask_for_newest(command).await,
+            false => self.ask_nameservers(command).await,
+        };
+        let answer = answer.map_err(|error| match error.code() {
             Some(response::TOPIC_NOT_EXIST) => Error::NoRoute { topic: topic.to_owned() },
             _ => error,
         })?;
-        self.scope.narrow_route(read_body(&answer)?).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
+        let (route, epochs) = (read_body::<TopicRouteData>(&answer)?.without_standbys(), epochs_in(&answer));
+        for BrokerData { broker_name, .. } in &route.broker_datas {
+            self.note_failover(broker_name, epochs.contains_key(broker_name));
+        }
+        self.scope.narrow_route(route).ok_or_else(|| Error::NoRoute { topic: topic.to_owned() })
+    }
+
+    /// Asks all NameServers for a route, and takes the one with the newest epochs and then the most masters. A NameServer
+    /// that is cut off together with a deposed master still names that one.
+    async fn ask_for_newest(&self, command: Command) -> Result<Command, Error> {
+        let (clock, NameServers { addresses, current }) = (&*self.env.clock, &self.nameservers);
+        let ask = |index: usize| {
+            self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
+        };
+        let mut asked: FuturesUnordered<_> = (0..addresses.len()).map(ask).collect();
+        let (mut best, mut until) = (None, Deadline::after(clock, ANSWER_LIMIT));
+        let mut failure = Error::NoNameServer { reason: format!("no response within {} ms", ANSWER_LIMIT.as_millis()) };
+        while let Some(Some((index, answer))) = within(clock, until.left(clock), asked.next()).await {
+            let patience = match answer {
+                Ok(answer) => {
+                    let rank = rank_of(&answer);
+                    if best.as_ref().is_none_or(|(best, _)| rank > *best) {
+                        current.store(index, Ordering::Relaxed);
+                        best = Some((rank, answer));
+                    }
+                    NEWER_WITHIN
+                }
+                Err(Error::Closed) => return Err(Error::Closed),
+                Err(error @ Error::Refused { .. }) => {
+                    failure = error;
+                    REFUSAL_STANDS_AFTER
+                }
+                Err(error) if failure.code().is_none() => {
+                    failure = Error::NoNameServer { reason: error.to_string() };
+                    continue;
+                }
+                Err(_) => continue,
+            };
+            until = Deadline::after(clock, until.left(clock).min(patience));
+        }
+        best.map(|(_, answer)| answer).ok_or(failure)
     }
 
     /// As [`Shared::fetch_route`]; for a topic that does not exist, the route it will have once the broker makes it.
@@ -115,6 +163,19 @@ impl Shared {
     pub async fn topic_list(&self) -> Result<TopicList, Error> {
         read_body(&self.ask_nameservers(Command::request(request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER)).await?)
     }
+}
+
+/// The epochs of the groups with failover in a route, by broker name.
+fn epochs_in(answer: &Command) -> BTreeMap<String, i64> {
+    answer.ext(FAILOVER_EPOCHS).and_then(|epochs| from_slice(epochs.as_bytes()).ok()).unwrap_or_default()
+}
+
+/// The newer of two routes has the higher rank.
+fn rank_of(answer: &Command) -> (i64, usize, usize) {
+    let brokers = read_body::<TopicRouteData>(answer).unwrap_or_default().without_standbys().broker_datas;
+    let masters = brokers.iter().filter(|broker| broker.broker_addrs.contains_key(&MASTER_ID)).count();
+    let members = brokers.iter().map(|broker| broker.broker_addrs.len()).sum();
+    (epochs_in(answer).into_values().fold(0, i64::saturating_add), masters, members)
 }
 
 /// Reads the JSON body of an answer.

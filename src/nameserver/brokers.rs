@@ -70,6 +70,8 @@ pub(super) struct Group {
     pub zone: Option<String>,
     /// True if a slave stands in for a missing master.
     pub acting_master: bool,
+    /// With automatic failover: the epoch of the last master that registered, or 0.
+    pub epoch: Option<i64>,
 }
 
 impl Group {

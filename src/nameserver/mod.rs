@@ -7,6 +7,7 @@
 //! waits: time comes in, and what is to be done outside comes out as [`Effect`]s.
 
 mod brokers;
+mod failover;
 mod kv;
 mod registration;
 mod requests;
@@ -23,6 +24,7 @@ pub use kv::{KvConfig, KvError, KvTable, KV_TEXT_BYTES_MAX, ORDER_TOPIC_CONFIG};
 pub use registration::{
     Master, RegisterError, Registered, Registration, BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, NAME_BYTES_MAX,
 };
+pub(crate) use requests::HAS_FAILOVER;
 pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
 pub use routes::RouteTable;
 pub use server::NameServer;

@@ -101,6 +101,19 @@ impl RouteTable {
         new: &Registration<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
+        self.register_member(now, connection, new, false, effects)
+    }
+
+    /// [`RouteTable::register`]. With failover, an address moves between id 0 and its member id, and a master of an
+    /// older epoch is no rival: it has been deposed and will come back as a slave.
+    pub(super) fn register_member(
+        &mut self,
+        now: Millis,
+        connection: ConnectionId,
+        new: &Registration<'_>,
+        has_failover: bool,
+        effects: &mut Vec<Effect>,
+    ) -> Result<Registered, RegisterError> {
         if let Err(refusal) = self.admit(new) {
             // One topic too many must not cost a living broker all the others.
             self.heard(now, connection, new.broker, new.address);
@@ -112,10 +125,17 @@ impl RouteTable {
             member.heard(now, connection);
             return Ok(Registered { master: master_for(new.broker_id, group), ..Registered::default() });
         }
+        if has_failover && group.at_mut(new.address).is_some_and(|member| member.connection > connection) {
+            return Ok(Registered { master: master_for(new.broker_id, group), ..Registered::default() });
+        }
         let min_before = group.min_id();
         // A slave that became master keeps its address.
         group.members.retain(|id, member| *id == new.broker_id || member.address != new.address);
         if is_outranked(group, new) {
+            let outranked_by = group.members.get(&new.broker_id).map(|holder| holder.address.clone());
+            if has_failover && new.broker_id == MASTER_ID {
+                return Ok(Registered { outranked_by, ..Registered::default() });
+            }
             if let Some(Pass { held_back }) = self.said.pass((name, new.broker_id), now) {
                 tracing::warn!(
                     broker = new.broker,
@@ -125,12 +145,14 @@ impl RouteTable {
                     "ignored a registration: another address holds the id with a newer state version"
                 );
             }
-            let outranked_by = group.members.get(&new.broker_id).map(|holder| holder.address.clone());
             self.unrouted.note(now, rival(new, new.address));
             return Ok(Registered { outranked_by, ..Registered::default() });
         }
         let holder = group.members.get(&new.broker_id).filter(|holder| holder.address != new.address);
-        let displaced = holder.map(|holder| holder.address.clone());
+        let is_deposed = |holder: &Member| {
+            has_failover && new.broker_id == MASTER_ID && holder.version.state_version < new.version.state_version
+        };
+        let displaced = holder.filter(|holder| !is_deposed(holder)).map(|holder| holder.address.clone());
         self.unrouted.on_registered(new.broker, new.broker_id, new.address);
         if let Some(was) = &displaced {
             self.unrouted.note(now, rival(new, was));
@@ -148,6 +170,12 @@ impl RouteTable {
             }
         }
         group.acting_master = new.acting_master == Some(true);
+        // While a group moves in or out its members differ, and the master counts.
+        if new.broker_id == MASTER_ID {
+            group.epoch = has_failover.then_some(new.version.state_version);
+        } else if has_failover && !group.members.contains_key(&MASTER_ID) {
+            group.epoch.get_or_insert(0);
+        }
         group.zone = new.zone.map(str::to_owned);
         let newest = group.members.get(&new.broker_id).filter(|member| member.address == new.address);
         let connection = newest.map_or(connection, |member| match self.canaries.has(Canary::OldConnectionCounts) {

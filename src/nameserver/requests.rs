@@ -25,6 +25,9 @@ pub const DISPLACED_ADDRESS: &str = "displacedBrokerAddr";
 /// name and id with a newer epoch, for which the registration was ignored.
 pub const OUTRANKED_BY: &str = "outrankingBrokerAddr";
 
+/// Ext field of REGISTER_BROKER, unknown to RocketMQ: `true` states that controllers elect the master of this name.
+pub(crate) const HAS_FAILOVER: &str = "failover";
+
 impl NameServer {
     pub(super) fn register_broker(
         &mut self,
@@ -61,8 +64,9 @@ impl NameServer {
             complete: ext.bool(COMPLETE_TOPIC_TABLE) == Some(true),
             filter_servers: &registered.filter_server_list,
         };
+        let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
         let Registered { master, displaced, outranked_by } =
-            match self.routes.register(now, connection, &registration, effects) {
+            match self.routes.register_member(now, connection, &registration, has_failover, effects) {
                 Ok(registered) => registered,
                 Err(error) => return refused(error.to_string()),
             };

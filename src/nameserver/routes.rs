@@ -52,6 +52,10 @@ impl RouteTable {
         effects: &mut Vec<Effect>,
     ) {
         self.unrouted.on_unregistered(address);
+        // With failover its id may have changed since it registered.
+        let elected = self.brokers.get(broker).filter(|group| group.epoch.is_some());
+        let listed = elected.and_then(|group| group.members.iter().find(|(_, member)| member.address == address));
+        let broker_id = listed.map_or(broker_id, |(id, _)| *id);
         let current = self.brokers.get(broker).and_then(|group| group.members.get(&broker_id));
         match current {
             Some(member)
@@ -147,9 +151,12 @@ impl RouteTable {
         self.topics.entries()
     }
 
-    /// Removes a broker that did not unregister, and remembers it.
+    /// Removes a broker that did not unregister, and remembers it. The controllers know the absent members of a group
+    /// with failover, so only its last one is remembered, in the place of its master.
     fn lose(&mut self, broker: &str, broker_id: i64, why: &str, effects: &mut Vec<Effect>) {
-        if let Some(member) = self.brokers.get(broker).and_then(|group| group.members.get(&broker_id)) {
+        let group = self.brokers.get(broker).filter(|group| group.epoch.is_none() || group.members.len() == 1);
+        if let Some((group, member)) = group.and_then(|group| Some((group, group.members.get(&broker_id)?))) {
+            let broker_id = if group.epoch.is_some() { MASTER_ID } else { broker_id };
             let (address, cluster) = (member.address.clone(), member.cluster.clone());
             let lost = UnroutedBroker { address, broker_id, broker_name: broker.to_owned(), cluster, lost: true };
             self.unrouted.note(member.last_seen, lost);

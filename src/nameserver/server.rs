@@ -24,6 +24,7 @@ pub struct NameServer {
     pub(super) routes: RouteTable,
     pub(super) kv: KvConfig,
     started: Millis,
+    has_standby_routes: bool,
 }
 
 impl NameServer {
@@ -32,13 +33,18 @@ impl NameServer {
     /// `now`, here and everywhere: milliseconds of a clock that does not jump (the monotonic one of the node), because a
     /// step of the wall clock would expire every broker at once.
     pub fn new(settings: NameServerSettings, kv: KvConfig, now: Millis) -> Self {
-        NameServer { routes: RouteTable::new(settings), kv, started: now }
+        NameServer { routes: RouteTable::new(settings), kv, started: now, has_standby_routes: false }
     }
 
     /// The same rules with planted bugs.
     pub fn with_canaries(mut self, canaries: Canaries) -> Self {
         self.routes.canaries = canaries;
         self
+    }
+
+    /// With the setting `standbyRoutes`.
+    pub(crate) fn with_standby_routes(self, has_standby_routes: bool) -> Self {
+        NameServer { has_standby_routes, ..self }
     }
 
     /// The settings in force.
@@ -129,7 +135,15 @@ impl NameServer {
         if settings.order_message_enable {
             route.order_topic_conf = self.kv.get(ORDER_TOPIC_CONFIG, &topic).map(str::to_owned);
         }
-        Ok(json(&route))
+        let epochs = self.routes.epochs(&route);
+        if epochs.is_empty() {
+            return Ok(json(&route));
+        }
+        let epochs = String::from_utf8_lossy(&body::to_vec(&epochs)).into_owned();
+        if self.has_standby_routes {
+            self.routes.add_standbys(&topic, &mut route);
+        }
+        Ok(json(&route).with(body::route::FAILOVER_EPOCHS, epochs))
     }
 
     fn report_fenced(&mut self, now: Millis, body: &[u8]) -> Response {

@@ -11,6 +11,8 @@ use crate::proto::body::TopicRouteData;
 
 /// How long a route is served before the NameServers are asked again.
 const FRESH_MS: u64 = 2_000;
+/// The same while a master is being elected.
+const MASTERLESS_FRESH_MS: u64 = 100;
 /// How many routes are kept. Beyond it, those that were asked for least recently go.
 const ROUTES_MAX: usize = 10_000;
 
@@ -27,6 +29,15 @@ struct Known {
     asked: Millis,
 }
 
+fn fresh_ms(node: &Node, route: &TopicRouteData) -> u64 {
+    let lacks_master = || route.broker_datas.iter().any(|broker| !broker.broker_addrs.contains_key(&0));
+    if node.failover.is_some() && lacks_master() {
+        MASTERLESS_FRESH_MS
+    } else {
+        FRESH_MS
+    }
+}
+
 impl Routes {
     /// The route of `topic`, at most [`FRESH_MS`] old. While no NameServer responds, it is the last known one.
     ///
@@ -37,7 +48,9 @@ impl Routes {
     pub(crate) async fn of(&self, node: &Node, topic: &str) -> Result<Arc<TopicRouteData>, BrokerError> {
         let now = node.now();
         let last = match lock(&self.known).get_mut(topic) {
-            Some(known) if now.since(known.asked) < FRESH_MS => return Ok(Arc::clone(&known.route)),
+            Some(known) if now.since(known.asked) < fresh_ms(node, &known.route) => {
+                return Ok(Arc::clone(&known.route))
+            }
             Some(known) => {
                 // Other callers take the old route while this one asks.
                 known.asked = now;

@@ -54,7 +54,9 @@ impl RouteLookup {
             return Told::Nothing;
         };
         match answer.code {
-            response::SUCCESS => from_slice(&answer.body).map_or(Told::Nothing, Told::Route),
+            response::SUCCESS => {
+                from_slice(&answer.body).map(TopicRouteData::without_standbys).map_or(Told::Nothing, Told::Route)
+            }
             response::TOPIC_NOT_EXIST => Told::NoSuchTopic,
             _ => Told::Nothing,
         }

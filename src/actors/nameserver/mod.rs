@@ -87,7 +87,9 @@ impl NameServerHandle {
         let settings =
             NameServerSettings { bind_address: bound.ip().to_string(), listen_port: bound.port(), ..settings };
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
-        let rules = NameServer::new(settings, kv, now(env)).with_canaries(env.canaries());
+        let rules = NameServer::new(settings, kv, now(env))
+            .with_canaries(env.canaries())
+            .with_standby_routes(controller.standby_routes);
         let arguments = Arguments { env: env.clone(), rules, files, scan_every };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
         let service = Arc::new(NameServerService::new(actor.clone(), &security));

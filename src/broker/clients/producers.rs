@@ -25,7 +25,8 @@ pub struct ProducerGroups {
     groups: BTreeMap<Arc<str>, BTreeMap<ConnectionId, Producer>>,
     /// The client behind each connection, and the groups it is in.
     connections: BTreeMap<ConnectionId, (Arc<str>, BTreeSet<Arc<str>>)>,
-    clients: BTreeMap<Arc<str>, ConnectionId>,
+    /// In the order of their registration. A client has several if slaves relay for it.
+    clients: BTreeMap<Arc<str>, Vec<ConnectionId>>,
     count: usize,
     limit: usize,
 }
@@ -56,7 +57,9 @@ impl ProducerGroups {
         let (client, groups) = self.connections.entry(id).or_insert_with(|| (client.into(), BTreeSet::new()));
         groups.insert(group.clone());
         let client = client.clone();
-        self.clients.insert(client.clone(), id);
+        let all = self.clients.entry(client.clone()).or_default();
+        all.retain(|other| *other != id);
+        all.push(id);
         let producer = Producer { client, connection, last_seen: now };
         self.groups.entry(group).or_default().insert(id, producer);
         self.count += 1;
@@ -76,8 +79,11 @@ impl ProducerGroups {
         let Some((client, groups)) = self.connections.get_mut(&connection) else { return };
         groups.remove(group);
         if groups.is_empty() {
-            if self.clients.get(client) == Some(&connection) {
-                self.clients.remove(client);
+            if let Some(all) = self.clients.get_mut(client) {
+                all.retain(|other| *other != connection);
+                if all.is_empty() {
+                    self.clients.remove(client);
+                }
             }
             self.connections.remove(&connection);
         }
@@ -125,7 +131,7 @@ impl ProducerGroups {
 
     /// The connection of a client, to push a reply to.
     pub fn connection_of(&self, client: &str) -> Option<ConnectionId> {
-        self.clients.get(client).copied()
+        self.clients.get(client)?.last().copied()
     }
 
     /// Registrations.

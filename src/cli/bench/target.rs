@@ -96,7 +96,8 @@ fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) ->
         let answer = resolve(nameserver).and_then(|address| call(clock, wire, address, &command));
         match answer {
             Ok(answer) if answer.code == response::SUCCESS => {
-                return body::from_slice(&answer.body).map(Some).context("the route cannot be read");
+                let route: TopicRouteData = body::from_slice(&answer.body).context("the route cannot be read")?;
+                return Ok(Some(route.without_standbys()));
             }
             Ok(answer) if answer.code == response::TOPIC_NOT_EXIST => return Ok(None),
             Ok(answer) => {

@@ -204,7 +204,11 @@ pub(super) fn after_error(core: &Arc<Core>, owned: &OwnedQueue, error: &Error) -
             owned.commit_in_doubt.store(true, Ordering::Release);
             core.client.refresh_soon(&owned.queue.topic);
         }
-        Some(_) => {}
+        Some(response::SYSTEM_ERROR | response::GO_AWAY) if core.client.has_failover(&owned.queue.broker_name) => {
+            owned.commit_in_doubt.store(true, Ordering::Release);
+            core.client.refresh_soon(&owned.queue.topic);
+        }
+        Some(_) => return AFTER_ERROR,
     }
-    AFTER_ERROR
+    core.client.pause_after_error(&owned.queue.broker_name, AFTER_ERROR)
 }

@@ -105,7 +105,17 @@ impl Inner {
             if failure != Failure::Final {
                 self.choices().latency.on_failure(&queue.broker_name, now);
             }
-            within(clock, deadline.left(clock), self.look_again(&packet.topic, &error)).await;
+            let is_elected = failure != Failure::Final && self.client.has_failover(&queue.broker_name);
+            // With no other broker to turn to, the send waits for the election as it does for a route.
+            let awaits_master = is_elected && (!others || matches!(target, Target::Queue(_)));
+            if awaits_master && met_no_master(&error) {
+                attempts.refund();
+            }
+            if awaits_master {
+                within(clock, deadline.left(clock), self.client.fresh_route(&packet.topic)).await;
+            } else {
+                within(clock, deadline.left(clock), self.look_again(&packet.topic, &error)).await;
+            }
             tracing::debug!(topic = packet.topic, broker = queue.broker_name, %error, "a send attempt failed");
             let took = now.saturating_sub(began);
             failed.push(Attempt { broker: queue.broker_name.clone(), took, error: error.clone() });
@@ -228,6 +238,7 @@ impl Inner {
                 let _ = self.client.fresh_route(topic).await;
             }
             Error::Unreachable { .. } | Error::Disconnected { .. } => self.client.refresh_soon(topic),
+            _ if error.retryable() && self.client.topic_has_failover(topic) => self.client.refresh_soon(topic),
             _ => {}
         }
     }
@@ -260,6 +271,11 @@ impl Inner {
     fn choices(&self) -> std::sync::MutexGuard<'_, Choices> {
         self.choices.lock().expect("no holder panics")
     }
+}
+
+/// Whether an attempt ended before any master had the request.
+fn met_no_master(error: &Error) -> bool {
+    matches!(error, Error::Unreachable { .. } | Error::NoBroker { .. } | Error::Refused { code: response::GO_AWAY, .. })
 }
 
 fn failure_of(error: &Error) -> Failure {

@@ -60,6 +60,12 @@ impl Attempts {
         Some(if self.left > 0 && other_brokers && !self.fixed { time / 2 } else { time })
     }
 
+    /// The last attempt does not count: it met a group that is changing its master, and stored nothing.
+    pub(crate) fn refund(&mut self) {
+        self.left = self.left.saturating_add(1);
+        self.made = self.made.saturating_sub(1);
+    }
+
     /// An attempt failed: how long to wait before the next one, `None` if there should be none.
     pub fn failed(&self, failure: Failure, now: Duration, other_brokers: bool) -> Option<Duration> {
         let again = match failure {
@@ -71,7 +77,7 @@ impl Attempts {
         if !again || self.left == 0 || time.is_zero() {
             return None;
         }
-        Some(if other_brokers && !self.fixed { Duration::ZERO } else { (PAUSE * self.made).min(time / 2) })
+        Some(if other_brokers && !self.fixed { Duration::ZERO } else { (PAUSE * self.made.max(1)).min(time / 2) })
     }
 }
 

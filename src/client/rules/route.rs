@@ -98,6 +98,16 @@ impl RouteTable {
         Some(Arc::clone(&entry.route))
     }
 
+    /// The route of a topic; does not count as use.
+    pub(crate) fn peek(&self, topic: &str) -> Option<Arc<Route>> {
+        self.topics.get(topic).map(|entry| Arc::clone(&entry.route))
+    }
+
+    /// All topics, each with its route and when that was fetched.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&str, &Route, Duration)> {
+        self.topics.iter().map(|(topic, entry)| (topic.as_str(), &*entry.route, entry.fetched_at))
+    }
+
     /// When the route of a topic was fetched; does not count as use.
     pub fn fetched_at(&self, topic: &str) -> Option<Duration> {
         self.topics.get(topic).map(|entry| entry.fetched_at)

@@ -109,13 +109,22 @@ impl Core {
             Err(error) => {
                 tracing::debug!(group = self.group, source.topic, source.broker, %error, "a receive failed");
                 state.attempt_id = attempt_id;
-                AFTER_ERROR
+                self.pause_after(source, error)
             }
         };
         if !std::mem::replace(&mut state.is_watched, true) {
             ractor::concurrency::spawn(Arc::clone(self).watch(source.clone(), pause));
         }
         result
+    }
+
+    fn pause_after(&self, source: &Source, error: &Error) -> Duration {
+        match error.code() {
+            None | Some(response::SYSTEM_ERROR | response::GO_AWAY) => {
+                self.client.pause_after_error(&source.broker, AFTER_ERROR)
+            }
+            Some(_) => AFTER_ERROR,
+        }
     }
 
     async fn pop(&self, source: &Source, hold: Duration, attempt_id: Option<&str>) -> Result<Vec<Leased>, Error> {
@@ -169,7 +178,7 @@ impl Core {
                 Err(error) => {
                     let mut sources = self.sources();
                     sources.state(&source).into_iter().for_each(|state| state.failure = Some(error.clone()));
-                    pause = AFTER_ERROR;
+                    pause = self.pause_after(&source, &error);
                 }
             }
         };

@@ -64,6 +64,12 @@ impl Holder<'_> {
         Some(Place::There(Master { name: name.clone(), address }))
     }
 
+    /// Whether it is this broker's own group, and its new master does not take sends yet.
+    pub(super) fn awaits_election(&self, node: &Node) -> bool {
+        let is_routed = self.brokers.broker_addrs.contains_key(&0);
+        course(node, &self.brokers.broker_name).is_some_and(|course| course == Course::Hold || !is_routed)
+    }
+
     pub(super) fn readable(&self) -> i32 {
         if permission::is_readable(self.queues.perm) {
             self.queues.read_queue_nums.max(0)
@@ -112,6 +118,28 @@ pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRou
     let broker_addrs = [(node.role.broker_id() as i64, node.route_address())].into();
     let brokers = BrokerData { broker_name, broker_addrs, ..BrokerData::default() };
     Ok(Arc::new(TopicRouteData { queue_datas: vec![queues], broker_datas: vec![brokers], ..TopicRouteData::default() }))
+}
+
+/// [`route`], once this broker's group has a master again, or [`HOLD`] later. Only ordered messages wait while another
+/// group can take them.
+pub(super) async fn route_to_send(
+    backend: &Backend,
+    topic: &str,
+    is_ordered: bool,
+) -> Result<Arc<TopicRouteData>, Status> {
+    let (node, mut until) = (&backend.node, None);
+    loop {
+        let route = route(backend, topic).await?;
+        let holders = if node.failover.is_some() { holders(&route) } else { Vec::new() };
+        let takes_sends = |holder: &Holder<'_>| holder.writable() > 0 && holder.place(node).is_some();
+        let waits = holders.iter().any(|holder| holder.awaits_election(node))
+            && (is_ordered || !holders.iter().any(takes_sends));
+        let clock = &node.env.clock;
+        if !waits || clock.monotonic() >= *until.get_or_insert_with(|| clock.monotonic() + HOLD) {
+            return Ok(route);
+        }
+        clock.sleep(LOOK_EVERY).await;
+    }
 }
 
 /// Sorted by name.

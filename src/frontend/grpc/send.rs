@@ -143,7 +143,8 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
     call.require([Need::topic(topic, Actions::PUB)])?;
     let messages = check(&mut call, topic, &request)?;
 
-    let route = places::route(call.backend(), topic).await?;
+    let is_ordered = messages.iter().any(|message| message.group_hash.is_some());
+    let route = places::route_to_send(call.backend(), topic, is_ordered).await?;
     let holders = places::holders(&route);
     let writable = holders.iter().filter(|holder| holder.writable() > 0).filter_map(|holder| {
         Some(Target {
@@ -153,6 +154,9 @@ pub(super) async fn send(mut call: Call, request: SendMessageRequest) -> Result<
         })
     });
     let targets: Vec<_> = writable.collect();
+    if targets.is_empty() && holders.iter().any(|holder| holder.awaits_election(call.node())) {
+        return Err(Status::new(code::HA_NOT_AVAILABLE, format!("the brokers of topic `{topic}` have no master")));
+    }
     if targets.is_empty() {
         return Err(Status::new(code::FORBIDDEN, format!("topic `{topic}` has no writable queue")));
     }

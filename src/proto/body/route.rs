@@ -18,6 +18,31 @@ pub struct TopicRouteData {
     pub queue_datas: Vec<QueueData>,
 }
 
+/// Ext field of the answer to 105, unknown to RocketMQ: a JSON object with the epoch of each broker name that has automatic
+/// failover.
+pub(crate) const FAILOVER_EPOCHS: &str = "failoverEpochs";
+
+/// Ends the write-only broker names that NameServers with `standbyRoutes` add.
+pub(crate) const STANDBY_SUFFIX: &str = "@standby";
+
+impl TopicRouteData {
+    /// For a client that fetches routes after a failure, and so needs no standby.
+    pub(crate) fn without_standbys(mut self) -> TopicRouteData {
+        let is_standby = |queues: &&QueueData| {
+            let name = queues
+                .broker_name
+                .strip_suffix(STANDBY_SUFFIX)
+                .filter(|_| !super::permission::is_readable(queues.perm));
+            name.is_some_and(|name| self.broker_datas.iter().any(|broker| broker.broker_name == name))
+        };
+        let names: BTreeSet<String> =
+            self.queue_datas.iter().filter(is_standby).map(|queues| queues.broker_name.clone()).collect();
+        self.queue_datas.retain(|queues| !names.contains(&queues.broker_name));
+        self.broker_datas.retain(|broker| !names.contains(&broker.broker_name));
+        self
+    }
+}
+
 /// A topic's queues on one broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]

@@ -8,7 +8,7 @@ use crate::actors::state::options::boot_options;
 use crate::actors::state::{Node, Tables};
 use crate::broker::topics::hide_switched_off;
 use crate::env::Millis;
-use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
+use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, HAS_FAILOVER, OUTRANKED_BY};
 use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
 use crate::proto::body::small::KvTable;
 use crate::proto::body::unrouted::UnroutedBroker;
@@ -138,6 +138,7 @@ fn registration(node: &Node, tables: &Tables, told: Option<ToldTopics>) -> (Comm
         })
         .with_body(body);
     let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
+    let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
     (command, ToldTopics { changes, broker_id, permission, auto_create })
 }
 

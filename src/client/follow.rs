@@ -1,0 +1,127 @@
+//! Follows the masters of broker groups with automatic failover. Other groups are not touched.
+//!
+//! A master that hangs or is cut off closes no connection, and a long poll there would wait for its timeout. So while a
+//! member leaves requests without a response, the client asks for routes, and gives the member up once they drop it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{MutexGuard, Weak};
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use super::instance::Shared;
+use super::rules::route::MASTER_ID;
+use crate::env::Env;
+
+const TICK: Duration = Duration::from_millis(500);
+/// After so many ticks of silence only every other one asks: an idle consumer's long polls are silent too.
+const EAGER_TICKS: u32 = 8;
+/// Routes that one tick fetches.
+const ROUTES_MAX: usize = 16;
+/// The pause of a consumer after an error.
+const AFTER_ERROR: Duration = Duration::from_millis(200);
+
+#[derive(Default)]
+pub(super) struct Followed {
+    /// Broker names.
+    groups: BTreeSet<String>,
+    is_watched: bool,
+}
+
+impl Shared {
+    fn followed(&self) -> MutexGuard<'_, Followed> {
+        self.followed.lock().expect("no holder panics")
+    }
+
+    /// Whether controllers elect the master of this broker name.
+    pub fn has_failover(&self, broker: &str) -> bool {
+        self.followed().groups.contains(broker)
+    }
+
+    /// Whether that holds for a broker in the route at hand.
+    pub fn topic_has_failover(&self, topic: &str) -> bool {
+        let route = self.routes().peek(topic);
+        route.is_some_and(|route| route.data.broker_datas.iter().any(|broker| self.has_failover(&broker.broker_name)))
+    }
+
+    /// How long a consumer pauses after an error of `broker`.
+    pub fn pause_after_error(&self, broker: &str, usual: Duration) -> Duration {
+        if self.has_failover(broker) {
+            AFTER_ERROR
+        } else {
+            usual
+        }
+    }
+
+    /// Takes what a NameServer says about a broker name.
+    pub fn note_failover(&self, broker: &str, has_failover: bool) {
+        let mut followed = self.followed();
+        if !has_failover {
+            followed.groups.remove(broker);
+        } else if followed.groups.insert(broker.to_owned()) && !std::mem::replace(&mut followed.is_watched, true) {
+            ractor::concurrency::spawn(watch(Weak::clone(&self.own), self.env.clone()));
+        }
+    }
+
+    /// `silent` has the members of the last tick, each with the number of ticks for which it has been silent.
+    async fn look_after_groups(&self, silent: &mut BTreeMap<String, u32>) {
+        let members = self.members_of_groups();
+        let mut doubted = BTreeSet::new();
+        for address in members.keys() {
+            silent.entry(address.clone()).or_default();
+        }
+        silent.retain(|address, ticks| {
+            let news = self.connections.take_news(address);
+            *ticks = if news.is_waiting && !news.has_answered { ticks.saturating_add(1) } else { 0 };
+            // A request that began just before the first of these ticks has not waited yet.
+            let is_silent = *ticks >= 2;
+            match members.get(address) {
+                Some(group) if news.has_failed || is_silent && (*ticks <= EAGER_TICKS || *ticks % 2 == 0) => {
+                    doubted.insert(group.as_str());
+                }
+                _ => {}
+            }
+            members.contains_key(address) || news.is_waiting
+        });
+        let topics = self.topics_to_fetch(doubted);
+        join_all(topics.iter().map(|topic| self.refresh_old(topic))).await;
+        let members = self.members_of_groups();
+        for (address, _) in silent.iter().filter(|(address, ticks)| **ticks >= 2 && !members.contains_key(*address)) {
+            self.connections.abandon(address);
+        }
+    }
+
+    /// Broker names by address.
+    fn members_of_groups(&self) -> BTreeMap<String, String> {
+        let groups = self.followed().groups.clone();
+        let routes = self.routes();
+        let listed = groups.iter().filter_map(|name| Some((name, routes.brokers().get(name)?)));
+        listed.flat_map(|(name, addresses)| addresses.values().map(|address| (address.clone(), name.clone()))).collect()
+    }
+
+    /// One topic for each doubted group, and those whose route lacks a master that may have been elected since.
+    fn topics_to_fetch(&self, mut doubted: BTreeSet<&str>) -> Vec<String> {
+        let groups = self.followed().groups.clone();
+        let (routes, mut topics, mut masterless) = (self.routes(), Vec::new(), Vec::new());
+        for (topic, route, fetched_at) in routes.all() {
+            let mut brokers = route.data.broker_datas.iter().filter(|broker| groups.contains(&broker.broker_name));
+            if brokers.clone().filter(|broker| doubted.remove(broker.broker_name.as_str())).count() > 0 {
+                topics.push(topic);
+            } else if brokers.any(|broker| !broker.broker_addrs.contains_key(&MASTER_ID)) {
+                masterless.push((fetched_at, topic));
+            }
+        }
+        masterless.sort_unstable();
+        let masterless = masterless.into_iter().take(ROUTES_MAX).map(|(_, topic)| topic);
+        topics.into_iter().chain(masterless).map(str::to_owned).collect()
+    }
+}
+
+async fn watch(client: Weak<Shared>, env: Env) {
+    let mut silent = BTreeMap::new();
+    loop {
+        env.clock.sleep(TICK).await;
+        let Some(client) = client.upgrade().filter(|client| !client.is_closed()) else { return };
+        client.look_after_groups(&mut silent).await;
+    }
+}

@@ -1,0 +1,146 @@
+//! What routes say about broker groups with automatic failover.
+
+use std::collections::BTreeMap;
+
+use super::brokers::MASTER_ID;
+use super::topics::PERM_WRITE;
+use super::RouteTable;
+use crate::proto::body::route::STANDBY_SUFFIX;
+use crate::proto::body::{BrokerData, QueueData, TopicRouteData};
+use crate::proto::message::names;
+
+impl RouteTable {
+    /// The newest epoch that is known here of each such group in `route`.
+    pub(super) fn epochs<'a>(&self, route: &'a TopicRouteData) -> BTreeMap<&'a str, i64> {
+        let names = route.broker_datas.iter().map(|broker| broker.broker_name.as_str());
+        names.filter_map(|name| Some((name, self.brokers.get(name)?.epoch?))).collect()
+    }
+
+    /// Adds the write-only name `NAME@standby` for each such group. It leads to a slave, which relays. A producer whose
+    /// master has died retries there, without a new route.
+    pub(super) fn add_standbys(&self, topic: &str, route: &mut TopicRouteData) {
+        // No application sends to these, and tools sum up over their brokers.
+        if names::is_retry_topic(topic) {
+            return;
+        }
+        let standbys = route.broker_datas.iter().zip(&route.queue_datas).filter_map(|(broker, queues)| {
+            self.brokers.get(broker.broker_name.as_str())?.epoch?;
+            let (_, slave) = broker.broker_addrs.iter().find(|(id, _)| **id != MASTER_ID)?;
+            let broker_name = format!("{}{STANDBY_SUFFIX}", broker.broker_name);
+            let is_wanted = queues.perm & PERM_WRITE != 0 && !self.brokers.contains_key(broker_name.as_str());
+            is_wanted.then(|| {
+                let queues = QueueData { broker_name: broker_name.clone(), perm: PERM_WRITE, ..queues.clone() };
+                (
+                    BrokerData { broker_name, broker_addrs: [(MASTER_ID, slave.clone())].into(), ..broker.clone() },
+                    queues,
+                )
+            })
+        });
+        let (brokers, queues): (Vec<_>, Vec<_>) = standbys.unzip();
+        route.broker_datas.extend(brokers);
+        route.queue_datas.extend(queues);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Queues, Registered, Registration};
+    use super::*;
+    use crate::env::{ConnectionId, Millis};
+    use crate::proto::body::DataVersion;
+
+    fn register(table: &mut RouteTable, connection: u64, id: i64, address: &str, epoch: i64) -> Registered {
+        register_as(table, ("a", true), connection, id, address, epoch)
+    }
+
+    fn register_as(
+        table: &mut RouteTable,
+        (broker, has_failover): (&str, bool),
+        connection: u64,
+        broker_id: i64,
+        address: &str,
+        state_version: i64,
+    ) -> Registered {
+        let queues = Queues { read: 4, write: 4, perm: 6, system_flag: 0 };
+        let new = Registration {
+            cluster: "c",
+            broker,
+            broker_id,
+            address,
+            ha_address: "",
+            zone: None,
+            timeout_ms: None,
+            acting_master: Some(false),
+            version: DataVersion { state_version, ..DataVersion::default() },
+            topics: &[("T", queues), ("%RETRY%g", queues)],
+            complete: true,
+            filter_servers: &[],
+        };
+        let registered =
+            table.register_member(Millis(0), ConnectionId(connection), &new, has_failover, &mut Vec::new());
+        table.check();
+        registered.unwrap()
+    }
+
+    /// `x` is the master in epoch 1, `y` and `z` are members 2 and 3.
+    fn group() -> RouteTable {
+        let mut table = RouteTable::new(Default::default());
+        for (connection, id, address) in [(1, 0, "x"), (2, 2, "y"), (3, 3, "z")] {
+            register(&mut table, connection, id, address, 1);
+        }
+        table
+    }
+
+    fn members(table: &RouteTable) -> String {
+        let addresses = table.member_group("c", "a").broker_addrs;
+        addresses.iter().map(|(id, address)| format!("{id}={address}")).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_new_master_wins_at_once_and_the_deposed_one_is_no_rival() {
+        let mut table = group();
+        assert_eq!(register(&mut table, 2, 0, "y", 2), Registered::default());
+        assert_eq!(members(&table), "0=y 3=z");
+        assert_eq!(register(&mut table, 1, 0, "x", 1).outranked_by.as_deref(), Some("y"));
+        assert!(table.unrouted.list().is_empty());
+        register(&mut table, 4, 1, "x", 2);
+        // From the connection of its earlier run.
+        register(&mut table, 1, 0, "x", 1);
+        table.connection_closed(ConnectionId(1), &mut Vec::new());
+        assert_eq!(members(&table), "0=y 1=x 3=z");
+        let route = table.route("T", None).unwrap();
+        assert_eq!((route.queue_datas[0].perm, table.epochs(&route)), (6, [("a", 2)].into()));
+    }
+
+    #[test]
+    fn a_member_leaves_under_any_id_and_only_a_whole_group_vanishes() {
+        let (mut table, effects) = (group(), &mut Vec::new());
+        table.unregister(ConnectionId(1), "a", 1, "x", effects);
+        table.connection_closed(ConnectionId(2), effects);
+        assert_eq!((members(&table).as_str(), table.unrouted.list().len()), ("3=z", 0));
+        table.connection_closed(ConnectionId(3), effects);
+        assert!(table.unrouted.list()[0].lost);
+        register(&mut table, 4, 0, "y", 2);
+        assert!(table.unrouted.list().is_empty());
+    }
+
+    #[test]
+    fn a_standby_is_write_only_and_only_for_groups_with_failover() {
+        let mut table = group();
+        register_as(&mut table, ("b", false), 8, 0, "v", 0);
+        register_as(&mut table, ("b", false), 9, 1, "w", 0);
+        let with_standbys = |table: &RouteTable, topic| {
+            let mut route = table.route(topic, None).unwrap();
+            table.add_standbys(topic, &mut route);
+            route
+        };
+        let route = with_standbys(&table, "T");
+        let queues: Vec<_> = route.queue_datas.iter().map(|queues| (&*queues.broker_name, queues.perm)).collect();
+        assert_eq!(queues, [("a", 6), ("b", 6), ("a@standby", 2)]);
+        assert_eq!(route.broker_datas[2].broker_addrs, [(0, "y".to_owned())].into());
+        assert_eq!(Some(route.without_standbys()), table.route("T", None));
+        assert_eq!(with_standbys(&table, "%RETRY%g").queue_datas.len(), 2);
+        table.wipe_write_permission("a");
+        assert_eq!(with_standbys(&table, "T").queue_datas.len(), 2);
+    }
+}
