@@ -199,6 +199,8 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | DELETE_EXPIRED_COMMITLOG
         | CLEAN_UNUSED_TOPIC
         | PROMOTE_BROKER
+        | CHANGE_CONTROLLERS
+        | ORDER_GROUP
         | AUTH_CREATE_USER
         | AUTH_UPDATE_USER
         | AUTH_DELETE_USER
@@ -217,6 +219,9 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | SUPERSEDE
         | EXCHANGE_BROKER_HA_INFO
         | CHECK_ACCESS
+        | CONTROLLER_RAFT
+        | CONTROLLER_HEARTBEAT
+        | CHANGE_GROUP
         | RELAY_OPEN
         | REGISTER_BROKER
         | UNREGISTER_BROKER
@@ -230,6 +235,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_BROKER_CLUSTER_INFO
         | GET_BROKER_MEMBER_GROUP
         | GET_UNROUTED_BROKERS
+        | GET_CONTROLLERS
         | GET_ALL_TOPIC_LIST_FROM_NAMESERVER
         | GET_TOPICS_BY_CLUSTER
         | GET_SYSTEM_TOPIC_LIST_FROM_NS

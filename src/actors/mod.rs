@@ -3,6 +3,7 @@
 //! | actor | where | job |
 //! | --- | --- | --- |
 //! | `NameServerActor` | `nameserver` | keeps the routes |
+//! | `ControllerActor` | `controller` | hears the brokers' heartbeats, and proposes elections to Raft |
 //! | `Broker` | `broker::role` | owns the role, and supervises every other actor of a broker |
 //! | `Replica` | `ha` | copies the master's log at a slave |
 //! | `TransactionChecker` | `broker::transaction_checker` | stores commits and rollbacks, sends back-checks |
@@ -21,6 +22,7 @@
 
 pub(crate) mod address;
 pub mod broker;
+pub mod controller;
 pub mod failover;
 pub mod ha;
 pub(crate) mod log_maintenance;

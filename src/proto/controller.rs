@@ -174,7 +174,9 @@ pub struct Past {
 pub struct HeartbeatAnswer {
     /// The group, if its version is above `seen` and the store is a member.
     pub group: Option<Group>,
-    /// This controller is the leader. Only the leader fills in the other fields.
+    /// The addresses of all controllers; none while this one has not caught up with them.
+    pub controllers: Vec<String>,
+    /// This controller is the leader. Only the leader fills in the fields below.
     pub leads: bool,
     /// The start is not committed: the next heartbeat has to bring an application.
     pub apply: bool,
@@ -277,6 +279,19 @@ pub struct Overview {
     pub controllers: Vec<ControllerReport>,
     /// By `brokerName`.
     pub groups: BTreeMap<String, GroupReport>,
+    /// Whom this controller waits for, or what is set up wrongly and how to correct it.
+    pub trouble: Option<String>,
+}
+
+/// CHANGE_CONTROLLERS, from a tool to the leading controller. A successful response has no body.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum ControllerChange {
+    /// The empty controller at this address becomes a voter.
+    Add(String),
+    /// The controller at this address leaves the cluster.
+    Remove(String),
 }
 
 /// One controller.

@@ -29,6 +29,8 @@ pub(super) struct Guard {
     members: Members,
     audit: AuditLog,
     checks: Semaphore,
+    /// A broker name without a master is asked at a slave: an operator's order may be what brings the master back.
+    asks_slaves: bool,
 }
 
 /// What becomes of a request.
@@ -49,9 +51,10 @@ pub(super) struct Question {
 
 impl Guard {
     /// `None` without inner credentials.
-    pub(super) fn new(security: &Security) -> Option<Arc<Guard>> {
+    pub(super) fn new(security: &Security, asks_slaves: bool) -> Option<Arc<Guard>> {
         let (env, members) = (security.env.clone(), Arc::clone(&security.members));
-        let guard = Guard { audit: AuditLog::new(&env.clock), checks: Semaphore::new(CHECKS_MAX), env, members };
+        let guard =
+            Guard { audit: AuditLog::new(&env.clock), checks: Semaphore::new(CHECKS_MAX), env, members, asks_slaves };
         (!guard.members.get().is_empty()).then(|| Arc::new(guard))
     }
 
@@ -89,7 +92,7 @@ impl Guard {
         let _permit = self.checks.try_acquire().map_err(busy)?;
         let header = CheckAccess { peer: peer.to_string().into() };
         let command = Command::request(own_request::CHECK_ACCESS).with_ext(&header).with_body(frame);
-        let masters = masters(from_slice(&clusters.body).unwrap_or_default());
+        let masters = masters(from_slice(&clusters.body).unwrap_or_default(), self.asks_slaves);
         let mut answers: FuturesUnordered<_> = masters.iter().map(|master| self.ask(master, command.clone())).collect();
         let mut why =
             "access denied: these are not the NameServer's inner credentials, and no broker confirmed the user"
@@ -119,11 +122,11 @@ impl Guard {
 }
 
 /// Each cluster may have other users, so all clusters get their turn before any gets a second one.
-fn masters(info: ClusterInfo) -> Vec<String> {
+fn masters(info: ClusterInfo, or_slaves: bool) -> Vec<String> {
     let mut turns = std::collections::BTreeMap::<String, usize>::new();
     let mut masters = Vec::new();
     for mut broker in info.broker_addr_table.into_values() {
-        if let Some(address) = broker.broker_addrs.remove(&0) {
+        if let Some((_, address)) = broker.broker_addrs.pop_first().filter(|(id, _)| *id == 0 || or_slaves) {
             let turn = turns.entry(broker.cluster).or_default();
             *turn += 1;
             masters.push((*turn, address));

@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 
 use self::files::{Files, Lock};
 use self::service::NameServerService;
+use super::controller::{ControllerHandle, Observer, Setup};
 use super::security::{Security, Site};
 use crate::broker::flow::Permit;
 use crate::config::controller::ControllerConfig;
@@ -37,6 +38,7 @@ const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 pub struct NameServerHandle {
     actor: ActorRef<NameServerMessage>,
     listener: ListenerHandle,
+    controller: Option<ControllerHandle>,
     _lock: Lock,
 }
 
@@ -77,7 +79,33 @@ impl NameServerHandle {
         address: SocketAddr,
         data: &Path,
     ) -> Result<Self> {
-        controller.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
+        NameServerHandle::launch(env, settings, security, controller, address, data, None).await
+    }
+
+    /// [`NameServerHandle::start_with_controller`] for the simulator's checkers.
+    #[doc(hidden)]
+    pub async fn start_observed(
+        env: &Env,
+        settings: NameServerSettings,
+        security: &SecurityConfig,
+        controller: &ControllerConfig,
+        address: SocketAddr,
+        data: &Path,
+        observer: Observer,
+    ) -> Result<Self> {
+        NameServerHandle::launch(env, settings, security, controller, address, data, Some(observer)).await
+    }
+
+    async fn launch(
+        env: &Env,
+        settings: NameServerSettings,
+        security: &SecurityConfig,
+        config: &ControllerConfig,
+        address: SocketAddr,
+        data: &Path,
+        observer: Option<Observer>,
+    ) -> Result<Self> {
+        config.check().map_err(anyhow::Error::msg).context("the controller's settings are not valid")?;
         let (files, kv, _lock) = Files::open(env, &settings, data).await?;
         let site = Site { folder: files.folder(), names: vec![address.ip().to_string()], member_cas: "" };
         let security = Security::open(env, security, site).await?;
@@ -89,18 +117,33 @@ impl NameServerHandle {
         let scan_every = Duration::from_millis(settings.scan_not_active_broker_interval.max(100));
         let rules = NameServer::new(settings, kv, now(env))
             .with_canaries(env.canaries())
-            .with_standby_routes(controller.standby_routes);
-        let arguments = Arguments { env: env.clone(), rules, files, scan_every };
+            .with_standby_routes(config.standby_routes);
+        let (peers, mut controller) = (config.peers(), None);
+        if !peers.is_empty() {
+            let setup = Setup {
+                env: security.env.clone(),
+                folder: data.join("controller"),
+                peers,
+                listens_on: bound,
+                observer,
+            };
+            controller = Some(ControllerHandle::start(setup, config.controller_heart_beat_timeout_mills).await?);
+        }
+        let more_settings = if *config == ControllerConfig::default() { String::new() } else { config.to_properties() };
+        let arguments = Arguments { env: env.clone(), rules, files, scan_every, more_settings };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
-        let service = Arc::new(NameServerService::new(actor.clone(), &security));
+        let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), &security));
         let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
             Ok(listener) => listener,
             Err(error) => {
                 actor.stop(None);
+                if let Some(controller) = controller {
+                    controller.stop().await;
+                }
                 return Err(error);
             }
         };
-        Ok(NameServerHandle { actor, listener, _lock })
+        Ok(NameServerHandle { actor, listener, controller, _lock })
     }
 
     /// The address it listens on.
@@ -108,8 +151,16 @@ impl NameServerHandle {
         self.listener.address()
     }
 
-    /// Stops listening, lets connections take their last answers, ends.
+    /// Its controller, if it has peers.
+    pub fn controller(&self) -> Option<ControllerHandle> {
+        self.controller.clone()
+    }
+
+    /// Stops listening, lets connections take their last answers, ends. A controller that leads hands over first.
     pub async fn stop(self) {
+        if let Some(controller) = &self.controller {
+            controller.stop().await;
+        }
         self.listener.drain(DRAIN_LIMIT).await;
         self.actor.stop(None);
     }
@@ -190,6 +241,7 @@ struct Arguments {
     rules: NameServer,
     files: Files,
     scan_every: Duration,
+    more_settings: String,
 }
 
 struct State {
@@ -200,6 +252,8 @@ struct State {
     /// Requests that need the files meanwhile; the bytes of requests under way bound them.
     waiting: VecDeque<Request>,
     connections: BTreeMap<ConnectionId, ConnectionHandle>,
+    /// The [`ControllerConfig`] as a properties text, unless it is the default.
+    more_settings: String,
 }
 
 impl Actor for NameServerActor {
@@ -212,9 +266,16 @@ impl Actor for NameServerActor {
         myself: ActorRef<Self::Msg>,
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Arguments { env, rules, files, scan_every } = arguments;
+        let Arguments { env, rules, files, scan_every, more_settings } = arguments;
         myself.send_interval(scan_every, || NameServerMessage::Scan);
-        Ok(State { env, rules, files: Some(files), waiting: VecDeque::new(), connections: BTreeMap::new() })
+        Ok(State {
+            env,
+            rules,
+            files: Some(files),
+            waiting: VecDeque::new(),
+            connections: BTreeMap::new(),
+            more_settings,
+        })
     }
 
     async fn handle(
@@ -255,6 +316,9 @@ impl Actor for NameServerActor {
 impl State {
     fn answer(&mut self, request: &Request, effects: &mut Vec<Effect>) -> Response {
         match Head::parse(request.serialization, &request.header) {
+            Ok(head) if head.code == request::GET_NAMESRV_CONFIG => {
+                Response::success().with_body(self.rules.settings().to_properties() + &self.more_settings)
+            }
             Ok(head) => self.rules.handle(now(&self.env), request.connection, &head, &request.body, effects),
             Err(error) => Response::error(response::SYSTEM_ERROR, error.to_string()),
         }

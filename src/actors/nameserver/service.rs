@@ -4,16 +4,18 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use futures::FutureExt;
 use ractor::ActorRef;
 use tokio::sync::oneshot;
 
 use super::guard::{Guard, Verdict};
 use super::{NameServerMessage, Reply, Request};
+use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
-use crate::env::ConnectionId;
+use crate::env::{BoxFuture, ConnectionId};
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
-use crate::proto::remoting::{encode_response, request, Head, RawFrame, Response, Serialization};
+use crate::proto::remoting::{encode_response, own_request, request, Head, RawFrame, Response, Serialization};
 
 /// The most bytes of requests under way, and of one connection's: brokers register with all their topics at once.
 const REQUEST_BYTES_MAX: usize = 256 << 20;
@@ -26,6 +28,7 @@ const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct NameServerService {
     actor: ActorRef<NameServerMessage>,
+    controller: Option<ControllerHandle>,
     flow: ByteBudget,
     budget: Arc<Budget>,
     entrance: Arc<Entrance>,
@@ -37,17 +40,43 @@ pub(super) struct NameServerConnection {
     id: ConnectionId,
     peer: SocketAddr,
     flow: SessionFlow,
+    sends_heartbeats: bool,
+}
+
+/// A request that is not served yet.
+enum Job<F> {
+    /// For the actor, with its response.
+    Routes(NameServerMessage, F),
+    Controller(BoxFuture<'static, Response>),
+}
+
+impl<F: Future<Output = Option<(Response, Charge)>>> Job<F> {
+    /// The actor gets its request at once, so that those of one connection keep their order.
+    fn start(self, actor: &ActorRef<NameServerMessage>) -> impl Future<Output = Option<Response>> + use<F> {
+        match self {
+            Job::Routes(request, response) => {
+                let _ = actor.cast(request);
+                response.map(|answered| answered.map(|(response, _)| response)).left_future()
+            }
+            Job::Controller(response) => response.map(Some).right_future(),
+        }
+    }
 }
 
 impl NameServerService {
-    pub(super) fn new(actor: ActorRef<NameServerMessage>, security: &Security) -> NameServerService {
+    pub(super) fn new(
+        actor: ActorRef<NameServerMessage>,
+        controller: Option<ControllerHandle>,
+        security: &Security,
+    ) -> NameServerService {
         let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
         NameServerService {
             actor,
             flow: ByteBudget::new(REQUEST_BYTES_MAX),
             budget: Budget::new(&security.env.clock, bounds),
             entrance: Arc::clone(&security.entrance),
-            guard: Guard::new(security),
+            guard: Guard::new(security, controller.is_some()),
+            controller,
         }
     }
 
@@ -81,7 +110,8 @@ impl Service for NameServerService {
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> NameServerConnection {
         let id = handle.id();
         let _ = self.actor.cast(NameServerMessage::Connected { handle });
-        NameServerConnection { id, peer, flow: SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone()) }
+        let flow = SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone());
+        NameServerConnection { id, peer, flow, sends_heartbeats: false }
     }
 
     fn request(
@@ -97,6 +127,7 @@ impl Service for NameServerService {
                 Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer
             })
         };
+        connection.sends_heartbeats |= head.code == own_request::CONTROLLER_HEARTBEAT;
         let acquire =
             |bytes| connection.flow.acquire(bytes).map_err(|error| Response::error(error.code(), error.to_string()));
         let taken = acquire(frame.len + REQUEST_BYTES).and_then(|permit| {
@@ -114,23 +145,32 @@ impl Service for NameServerService {
                     Some((Arc::clone(guard), question, self.prepare(connection.id, code, &lookup, acquire(frame.len)?)))
                 }
             };
-            Ok((check, self.prepare(connection.id, head.code, frame, permit)))
+            if !controller_service::handles(head.code) {
+                let (request, response) = self.prepare(connection.id, head.code, frame, permit);
+                return Ok((check, Job::Routes(request, response)));
+            }
+            let controller = self.controller.clone().ok_or_else(controller_service::absent)?;
+            let (id, code, body) = (connection.id, head.code, frame.body.to_vec());
+            let response = async move {
+                let _permit = permit;
+                controller.serve(id, code, &body).await
+            };
+            Ok((check, Job::Controller(response.boxed())))
         });
         match taken {
             Err(response) => write(response).into_iter().for_each(|write| write(&mut output.bytes)),
-            Ok((None, (request, response))) => {
-                let _ = self.actor.cast(request);
-                output.later(Box::pin(async move { write(response.await?.0) }));
+            Ok((None, job)) => {
+                let response = job.start(&self.actor);
+                output.later(Box::pin(async move { write(response.await?) }));
             }
-            Ok((Some((guard, question, (lookup, clusters))), (request, response))) => {
+            Ok((Some((guard, question, (lookup, clusters))), job)) => {
                 let actor = self.actor.clone();
                 let _ = actor.cast(lookup);
                 output.later(Box::pin(async move {
                     if let Err(refusal) = guard.ask_brokers(question, &clusters.await?.0).await {
                         return write(refusal);
                     }
-                    let _ = actor.cast(request);
-                    write(response.await?.0)
+                    write(job.start(&actor).await?)
                 }));
             }
         }
@@ -141,5 +181,8 @@ impl Service for NameServerService {
 
     fn disconnected(&self, connection: NameServerConnection) {
         let _ = self.actor.cast(NameServerMessage::Closed { connection: connection.id });
+        if let Some(controller) = self.controller.as_ref().filter(|_| connection.sends_heartbeats) {
+            controller.closed(connection.id);
+        }
     }
 }

@@ -236,6 +236,10 @@ pub mod own_request {
         ORDER_GROUP = 70017;
         /// Tool to controller: the controllers and the groups that they manage.
         GET_CONTROLLERS = 70018;
+        /// Tool to the leading controller: add or remove a controller.
+        CHANGE_CONTROLLERS = 70019;
+        /// Controller to controller: Raft's messages.
+        CONTROLLER_RAFT = 70020;
         /// Member to master: this connection carries the frames of the client that it names.
         RELAY_OPEN = 70025;
         /// Member to former master, one-way: return what is not served, and close after the last response.
@@ -304,6 +308,8 @@ pub mod response {
         ILLEGAL_OPERATION = 604;
         /// The server is draining; only for clients above [`V5_3_1`](crate::proto::remoting::version::V5_3_1).
         GO_AWAY = 1500;
+        /// Only the leading controller serves the request. Nothing was changed.
+        CONTROLLER_NOT_LEADER = 2007;
         USER_NOT_EXIST = 3001;
         POLICY_NOT_EXIST = 3002;
     }

@@ -1,0 +1,215 @@
+//! The actor around the [`Judge`].
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::Either;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::sync::oneshot;
+
+use super::raft::{Consensus, View};
+use super::Declined;
+use crate::controller::{Change, Groups, Judge, Ordered, Refusal, Step, TICK_MS};
+use crate::env::{ConnectionId, Env, Millis};
+use crate::proto::controller::{Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order};
+
+/// The pause after a proposal that the rules refused, before its group gets the next.
+const REFUSED_PAUSE: Duration = Duration::from_secs(1);
+
+type Reply<T> = oneshot::Sender<Result<T, Declined>>;
+
+pub(super) enum Message {
+    Heartbeat(ConnectionId, Box<Heartbeat>, Reply<HeartbeatAnswer>),
+    /// The heartbeat of this connection has waited long enough.
+    Due(ConnectionId),
+    Closed(ConnectionId),
+    /// The response is the change to propose, or the group if there is none.
+    Request(MasterRequest, Reply<Either<Change, Group>>),
+    Order(Order, Reply<Ordered>),
+    Reports(oneshot::Sender<BTreeMap<String, GroupReport>>),
+    /// The groups may have changed.
+    Applied,
+    /// The proposal for this broker name has ended.
+    Proposed(String),
+    Tick,
+}
+
+pub(super) struct ControllerActor;
+
+pub(super) struct Arguments {
+    pub env: Env,
+    pub consensus: Arc<Consensus>,
+    pub timeout_ms: u64,
+}
+
+pub(super) struct State {
+    env: Env,
+    consensus: Arc<Consensus>,
+    judge: Judge,
+    /// Heartbeats that wait for their response.
+    polls: BTreeMap<ConnectionId, (Box<Heartbeat>, Reply<HeartbeatAnswer>)>,
+    /// The broker names for which one of the judge's proposals is under way.
+    proposing: BTreeSet<String>,
+    led: bool,
+}
+
+impl Actor for ControllerActor {
+    type Msg = Message;
+    type State = State;
+    type Arguments = Arguments;
+
+    async fn pre_start(&self, myself: ActorRef<Message>, arguments: Arguments) -> Result<State, ActorProcessingErr> {
+        let Arguments { env, consensus, timeout_ms } = arguments;
+        myself.send_interval(Duration::from_millis(TICK_MS), || Message::Tick);
+        let judge = Judge::new(timeout_ms, env.canaries(), env.clock.monotonic_ms());
+        Ok(State { env, consensus, judge, polls: BTreeMap::new(), proposing: BTreeSet::new(), led: false })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<Message>,
+        message: Message,
+        state: &mut State,
+    ) -> Result<(), ActorProcessingErr> {
+        let (consensus, unknown) = (Arc::clone(&state.consensus), Groups::default());
+        let controllers = consensus.addresses();
+        let not_leader = matches!(message, Message::Request(..) | Message::Order(..)).then(|| consensus.not_leader());
+        consensus.view(|view| {
+            let View { groups: saved, leads, is_informed } = view;
+            let (groups, now) = (if is_informed { saved } else { &unknown }, state.env.clock.monotonic_ms());
+            let controllers = if is_informed { &controllers[..] } else { &[] };
+            let turn = Turn { myself: &myself, groups, saved, leads, controllers, now };
+            let leading = not_leader.filter(|_| !leads).map_or(Ok(()), Err);
+            state.on_message(message, &turn, leading);
+        });
+        Ok(())
+    }
+}
+
+/// What holds while one message is handled.
+struct Turn<'a> {
+    myself: &'a ActorRef<Message>,
+    /// What brokers may learn: none until this controller has caught up with its cluster.
+    groups: &'a Groups,
+    /// What operators see.
+    saved: &'a Groups,
+    leads: bool,
+    controllers: &'a [String],
+    now: Millis,
+}
+
+impl State {
+    fn on_message(&mut self, message: Message, turn: &Turn<'_>, leading: Result<(), Declined>) {
+        let Turn { groups, now, .. } = *turn;
+        // Brokers learn at once whom to ask.
+        if std::mem::replace(&mut self.led, turn.leads) != turn.leads {
+            self.respond_where(turn, |_, _| true);
+        }
+        match message {
+            Message::Heartbeat(connection, heartbeat, reply) => {
+                if let Err(remark) = self.judge.on_heartbeat(connection.0, &heartbeat, now) {
+                    return drop(reply.send(Err(Refusal::Because(remark).into())));
+                }
+                self.respond(connection, turn);
+                self.decide(&heartbeat.name, turn);
+                let has_news = self.judge.has_news(groups, &heartbeat);
+                self.polls.insert(connection, (heartbeat, reply));
+                if has_news {
+                    self.respond(connection, turn);
+                }
+            }
+            Message::Due(connection) => self.respond(connection, turn),
+            Message::Closed(connection) => {
+                self.polls.remove(&connection);
+                self.judge.on_closed(connection.0);
+                self.decide_all(turn);
+            }
+            Message::Request(request, reply) => {
+                let _ = reply.send(leading.and_then(|()| match self.judge.on_request(groups, &request, now)? {
+                    Some(change) => Ok(Either::Left(change)),
+                    None => Ok(Either::Right(groups.get(&request.name).ok_or(Refusal::Unknown)?.clone())),
+                }));
+            }
+            Message::Order(order, reply) => {
+                let drawn = self.env.rng.next_u64();
+                let ordered = leading.and_then(|()| Ok(self.judge.on_order(groups, &order, now, drawn)?));
+                if let Ok(Ordered::Await { .. }) = ordered {
+                    self.respond_where(turn, |_, heartbeat| heartbeat.name == order.name());
+                }
+                let _ = reply.send(ordered);
+            }
+            Message::Reports(reply) => drop(reply.send(self.judge.reports(turn.saved, now))),
+            Message::Applied => {
+                self.respond_where(turn, |judge, heartbeat| judge.has_news(groups, heartbeat));
+                self.decide_all(turn);
+            }
+            Message::Proposed(name) => {
+                self.proposing.remove(&name);
+                self.decide(&name, turn);
+            }
+            Message::Tick => {
+                self.judge.on_tick(groups, now);
+                self.decide_all(turn);
+            }
+        }
+    }
+
+    fn respond(&mut self, connection: ConnectionId, turn: &Turn<'_>) {
+        if let Some((heartbeat, reply)) = self.polls.remove(&connection) {
+            let answer = self.judge.answer(turn.groups, &heartbeat, turn.leads, turn.now);
+            let _ = reply.send(Ok(HeartbeatAnswer { controllers: turn.controllers.to_vec(), ..answer }));
+        }
+    }
+
+    fn respond_where(&mut self, turn: &Turn<'_>, is_due: impl Fn(&Judge, &Heartbeat) -> bool) {
+        let due = self.polls.iter().filter(|(_, (heartbeat, _))| is_due(&self.judge, heartbeat));
+        for connection in due.map(|(connection, _)| *connection).collect::<Vec<_>>() {
+            self.respond(connection, turn);
+        }
+    }
+
+    fn decide_all(&mut self, turn: &Turn<'_>) {
+        if turn.leads {
+            for name in self.judge.names().map(str::to_owned).collect::<Vec<_>>() {
+                self.decide(&name, turn);
+            }
+        }
+    }
+
+    fn decide(&mut self, name: &str, turn: &Turn<'_>) {
+        if !turn.leads || self.proposing.contains(name) {
+            return;
+        }
+        let Some(change) = self.judge.decide(turn.groups, name, turn.now, self.env.rng.next_u64()) else { return };
+        self.proposing.insert(name.to_owned());
+        let (consensus, clock, myself) =
+            (Arc::clone(&self.consensus), Arc::clone(&self.env.clock), turn.myself.clone());
+        ractor::concurrency::spawn(async move {
+            let (name, step) = (change.name.clone(), change.step.clone());
+            match consensus.propose(change).await {
+                Ok(()) => log(&name, &step),
+                Err(Declined::Refused(Refusal::Stale)) => {}
+                Err(Declined::Refused(refusal)) => {
+                    tracing::debug!(broker = name, %refusal, "a change of a group was refused");
+                    clock.sleep(REFUSED_PAUSE).await;
+                }
+                Err(_) => clock.sleep(Duration::from_millis(TICK_MS)).await,
+            }
+            // If the actor has stopped, nobody waits for this.
+            let _ = myself.cast(Message::Proposed(name));
+        });
+    }
+}
+
+fn log(broker: &str, step: &Step) {
+    match step {
+        Step::Adopt(group) => tracing::info!(broker, members = group.members.len(), "the controllers adopted a group"),
+        Step::Elect { id, .. } => tracing::info!(broker, member = id, "the controllers elected a master"),
+        Step::Depose { .. } => tracing::warn!(broker, "the master is lost, and no trusted member runs"),
+        Step::Forget { id, .. } => {
+            tracing::info!(broker, member = id, "the controllers forgot a member that was replaced")
+        }
+        Step::Start(_) | Step::Alter { .. } | Step::Release { .. } => {}
+    }
+}

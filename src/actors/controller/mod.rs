@@ -1,0 +1,210 @@
+//! The controller in a NameServer that has peers. It agrees with them on the master of each broker name, by Raft.
+//!
+//! The rules are in [`crate::controller`]. The actor feeds them heartbeats and proposes what they decide. Requests that
+//! wait for a majority do so in their own futures, so the actor never waits.
+
+mod actor;
+mod raft;
+pub(crate) mod service;
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use futures::future::{select, Either};
+use ractor::Actor;
+
+use self::actor::{Arguments, ControllerActor, Message};
+use self::raft::Consensus;
+pub(crate) use self::raft::Setup;
+use super::address::{Address, Stopping};
+use crate::controller::{Ordered, Refusal};
+use crate::env::{Clock, ConnectionId};
+use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Overview, Wish};
+
+/// How long an order waits for the master to hand over, and how often it looks.
+const HAND_OVER_LIMIT: Duration = Duration::from_secs(5);
+const HAND_OVER_PAUSE: Duration = Duration::from_millis(20);
+/// How long members get to act on the first step of an order.
+const FIRST_STEP_PAUSE: Duration = Duration::from_secs(1);
+
+/// A running controller.
+#[derive(Clone)]
+pub struct ControllerHandle {
+    actor: Address<Message>,
+    consensus: Arc<Consensus>,
+    clock: Arc<dyn Clock>,
+    /// The longest wait of a heartbeat. A broker is silent for that long.
+    wait_max: Duration,
+}
+
+/// How a controller stands.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Status {
+    /// The leader's address, if it was heard from within the last second.
+    pub leader: Option<String>,
+    /// This controller leads, and a majority answers it.
+    pub is_leader: bool,
+    /// This controller votes.
+    pub is_voter: bool,
+    /// Raft's term.
+    pub term: u64,
+    /// Whom it waits for, or what is set up wrongly and how to correct it.
+    pub trouble: Option<String>,
+}
+
+/// Why a controller did not do what it was asked.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Declined {
+    /// Nothing was proposed. Ask the leader.
+    #[error("this controller is not the leader; {}", .leader.as_ref().map_or("it knows none".to_owned(), |it| format!("ask {it}")))]
+    NotLeader {
+        /// Its address, if it is known.
+        leader: Option<String>,
+    },
+    /// It may still take effect.
+    #[error("the outcome is unknown: {0}")]
+    Unsure(String),
+    /// The rules forbid it.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+}
+
+impl From<Stopping> for Declined {
+    fn from(_: Stopping) -> Declined {
+        Declined::NotLeader { leader: None }
+    }
+}
+
+/// Lets the simulator's checkers see inside a controller.
+#[doc(hidden)]
+pub type Observer = Arc<dyn Fn(Observation) + Send + Sync>;
+
+/// What an [`Observer`] sees. Votes are ordered by term, then by candidate.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Observation {
+    /// What a voter has read from its files.
+    Started { voter: u64, term: u64, voted_for: Option<u64>, last_index: Option<u64> },
+    /// It grants a vote.
+    Voted { voter: u64, term: u64, candidate: u64 },
+    /// It tells the leader of `term` that it has the entries up to `index`.
+    Stored { voter: u64, term: u64, index: u64 },
+    /// The groups that an entry or a snapshot has changed, by broker name. A restart repeats some.
+    Applied { cluster: u64, index: u64, groups: Vec<(String, Group)> },
+}
+
+impl ControllerHandle {
+    /// Does not wait for the peers. `timeout_ms` is `controllerHeartBeatTimeoutMills`.
+    pub(crate) async fn start(setup: Setup, timeout_ms: u64) -> Result<ControllerHandle> {
+        let (env, folder, actor) = (setup.env.clone(), setup.folder.clone(), Address::default());
+        let told = actor.clone();
+        let consensus = Consensus::start(setup, Box::new(move || told.tell(Message::Applied)))
+            .await
+            .with_context(|| format!("cannot use the controller's folder {}", folder.display()))?;
+        let clock = Arc::clone(&env.clock);
+        let arguments = Arguments { env, consensus: Arc::clone(&consensus), timeout_ms };
+        actor.bind(Actor::spawn(None, ControllerActor, arguments).await?.0);
+        Ok(ControllerHandle { actor, consensus, clock, wait_max: Duration::from_millis(timeout_ms / 2) })
+    }
+
+    /// How it stands. This asks nobody.
+    pub fn status(&self) -> Status {
+        self.consensus.status()
+    }
+
+    /// The controllers and the groups, as this controller knows them.
+    ///
+    /// # Errors
+    /// If it has stopped.
+    pub async fn overview(&self) -> Result<Overview, Declined> {
+        let groups = self.actor.ask(Message::Reports).await?;
+        let Status { leader, is_leader, trouble, .. } = self.status();
+        Ok(Overview { leads: is_leader, leader, controllers: self.consensus.controllers(), groups, trouble })
+    }
+
+    /// Carries out an operator's order, and returns the group afterwards.
+    ///
+    /// # Errors
+    /// Any [`Declined`].
+    pub async fn order(&self, order: Order) -> Result<Group, Declined> {
+        let judge = || self.actor.ask(|reply| Message::Order(order.clone(), reply));
+        let mut ordered = judge().await??;
+        if let Ordered::First(change) = ordered {
+            self.consensus.propose(change).await?;
+            let first = self.group(order.name())?;
+            self.clock.sleep(FIRST_STEP_PAUSE).await;
+            // The election that follows an adoption may have done what the order wants.
+            let group = self.group(order.name())?;
+            let is_wanted = |master| matches!(order, Order::Promote { id, .. } if id.is_none_or(|id| id == master));
+            if group.epoch > first.epoch && group.master.is_some_and(is_wanted) {
+                return Ok(group);
+            }
+            ordered = judge().await??;
+        }
+        match ordered {
+            Ordered::Propose(change) => self.consensus.propose(change).await?,
+            Ordered::First(_) => return Err(Refusal::Stale.into()),
+            Ordered::Await { epoch } => {
+                let until = self.clock.monotonic() + HAND_OVER_LIMIT;
+                while self.group(order.name())?.epoch <= epoch {
+                    if self.clock.monotonic() >= until {
+                        let reason = "the master has not handed over in time; --force elects without it";
+                        return Err(Declined::Unsure(reason.to_owned()));
+                    }
+                    self.clock.sleep(HAND_OVER_PAUSE).await;
+                }
+            }
+        }
+        self.group(order.name())
+    }
+
+    /// Serves a master, and returns its group afterwards.
+    async fn change_group(&self, request: MasterRequest) -> Result<Group, Declined> {
+        if request.wish == Wish::Probe {
+            self.consensus.catch_up().await?;
+        }
+        match self.actor.ask(|reply| Message::Request(request, reply)).await?? {
+            Either::Left(change) => {
+                let name = change.name.clone();
+                self.consensus.propose(change).await?;
+                self.group(&name)
+            }
+            Either::Right(group) => Ok(group),
+        }
+    }
+
+    fn group(&self, name: &str) -> Result<Group, Declined> {
+        let group = self.consensus.view(|view| view.groups.get(name).cloned());
+        group.ok_or_else(|| Declined::Unsure("this controller is restarting".to_owned()))
+    }
+
+    /// Returns when there is news, or the heartbeat's wait is over.
+    async fn heartbeat(&self, connection: ConnectionId, heartbeat: Heartbeat) -> Result<HeartbeatAnswer, Declined> {
+        let wait = self.clock.sleep(Duration::from_millis(heartbeat.wait_ms).min(self.wait_max));
+        let answer = pin!(self.actor.ask(|reply| Message::Heartbeat(connection, Box::new(heartbeat), reply)));
+        match select(answer, wait).await {
+            Either::Left((answer, _)) => answer?,
+            Either::Right((_, answer)) => {
+                self.actor.tell(Message::Due(connection));
+                answer.await?
+            }
+        }
+    }
+
+    /// A connection that has sent heartbeats is gone.
+    pub(crate) fn closed(&self, connection: ConnectionId) {
+        self.actor.tell(Message::Closed(connection));
+    }
+
+    /// Hands over if it leads, and ends. Its port has to stay open meanwhile.
+    pub(crate) async fn stop(&self) {
+        self.consensus.stop().await;
+        if let Some(actor) = self.actor.actor() {
+            actor.stop(None);
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The file `controller/state`: a voter's id, vote, log and snapshot.
+//!
+//! Each save replaces the whole file, which is small and changes seldom. So there is no torn tail to tell from
+//! corruption, and no part can be lost while the id stays (INV-FO-9).
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use serde::{Deserialize, Serialize};
+
+use super::formats::{is_sequence, Ballot, Image, Place, Record};
+use crate::env::{offload, Disk, FileLock, OpenMode};
+use crate::store::config_file::sync_names;
+use crate::store::snapshot::{self, Kind, SnapshotError, CONTENT_LEN_MAX};
+
+const KIND: Kind = Kind { magic: *b"mqRaftSt", version: 1 };
+const STATE: &str = "state";
+const NEXT: &str = "state.tmp";
+/// The last file that was given up, for whoever looks for the cause.
+const DISCARDED: &str = "state.discarded";
+
+/// The content of the file.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Saved {
+    pub voter: u64,
+    /// Binds the voter once it has an entry or a snapshot.
+    pub cluster: u64,
+    pub ballot: Option<Ballot>,
+    /// May lag: it is saved only along with something else.
+    pub committed: Option<Place>,
+    /// The entry before `records`.
+    pub purged: Option<Place>,
+    pub records: Vec<Record>,
+    pub snapshot: Option<Image>,
+}
+
+impl Saved {
+    pub(super) fn last(&self) -> Option<Place> {
+        self.records.last().map(|record| record.place).or(self.purged)
+    }
+
+    /// The cluster that it is bound to.
+    pub(super) fn bound(&self) -> Option<u64> {
+        (self.last().is_some() || self.snapshot.is_some()).then_some(self.cluster)
+    }
+}
+
+pub(super) struct Files {
+    disk: Arc<dyn Disk>,
+    folder: PathBuf,
+    saved: Mutex<Saved>,
+    /// Held during a save. `None` once the files are closed, or a save has failed.
+    writer: tokio::sync::Mutex<Option<Writer>>,
+}
+
+struct Writer {
+    _lock: Option<Box<dyn FileLock>>,
+}
+
+impl Files {
+    /// Opens the folder. If it has no usable state, the voter gets the id `new_voter`.
+    ///
+    /// # Errors
+    /// The disk's; `WouldBlock` if the folder is in use; `Unsupported` if a newer version wrote the file.
+    pub(super) async fn open(disk: &Arc<dyn Disk>, folder: &Path, new_voter: u64) -> io::Result<Files> {
+        disk.create_dir_all(folder)?;
+        let lock = match disk.lock_dir(folder) {
+            Err(error) if error.kind() == io::ErrorKind::Unsupported => None,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                return Err(io::Error::new(error.kind(), "another controller uses it"));
+            }
+            lock => Some(lock?),
+        };
+        let (reader, of) = (Arc::clone(disk), folder.to_owned());
+        let saved = offload(&**disk, async move { load(&*reader, &of) }).await?;
+        let files = Files {
+            disk: Arc::clone(disk),
+            folder: folder.to_owned(),
+            saved: Mutex::new(saved.unwrap_or(Saved { voter: new_voter, ..Saved::default() })),
+            writer: tokio::sync::Mutex::new(Some(Writer { _lock: lock })),
+        };
+        // Also what was read: the last process may have died before its last fsync.
+        sync_names(&**disk, folder).await?;
+        files.save().await?;
+        Ok(files)
+    }
+
+    /// The state in memory. A change is safe after the next [`Files::save`].
+    pub(super) fn state(&self) -> MutexGuard<'_, Saved> {
+        self.saved.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Saves the state so that it survives a power cut.
+    pub(super) async fn save(&self) -> io::Result<()> {
+        let mut slot = self.writer.lock().await;
+        let writer = slot.take().ok_or_else(|| io::Error::other("the controller's files are closed"))?;
+        let bytes = encode(KIND, &self.state())?;
+        let (disk, folder) = (Arc::clone(&self.disk), self.folder.clone());
+        offload(&*self.disk, async move {
+            let file = disk.open(&folder.join(NEXT), OpenMode::Truncate)?;
+            file.write_at(0, &bytes)?;
+            file.sync().await?;
+            disk.rename(&folder.join(NEXT), &folder.join(STATE))?;
+            disk.sync_dir(&folder).await
+        })
+        .await?;
+        *slot = Some(writer);
+        Ok(())
+    }
+
+    /// Waits for a save that is under way, and refuses later ones.
+    pub(super) async fn close(&self) {
+        self.writer.lock().await.take();
+    }
+
+    /// Closes the files and gives them up: the next [`Files::open`] finds none.
+    pub(super) async fn discard(&self) -> io::Result<()> {
+        let _writer = self.writer.lock().await.take();
+        self.disk.rename(&self.folder.join(STATE), &self.folder.join(DISCARDED))
+    }
+}
+
+fn encode(kind: Kind, saved: &Saved) -> io::Result<Vec<u8>> {
+    snapshot::encode(kind, &serde_json::to_string(saved)?).map_err(io::Error::other)
+}
+
+fn load(disk: &dyn Disk, folder: &Path) -> io::Result<Option<Saved>> {
+    let path = folder.join(STATE);
+    let bytes = match disk.read_to_end(&path, CONTENT_LEN_MAX) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        bytes => bytes?,
+    };
+    // By the file's own version, so that the checksum tells a newer format from a damaged version field.
+    let version = bytes.get(8..).and_then(<[u8]>::first_chunk).map_or(0, |version| u32::from_be_bytes(*version));
+    match snapshot::decode::<String>(Kind { version, ..KIND }, &bytes) {
+        Err(damage @ (SnapshotError::Length | SnapshotError::Kind | SnapshotError::Checksum)) => {
+            tracing::warn!(path = %path.display(), "the file is damaged ({damage}); this controller rejoins with a new id");
+            disk.rename(&path, &folder.join(DISCARDED)).map(|()| None)
+        }
+        intact => {
+            let saved = intact.ok().filter(|_| version == KIND.version);
+            let saved = saved.and_then(|json| serde_json::from_str::<Saved>(&json).ok());
+            saved.filter(|saved| is_sequence(saved.purged, &saved.records)).map(Some).ok_or_else(|| {
+                let reason =
+                    "another version of metaq wrote it: run that version, or remove the folder to rejoin empty";
+                io::Error::new(io::ErrorKind::Unsupported, reason)
+            })
+        }
+    }
+}
+
+#[cfg(all(test, feature = "client"))]
+#[path = "files_tests.rs"]
+mod tests;

@@ -1,0 +1,241 @@
+//! What controllers save and send each other. These are our own types, so that openraft's can change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use openraft::{EntryPayload, LogId, Membership, StoredMembership};
+use serde::{Deserialize, Serialize};
+
+use super::Proposal;
+use crate::controller::{Change, Groups};
+
+type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
+pub(super) type RaftVote = openraft::Vote<LeaderId>;
+pub(super) type RaftLogId = LogId<LeaderId>;
+pub(super) type RaftEntry = openraft::Entry<LeaderId, EntryPayload<Proposal, u64, String>>;
+pub(super) type RaftMembership = StoredMembership<LeaderId, u64, String>;
+pub(super) type RaftMeta = openraft::SnapshotMeta<LeaderId, u64, String>;
+pub(super) type RaftSnapshot = openraft::Snapshot<LeaderId, u64, String, Image>;
+
+/// Of [`Envelope`] and everything in it.
+pub(super) const WIRE_VERSION: u32 = 1;
+
+/// Raft's vote. Ballots are ordered by term, then by candidate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Ballot {
+    pub term: u64,
+    pub candidate: u64,
+    /// A majority has granted it.
+    pub won: bool,
+}
+
+impl From<RaftVote> for Ballot {
+    fn from(vote: RaftVote) -> Ballot {
+        Ballot { term: vote.leader_id.term, candidate: vote.leader_id.node_id, won: vote.committed }
+    }
+}
+
+impl From<Ballot> for RaftVote {
+    fn from(Ballot { term, candidate, won }: Ballot) -> Self {
+        openraft::Vote { leader_id: LeaderId { term, node_id: candidate }, committed: won }
+    }
+}
+
+/// Names an entry of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Place {
+    pub term: u64,
+    pub leader: u64,
+    pub index: u64,
+}
+
+impl From<RaftLogId> for Place {
+    fn from(id: RaftLogId) -> Place {
+        Place { term: id.leader_id.term, leader: id.leader_id.node_id, index: id.index }
+    }
+}
+
+impl From<Place> for RaftLogId {
+    fn from(Place { term, leader, index }: Place) -> Self {
+        LogId::new(LeaderId { term, node_id: leader }, index)
+    }
+}
+
+/// The controllers of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Roster {
+    /// One set, or the old and the new one during a change.
+    pub voters: Vec<BTreeSet<u64>>,
+    /// Of voters and learners.
+    pub addresses: BTreeMap<u64, String>,
+}
+
+impl From<&Membership<u64, String>> for Roster {
+    fn from(membership: &Membership<u64, String>) -> Roster {
+        let addresses = membership.nodes().map(|(id, address)| (*id, address.clone())).collect();
+        Roster { voters: membership.get_joint_config().clone(), addresses }
+    }
+}
+
+impl Roster {
+    fn membership(&self) -> Membership<u64, String> {
+        Membership::new(self.voters.clone(), self.addresses.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn is_voter(&self, id: u64) -> bool {
+        self.voters.iter().any(|voters| voters.contains(&id))
+    }
+
+    /// Every address once, sorted.
+    pub(super) fn listed(&self) -> Vec<String> {
+        self.addresses.values().cloned().collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// The ids at `address`: two while a new voter replaces an old one.
+    pub(super) fn at<'a>(&'a self, address: &'a str) -> impl Iterator<Item = u64> + 'a {
+        self.addresses.iter().filter(move |(_, known)| *known == address).map(|(id, _)| *id)
+    }
+}
+
+/// An entry of the log.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Record {
+    pub place: Place,
+    pub content: Content,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Content {
+    /// A leader's first entry.
+    Blank,
+    Change(Change),
+    Roster(Roster),
+}
+
+impl From<RaftEntry> for Record {
+    fn from(entry: RaftEntry) -> Record {
+        let content = match entry.payload {
+            EntryPayload::Blank => Content::Blank,
+            EntryPayload::Normal(Proposal(change)) => Content::Change(change),
+            EntryPayload::Membership(membership) => Content::Roster(Roster::from(&membership)),
+        };
+        Record { place: entry.log_id.into(), content }
+    }
+}
+
+impl From<Record> for RaftEntry {
+    fn from(record: Record) -> Self {
+        let payload = match record.content {
+            Content::Blank => EntryPayload::Blank,
+            Content::Change(change) => EntryPayload::Normal(Proposal(change)),
+            Content::Roster(roster) => EntryPayload::Membership(roster.membership()),
+        };
+        openraft::Entry { log_id: record.place.into(), payload }
+    }
+}
+
+/// Whether `records` follow `before` and each other without a gap.
+pub(super) fn is_sequence(before: Option<Place>, records: &[Record]) -> bool {
+    let mut last = before;
+    records.iter().all(|Record { place, .. }| {
+        let last = last.replace(*place);
+        last.map_or(Some(0), |last| last.index.checked_add(1)) == Some(place.index) && last < Some(*place)
+    })
+}
+
+/// The state machine after an entry. A copy of it is a snapshot.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Image {
+    pub applied: Option<Place>,
+    /// The entry that holds `roster`.
+    pub roster_place: Option<Place>,
+    pub roster: Roster,
+    pub groups: Groups,
+}
+
+impl Image {
+    pub(super) fn meta(&self) -> RaftMeta {
+        let last_membership: RaftMembership =
+            StoredMembership::new(self.roster_place.map(Into::into), self.roster.membership());
+        openraft::SnapshotMeta { last_log_id: self.applied.map(Into::into), last_membership }
+    }
+}
+
+/// The body of a request from one controller to another.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Envelope {
+    pub version: u32,
+    pub call: Call,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Call {
+    /// Who is at this address?
+    Hello,
+    /// Served only by this voter of this cluster.
+    To { cluster: u64, voter: u64, message: Message },
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Message {
+    Append {
+        ballot: Ballot,
+        after: Option<Place>,
+        records: Vec<Record>,
+        committed: Option<Place>,
+    },
+    /// `trial` marks a pre-vote, and `invited` an election that the last leader asked for.
+    Vote {
+        ballot: Ballot,
+        last: Option<Place>,
+        trial: bool,
+        invited: bool,
+    },
+    Snapshot {
+        ballot: Ballot,
+        image: Box<Image>,
+    },
+    HandOver {
+        ballot: Ballot,
+        successor: u64,
+        last: Option<Place>,
+    },
+    /// The process `run` holds files that must not vote. It discards them and draws a new id.
+    Renew {
+        run: u64,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Reply {
+    Hello(Hello),
+    Done,
+    /// The log does not have the entry `after`.
+    Conflict,
+    /// The receiver's ballot: after a snapshot, or instead of an append if it is higher.
+    Ballot(Ballot),
+    Vote {
+        ballot: Ballot,
+        last: Option<Place>,
+        granted: bool,
+    },
+}
+
+/// What a controller says about itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Hello {
+    pub voter: u64,
+    /// Drawn when the process starts. It tells two addresses of one process from two copies of one folder.
+    pub run: u64,
+    /// `None` while its log is empty.
+    pub cluster: Option<u64>,
+    /// Its `controllerPeers`, sorted.
+    pub peers: Vec<String>,
+    pub roster: Roster,
+    /// Whether it leads or follows a leader.
+    pub led: bool,
+}

@@ -1,0 +1,88 @@
+//! One connection to each other controller, opened when it is needed.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::future::{FutureExt, Shared};
+
+use super::formats::{Call, Envelope, Hello, Reply, WIRE_VERSION};
+use crate::config::keys::shown;
+use crate::env::{BoxFuture, Env};
+use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::proto::remoting::{own_request, response, Command};
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+pub(super) const CALL_LIMIT: Duration = Duration::from_secs(1);
+/// A connection that has answered nothing for this long is replaced: TCP may take minutes to notice a healed path.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
+
+struct Link {
+    /// Shared, so that a caller that gives up early does not end the handshake.
+    connection: Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>>,
+    unanswered_since: Option<Duration>,
+}
+
+pub(super) struct Links {
+    env: Arc<Env>,
+    links: Mutex<BTreeMap<String, Link>>,
+}
+
+impl Links {
+    pub(super) fn new(env: &Arc<Env>) -> Links {
+        Links { env: Arc::clone(env), links: Mutex::default() }
+    }
+
+    fn links(&self) -> MutexGuard<'_, BTreeMap<String, Link>> {
+        self.links.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Closes the connections to all other addresses.
+    pub(super) fn keep(&self, is_needed: impl Fn(&String) -> bool) {
+        self.links().retain(|address, _| is_needed(address));
+    }
+
+    pub(super) async fn hello(&self, address: &str) -> Result<Hello, String> {
+        match self.call(address, Call::Hello, CALL_LIMIT).await? {
+            Reply::Hello(hello) => Ok(hello),
+            _ => Err(UNEXPECTED.to_owned()),
+        }
+    }
+
+    /// The error is the reason, without the address.
+    pub(super) async fn call(&self, address: &str, call: Call, limit: Duration) -> Result<Reply, String> {
+        let connection = self.connection(address).await?;
+        let body = serde_json::to_vec(&Envelope { version: WIRE_VERSION, call }).map_err(|error| error.to_string())?;
+        let request = Command::request(own_request::CONTROLLER_RAFT).with_body(body);
+        let answer = connection.call(&*self.env.clock, request, limit).await.map_err(|error| error.to_string())?;
+        if let Some(link) = self.links().get_mut(address) {
+            link.unanswered_since = None;
+        }
+        match answer.code {
+            response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|_| UNEXPECTED.to_owned()),
+            code => Err(answer.remark.as_deref().map_or_else(|| format!("it responded with code {code}"), shown)),
+        }
+    }
+
+    fn connection(&self, address: &str) -> Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>> {
+        let (mut links, now) = (self.links(), self.env.clock.monotonic());
+        let is_usable = |link: &&mut Link| {
+            link.connection.peek().is_none_or(|made| made.as_ref().is_ok_and(|made| !made.is_closed()))
+                && link.unanswered_since.is_none_or(|since| now < since + SILENCE_MAX)
+        };
+        if let Some(link) = links.get_mut(address).filter(is_usable) {
+            link.unanswered_since.get_or_insert(now);
+            return link.connection.clone();
+        }
+        let (env, to) = (Arc::clone(&self.env), address.to_owned());
+        let connecting = async move {
+            let made = connect(&env, &to, Arc::new(NoRequests), CONNECT_LIMIT).await;
+            made.map(|made| Arc::new(OwnedConnection(made))).map_err(|error| error.to_string())
+        };
+        let connection = connecting.boxed().shared();
+        links.insert(address.to_owned(), Link { connection: connection.clone(), unanswered_since: Some(now) });
+        connection
+    }
+}
+
+pub(super) const UNEXPECTED: &str = "its response is not a controller's";

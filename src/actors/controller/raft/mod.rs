@@ -1,0 +1,271 @@
+//! Consensus among the controllers. Nothing outside this folder names openraft. docs/internals/controller.md is the guide.
+
+mod channels;
+mod files;
+mod formats;
+mod links;
+mod log;
+mod machine;
+mod network;
+mod roster;
+mod runtime;
+mod serve;
+mod site;
+mod survey;
+mod upkeep;
+mod voter;
+
+use std::fmt;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use futures::FutureExt;
+use openraft::ReadPolicy;
+use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
+
+use self::files::Files;
+use self::runtime::{scoped, EnvRuntime};
+use self::site::Site;
+use self::voter::{End, Voter};
+use super::{Declined, Observation, Observer, Status};
+use crate::controller::{Change, Groups, Refusal};
+use crate::env::Env;
+use crate::proto::controller::{ControllerChange, ControllerReport};
+
+/// The pause before files that have failed are opened again.
+const REOPEN_PAUSE: Duration = Duration::from_secs(1);
+/// How long a stop waits for the disk.
+const STOP_LIMIT: Duration = Duration::from_secs(2);
+
+openraft::declare_raft_types!(
+    Types:
+        D = Proposal,
+        R = Result<(), Refusal>,
+        Node = String,
+        AsyncRuntime = EnvRuntime,
+);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Proposal(Change);
+
+impl fmt::Display for Proposal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "a change of {:?}", self.0.name)
+    }
+}
+
+/// The id of a voter or a cluster, in messages.
+struct Id(u64);
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:013x}", self.0)
+    }
+}
+
+/// What a controller starts with.
+pub(crate) struct Setup {
+    /// With the process's TLS and inner credentials.
+    pub env: Env,
+    pub folder: PathBuf,
+    /// Sorted.
+    pub peers: Vec<String>,
+    pub listens_on: SocketAddr,
+    pub observer: Option<Observer>,
+}
+
+/// This process's part in the consensus. It outlives a voter whose disk fails or who has to draw a new id.
+pub(super) struct Consensus {
+    site: Arc<Site>,
+    voter: Mutex<Option<Arc<Voter>>>,
+    stopping: Notify,
+    stopped: Notify,
+}
+
+/// The groups as this controller knows them.
+pub(super) struct View<'a> {
+    pub groups: &'a Groups,
+    /// It is the leader, and may propose.
+    pub leads: bool,
+    /// It has caught up with its cluster since it started.
+    pub is_informed: bool,
+}
+
+impl Consensus {
+    /// `on_applied` is called after the groups may have changed.
+    ///
+    /// # Errors
+    /// If the folder cannot be used until the operator acts. After other errors it is tried again and again.
+    pub(super) async fn start(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> io::Result<Arc<Consensus>> {
+        let site = Arc::new(Site::new(setup, on_applied));
+        let lasts =
+            [ErrorKind::PermissionDenied, ErrorKind::WouldBlock, ErrorKind::Unsupported, ErrorKind::NotADirectory];
+        let files = match open(&site).await {
+            Err(error) if lasts.contains(&error.kind()) => return Err(error),
+            files => files,
+        };
+        let (stopping, stopped) = (Notify::new(), Notify::new());
+        let consensus = Arc::new(Consensus { site, voter: Mutex::default(), stopping, stopped });
+        let running = Arc::clone(&consensus);
+        ractor::concurrency::spawn(scoped(&consensus.site.env, async move { running.run(files).await }.boxed()));
+        Ok(consensus)
+    }
+
+    async fn run(&self, mut files: io::Result<Files>) {
+        let mut stopping = pin!(self.stopping.notified());
+        loop {
+            let end = match files.map(Arc::new) {
+                Ok(files) => self.run_voter(&files, stopping.as_mut()).await,
+                Err(error) => Some(End::Failed(error.to_string())),
+            };
+            match end {
+                None => break,
+                Some(End::Renew(reason)) => tracing::warn!("this controller gives up its files and rejoins: {reason}"),
+                Some(End::Failed(reason)) => {
+                    self.site.report(format!("cannot work with {}: {reason}", self.site.folder.display()), true);
+                    if let Either::Left(_) = select(stopping.as_mut(), self.site.env.clock.sleep(REOPEN_PAUSE)).await {
+                        break;
+                    }
+                }
+            }
+            files = open(&self.site).await;
+        }
+        self.site.links.keep(|_| false);
+        self.stopped.notify_one();
+    }
+
+    /// `None` after a stop.
+    async fn run_voter(&self, files: &Arc<Files>, stopping: impl std::future::Future + Unpin) -> Option<End> {
+        let end = match Voter::start(&self.site, files).await.map(Arc::new) {
+            Ok(voter) => {
+                *self.slot() = Some(Arc::clone(&voter));
+                let end = match select(pin!(voter.ended()), select(stopping, voter.keep_up().boxed())).await {
+                    Either::Left((end, _)) => Some(end),
+                    Either::Right(_) => None,
+                };
+                *self.slot() = None;
+                let _ = voter.raft.shutdown().await;
+                end
+            }
+            Err(reason) => Some(End::Failed(reason)),
+        };
+        if let Some(End::Renew(_)) = end {
+            return files.discard().await.map_or_else(|error| Some(End::Failed(error.to_string())), |()| end);
+        }
+        files.close().await;
+        end
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Option<Arc<Voter>>> {
+        self.voter.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn voter(&self) -> Option<Arc<Voter>> {
+        self.slot().clone()
+    }
+
+    fn leading_voter(&self) -> Result<Arc<Voter>, Declined> {
+        self.voter().filter(|voter| voter.leads()).ok_or_else(|| self.not_leader())
+    }
+
+    pub(super) fn not_leader(&self) -> Declined {
+        Declined::NotLeader { leader: self.status().leader }
+    }
+
+    /// Reads the groups. Nothing is applied meanwhile.
+    pub(super) fn view<T>(&self, read: impl FnOnce(View<'_>) -> T) -> T {
+        let Some(voter) = self.voter() else {
+            return read(View { groups: &Groups::default(), leads: false, is_informed: false });
+        };
+        let (leads, is_informed) = (voter.leads(), voter.is_informed());
+        let image = voter.machine.image();
+        read(View { groups: &image.groups, leads, is_informed })
+    }
+
+    pub(super) fn status(&self) -> Status {
+        let trouble = self.site.trouble();
+        let Some(voter) = self.voter() else { return Status { trouble, ..Status::default() } };
+        let (roster, leader) = (voter.roster(), voter.leader());
+        Status {
+            leader: leader.and_then(|id| roster.addresses.get(&id).cloned()),
+            is_leader: leader == Some(voter.id),
+            is_voter: roster.is_voter(voter.id),
+            term: voter.term(),
+            trouble,
+        }
+    }
+
+    /// The addresses of the cluster's controllers; none before this one is in a cluster.
+    pub(super) fn addresses(&self) -> Vec<String> {
+        self.voter().map(|voter| voter.roster().listed()).unwrap_or_default()
+    }
+
+    /// The cluster's controllers by address, or the peers while this one is in none.
+    pub(super) fn controllers(&self) -> Vec<ControllerReport> {
+        let Some((roster, voter)) = self.voter().map(|it| (it.roster(), it)).filter(|(it, _)| !it.voters.is_empty())
+        else {
+            let unknown = |address: &String| ControllerReport { address: address.clone(), ..Default::default() };
+            return self.site.peers.iter().map(unknown).collect();
+        };
+        let leads = voter.leads();
+        let report = |(&id, address): (&u64, &String)| ControllerReport {
+            id,
+            address: address.clone(),
+            votes: roster.is_voter(id),
+            reached: leads.then(|| voter.is_alive(id)),
+        };
+        let mut all: Vec<_> = roster.addresses.iter().map(report).collect();
+        all.sort_by(|a, b| a.address.cmp(&b.address));
+        all
+    }
+
+    /// Commits and applies a change.
+    pub(super) async fn propose(&self, change: Change) -> Result<(), Declined> {
+        let voter = self.leading_voter()?;
+        let written = scoped(&self.site.env, voter.within(voter.raft.client_write(Proposal(change))).boxed()).await;
+        let lost = |_| Declined::Unsure("the controllers' leader has changed".to_owned());
+        Ok(written.map_err(Declined::Unsure)?.map_err(lost)?.data?)
+    }
+
+    /// Returns once the groups here hold all that was committed before the call.
+    pub(super) async fn catch_up(&self) -> Result<(), Declined> {
+        let voter = self.leading_voter()?;
+        let read = scoped(&self.site.env, voter.within(voter.raft.ensure_linearizable(ReadPolicy::ReadIndex)).boxed());
+        read.await.map_err(Declined::Unsure)?.map(drop).map_err(|_| self.not_leader())
+    }
+
+    pub(super) async fn change_controllers(&self, change: &ControllerChange) -> Result<(), Declined> {
+        let voter = self.leading_voter()?;
+        let changing = match change {
+            ControllerChange::Add(address) => voter.add(address).boxed(),
+            ControllerChange::Remove(address) => voter.remove(address).boxed(),
+        };
+        Ok(scoped(&self.site.env, changing).await.map_err(Refusal::Because)?)
+    }
+
+    /// Answers another controller's request. The error is the remark.
+    pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
+        let absent = || self.site.trouble().unwrap_or_else(|| "this controller is starting or stopping".to_owned());
+        let voter = self.voter().ok_or_else(absent)?;
+        scoped(&self.site.env, voter.serve(body).boxed()).await
+    }
+
+    /// Hands over if it leads, and closes the files.
+    pub(super) async fn stop(&self) {
+        if let Some(voter) = self.voter() {
+            scoped(&self.site.env, voter.hand_over().boxed()).await;
+        }
+        self.stopping.notify_one();
+        select(pin!(self.stopped.notified()), self.site.env.clock.sleep(STOP_LIMIT)).await;
+    }
+}
+
+async fn open(site: &Site) -> io::Result<Files> {
+    Files::open(&site.env.disk, &site.folder, site.new_voter_id()).await
+}

@@ -1,0 +1,130 @@
+//! openraft's requests to other controllers.
+
+use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::RPCOption;
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
+};
+use openraft::{RaftNetworkFactory, RaftNetworkV2};
+
+use super::files::Files;
+use super::formats::{Call, Image, Message, RaftSnapshot, RaftVote, Reply};
+use super::links::{Links, CALL_LIMIT, UNEXPECTED};
+use super::Types;
+
+/// For requests that wait for the receiver's disk.
+pub(super) const STORE_LIMIT: Duration = Duration::from_secs(5);
+
+#[derive(Clone)]
+pub(super) struct Network {
+    pub links: Arc<Links>,
+    pub files: Arc<Files>,
+}
+
+impl RaftNetworkFactory<Types> for Network {
+    type Network = Peer;
+
+    async fn new_client(&mut self, voter: u64, address: &String) -> Peer {
+        Peer { network: self.clone(), voter, address: address.clone() }
+    }
+}
+
+pub(super) struct Peer {
+    network: Network,
+    voter: u64,
+    address: String,
+}
+
+impl Peer {
+    async fn send(&self, message: Message, limit: Duration) -> Result<Reply, Unreachable<Types>> {
+        let call = Call::To { cluster: self.network.files.state().cluster, voter: self.voter, message };
+        self.network.links.call(&self.address, call, limit).await.map_err(Unreachable::from_string)
+    }
+
+    async fn ask_vote(&self, request: VoteRequest<Types>, trial: bool) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        let (ballot, last) = (request.vote.into(), request.last_log_id.map(Into::into));
+        match self.send(Message::Vote { ballot, last, trial, invited: request.leadership_transfer }, CALL_LIMIT).await?
+        {
+            Reply::Vote { ballot, last, granted } => {
+                Ok(VoteResponse { vote: ballot.into(), vote_granted: granted, last_log_id: last.map(Into::into) })
+            }
+            _ => Err(unexpected().into()),
+        }
+    }
+}
+
+fn unexpected() -> Unreachable<Types> {
+    Unreachable::from_string(UNEXPECTED)
+}
+
+impl RaftNetworkV2<Types> for Peer {
+    type SnapshotData = Image;
+
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        _: RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        let limit = if request.entries.is_empty() { CALL_LIMIT } else { STORE_LIMIT };
+        let message = Message::Append {
+            ballot: request.vote.into(),
+            after: request.prev_log_id.map(Into::into),
+            records: request.entries.into_iter().map(Into::into).collect(),
+            committed: request.leader_commit.map(Into::into),
+        };
+        match self.send(message, limit).await? {
+            Reply::Done => Ok(AppendEntriesResponse::Success),
+            Reply::Conflict if request.prev_log_id.is_some() => Ok(AppendEntriesResponse::Conflict),
+            Reply::Ballot(higher) => Ok(AppendEntriesResponse::HigherVote(higher.into())),
+            _ => Err(unexpected().into()),
+        }
+    }
+
+    async fn vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.ask_vote(request, false).await
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.ask_vote(request, true).await
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: RaftVote,
+        snapshot: RaftSnapshot,
+        cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        let message = Message::Snapshot { ballot: vote.into(), image: Box::new(snapshot.snapshot) };
+        match select(pin!(self.send(message, STORE_LIMIT)), pin!(cancel)).await {
+            Either::Left((Ok(Reply::Ballot(ballot)), _)) => Ok(SnapshotResponse::new(ballot.into())),
+            Either::Left((reply, _)) => Err(reply.err().unwrap_or_else(unexpected).into()),
+            Either::Right((closed, _)) => Err(closed.into()),
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        _: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        let (ballot, last) = ((*request.from_leader()).into(), request.last_log_id().copied().map(Into::into));
+        self.send(Message::HandOver { ballot, successor: *request.to_node_id(), last }, CALL_LIMIT).await?;
+        Ok(Ok(()))
+    }
+}

@@ -1,0 +1,162 @@
+//! How the leader changes the set of controllers: it replaces a voter that has lost its files, adds one, removes one.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use openraft::{ChangeMembers, ReadPolicy};
+
+use super::formats::{Call, Hello, Message};
+use super::links::CALL_LIMIT;
+use super::serve::text;
+use super::survey::{list, other_cluster};
+use super::voter::Voter;
+use super::Id;
+use crate::config::controller::{check_peer, CONTROLLERS_MAX};
+
+/// How long [`Voter::add`] waits for the newcomer to learn the log, and how often it looks.
+const LEARN_LIMIT: Duration = Duration::from_secs(8);
+const LEARN_PAUSE: Duration = Duration::from_millis(50);
+
+impl Voter {
+    /// Makes the empty controller at `address` a voter. The error is the reason.
+    pub(super) async fn add(&self, address: &str) -> Result<(), String> {
+        check_peer(address)?;
+        let _changing = self.changing.try_lock().map_err(|_| BUSY)?;
+        let listed = self.roster().listed();
+        if listed.len() >= CONTROLLERS_MAX && !listed.iter().any(|known| known == address) {
+            return Err(format!("a cluster can have {CONTROLLERS_MAX} controllers at most"));
+        }
+        let until = self.site.env.clock.monotonic() + LEARN_LIMIT;
+        let mut has_answered = false;
+        while self.site.env.clock.monotonic() < until {
+            match self.site.links.hello(address).await {
+                Ok(hello) => {
+                    has_answered = true;
+                    self.enrol(address, &hello).await?;
+                    self.settle().await?;
+                    let roster = self.roster();
+                    if roster.is_voter(hello.voter) && roster.at(address).any(|id| id == hello.voter) {
+                        return Ok(());
+                    }
+                }
+                // It is drawing a new id.
+                Err(_) if has_answered => {}
+                Err(reason) => {
+                    return Err(format!(
+                        "no controller answers at {address} ({reason}). Start a NameServer there whose --peers names \
+                         itself and `{}`",
+                        list(&listed)
+                    ));
+                }
+            }
+            self.site.env.clock.sleep(LEARN_PAUSE).await;
+        }
+        Err(format!(
+            "{address} has not caught up in time; `metaq cluster controllers` shows whether it is still learning"
+        ))
+    }
+
+    /// Takes the controller at `address` out of the cluster, dead or alive. The error is the reason.
+    pub(super) async fn remove(&self, address: &str) -> Result<(), String> {
+        let _changing = self.changing.try_lock().map_err(|_| BUSY)?;
+        self.settle().await?;
+        let roster = self.roster();
+        let (voters, learners): (BTreeSet<u64>, BTreeSet<u64>) =
+            roster.at(address).partition(|id| roster.is_voter(*id));
+        if voters.is_empty() && learners.is_empty() {
+            return Err(format!("that address is not among the controllers `{}`", list(&roster.listed())));
+        }
+        let staying: BTreeSet<u64> =
+            roster.voters.iter().flatten().filter(|id| !voters.contains(id)).copied().collect();
+        if staying.is_empty() {
+            return Err("the last controller cannot be removed".to_owned());
+        }
+        if staying.iter().filter(|id| self.is_alive(**id)).count() * 2 <= staying.len() {
+            return Err(
+                "no majority of the remaining controllers answers. Start or remove the absent ones first".to_owned()
+            );
+        }
+        if !learners.is_empty() {
+            self.change(ChangeMembers::RemoveNodes(learners)).await?;
+        }
+        if !voters.is_empty() {
+            self.change(ChangeMembers::ReplaceAllVoters(staying)).await?;
+        }
+        tracing::info!(address, "controller removed");
+        Ok(())
+    }
+
+    /// Takes the next step to make the process that sent `hello` the controller at `address`.
+    pub(super) async fn enrol(&self, address: &str, hello: &Hello) -> Result<(), String> {
+        let cluster = self.files.state().cluster;
+        if let Some(theirs) = hello.cluster.filter(|theirs| *theirs != cluster) {
+            return Err(other_cluster(address, theirs, cluster));
+        }
+        if self.roster().at(address).any(|id| id == hello.voter) {
+            return Ok(());
+        }
+        // A deposed leader may not know a voter that has joined since.
+        self.within(self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await?.map_err(text)?;
+        let roster = self.roster();
+        match roster.addresses.get(&hello.voter) {
+            Some(home) if home == address => return Ok(()),
+            Some(home) => self.check_copy(address, home, hello).await?,
+            None if hello.cluster.is_some() => {}
+            None => {
+                let listed = roster.listed();
+                if !hello.peers.iter().any(|peer| peer != address && listed.contains(peer)) {
+                    return Err(format!(
+                        "the peer lists differ: {address} has `{}`, and this cluster's controllers are `{}`. Start it \
+                         with these in --peers",
+                        list(&hello.peers),
+                        list(&listed)
+                    ));
+                }
+                let earlier: BTreeSet<u64> = roster.at(address).filter(|id| !roster.is_voter(*id)).collect();
+                let newcomer = ChangeMembers::AddNodes([(hello.voter, address.to_owned())].into());
+                return self.change(ChangeMembers::Batch(vec![ChangeMembers::RemoveNodes(earlier), newcomer])).await;
+            }
+        }
+        let renew = Call::To { cluster, voter: hello.voter, message: Message::Renew { run: hello.run } };
+        self.site.links.call(address, renew, CALL_LIMIT).await.map(drop)
+    }
+
+    /// The process at `address` has the id of the voter at `home`. It may discard its files only if they are a copy.
+    async fn check_copy(&self, address: &str, home: &str, hello: &Hello) -> Result<(), String> {
+        match self.site.links.hello(home).await {
+            Ok(original) if original.run == hello.run => Err(format!("{address} and the controller {home} are one process")),
+            Ok(original) if original.voter == hello.voter => Ok(()),
+            _ => Err(format!(
+                "{address} has the folder controller/ of {home}. Start it with its own --data, or remove that folder to \
+                 let it rejoin empty"
+            )),
+        }
+    }
+
+    /// Finishes a change that another leader began, or lets a learner that has caught up vote in place of the voter of
+    /// its address.
+    pub(super) async fn settle(&self) -> Result<(), String> {
+        let roster = self.roster();
+        let [voters] = &roster.voters[..] else {
+            return self.change(ChangeMembers::AddVoterIds(BTreeSet::new())).await;
+        };
+        let mut learners = roster.addresses.iter().filter(|(id, _)| !voters.contains(id));
+        let Some((learner, address)) = learners.find(|(id, _)| self.is_alive(**id) && self.has_caught_up(**id)) else {
+            return Ok(());
+        };
+        let others = voters.iter().filter(|id| roster.addresses.get(id) != Some(address));
+        self.change(ChangeMembers::ReplaceAllVoters(others.chain([learner]).copied().collect())).await?;
+        tracing::info!(address, voter = %Id(*learner), "controller joined");
+        Ok(())
+    }
+
+    async fn change(&self, change: ChangeMembers<u64, String>) -> Result<(), String> {
+        let changed = self.within(self.raft.change_membership(change, false)).await?;
+        changed.map(drop).map_err(|error| {
+            tracing::debug!(%error, "the controllers were not changed");
+            "the leader or the set of controllers has changed meanwhile; try again".to_owned()
+        })
+    }
+}
+
+const BUSY: &str = "another change of the controllers is under way; try again";

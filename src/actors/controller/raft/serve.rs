@@ -1,0 +1,135 @@
+//! Answers the requests of other controllers.
+
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::Snapshot;
+use serde::Deserialize;
+
+use super::formats::{is_sequence, Call, Envelope, Hello, Message, Reply, WIRE_VERSION};
+use super::voter::Voter;
+use super::{Id, Observation};
+
+impl Voter {
+    /// The body of the response, or the reason for a refusal.
+    pub(super) async fn serve(&self, body: &[u8]) -> Result<Vec<u8>, String> {
+        let reply = match decode(body)? {
+            Call::Hello => Reply::Hello(self.hello()),
+            Call::To { voter, .. } if voter != self.id => {
+                return Err(format!("this is voter {}, not {}", Id(self.id), Id(voter)));
+            }
+            Call::To { cluster, message, .. } => {
+                // A voter with an empty log serves one request at a time, so that its first entry binds it to one cluster.
+                let is_empty = self.files.state().bound().is_none();
+                let _binding = if is_empty { Some(self.binding.lock().await) } else { None };
+                self.admit(cluster)?;
+                self.receive(message).await?
+            }
+        };
+        serde_json::to_vec(&reply).map_err(text)
+    }
+
+    pub(super) fn hello(&self) -> Hello {
+        let cluster = self.files.state().bound();
+        let (peers, led) = (self.site.peers.clone(), self.leader().is_some());
+        Hello { voter: self.id, run: self.site.run, cluster, peers, roster: self.roster(), led }
+    }
+
+    fn admit(&self, cluster: u64) -> Result<(), String> {
+        let mut state = self.files.state();
+        match state.bound() {
+            Some(own) if own != cluster => {
+                Err(format!("this controller is of cluster {}, not {}", Id(own), Id(cluster)))
+            }
+            _ => {
+                state.cluster = cluster;
+                Ok(())
+            }
+        }
+    }
+
+    async fn receive(&self, message: Message) -> Result<Reply, String> {
+        match message {
+            Message::Append { ballot, after, records, committed } => {
+                let last = records.last().map(|record| record.place);
+                let is_the_leaders =
+                    last.is_none_or(|last| (last.term, last.leader) <= (ballot.term, ballot.candidate));
+                if !ballot.won || !is_the_leaders || !is_sequence(after, &records) {
+                    return Err("these entries are not a leader's log".to_owned());
+                }
+                let request = AppendEntriesRequest {
+                    vote: ballot.into(),
+                    prev_log_id: after.map(Into::into),
+                    entries: records.into_iter().map(Into::into).collect(),
+                    leader_commit: committed.map(Into::into),
+                };
+                let reply = match self.raft.append_entries(request).await.map_err(text)? {
+                    AppendEntriesResponse::HigherVote(higher) => return Ok(Reply::Ballot(higher.into())),
+                    AppendEntriesResponse::PartialSuccess(_) => {
+                        return Err("the entries were stored in part".to_owned())
+                    }
+                    AppendEntriesResponse::Conflict => Reply::Conflict,
+                    AppendEntriesResponse::Success => Reply::Done,
+                };
+                if let (Reply::Done, Some(last)) = (&reply, last) {
+                    self.site.observe(|| Observation::Stored { voter: self.id, term: ballot.term, index: last.index });
+                }
+                self.heard(ballot.candidate, committed);
+                Ok(reply)
+            }
+            Message::Vote { ballot, last, trial, invited } => {
+                let request = VoteRequest {
+                    vote: ballot.into(),
+                    last_log_id: last.map(Into::into),
+                    leadership_transfer: invited,
+                };
+                let answer = if trial { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
+                let answer = answer.map_err(text)?;
+                if answer.vote_granted && !trial {
+                    let (voter, term, candidate) = (self.id, ballot.term, ballot.candidate);
+                    self.site.observe(|| Observation::Voted { voter, term, candidate });
+                }
+                let last = answer.last_log_id.map(Into::into);
+                Ok(Reply::Vote { ballot: answer.vote.into(), last, granted: answer.vote_granted })
+            }
+            Message::Snapshot { ballot, image } => {
+                if !ballot.won
+                    || image.applied.is_none_or(|last| (last.term, last.leader) > (ballot.term, ballot.candidate))
+                {
+                    return Err("this snapshot is not a leader's".to_owned());
+                }
+                let snapshot = Snapshot { meta: image.meta(), snapshot: *image };
+                let answer = self.raft.install_full_snapshot(ballot.into(), snapshot).await.map_err(text)?;
+                Ok(Reply::Ballot(answer.vote.into()))
+            }
+            Message::HandOver { ballot, successor, last } => {
+                let request = TransferLeaderRequest::new(ballot.into(), successor, last.map(Into::into));
+                self.raft.handle_transfer_leader(request).await.map_err(text)?.map_err(text)?;
+                Ok(Reply::Done)
+            }
+            Message::Renew { run } if run == self.site.run => {
+                self.renew("the leader says that they are a copy, or of a voter that was removed");
+                Ok(Reply::Done)
+            }
+            Message::Renew { .. } => Err("this controller has restarted since".to_owned()),
+        }
+    }
+}
+
+fn decode(body: &[u8]) -> Result<Call, String> {
+    #[derive(Deserialize)]
+    struct Versioned {
+        version: u32,
+    }
+    match serde_json::from_slice(body) {
+        Ok(Envelope { version: WIRE_VERSION, call }) => Ok(call),
+        _ => Err(match serde_json::from_slice(body) {
+            Ok(Versioned { version }) if version != WIRE_VERSION => {
+                format!("this controller speaks version {WIRE_VERSION} of the controllers' protocol, not {version}")
+            }
+            _ => "the body is not a request that this controller knows".to_owned(),
+        }),
+    }
+}
+
+pub(super) fn text(error: impl std::fmt::Display) -> String {
+    error.to_string()
+}

@@ -1,0 +1,87 @@
+//! What a controller keeps for as long as its process runs, also when its voter starts anew.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use super::links::Links;
+use super::{Observation, Observer, Setup};
+use crate::env::{Canary, Env};
+
+/// A trouble that lasts is logged again after this long, and a different one no sooner than after the other.
+const SAME_TROUBLE_EVERY: Duration = Duration::from_secs(60);
+const OTHER_TROUBLE_EVERY: Duration = Duration::from_secs(2);
+
+pub(super) struct Site {
+    pub env: Arc<Env>,
+    pub folder: PathBuf,
+    /// `controllerPeers`, sorted. They matter until the controller is in a cluster; then the log's roster does.
+    pub peers: Vec<String>,
+    pub run: u64,
+    pub links: Arc<Links>,
+    pub on_applied: Box<dyn Fn() + Send + Sync>,
+    listens_on: SocketAddr,
+    observer: Option<Observer>,
+    trouble: Mutex<Trouble>,
+}
+
+#[derive(Default)]
+struct Trouble {
+    present: Option<String>,
+    logged: Option<(String, Duration)>,
+}
+
+impl Site {
+    pub(super) fn new(setup: Setup, on_applied: Box<dyn Fn() + Send + Sync>) -> Site {
+        let Setup { env, folder, peers, listens_on, observer } = setup;
+        let env = Arc::new(env);
+        let (run, links, trouble) = (draw_id(&env), Arc::new(Links::new(&env)), Mutex::default());
+        Site { env, folder, peers, run, links, on_applied, listens_on, observer, trouble }
+    }
+
+    pub(super) fn new_voter_id(&self) -> u64 {
+        if self.env.canary(Canary::EmptyVoterKeepsId) {
+            return crc32fast::hash(self.listens_on.to_string().as_bytes()).into();
+        }
+        draw_id(&self.env)
+    }
+
+    pub(super) fn observe(&self, observation: impl FnOnce() -> Observation) {
+        if let Some(observer) = &self.observer {
+            observer(observation());
+        }
+    }
+
+    fn troubles(&self) -> MutexGuard<'_, Trouble> {
+        self.trouble.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn trouble(&self) -> Option<String> {
+        self.troubles().present.clone()
+    }
+
+    pub(super) fn clear_trouble(&self) {
+        self.troubles().present = None;
+    }
+
+    /// Notes what keeps the controller from working. `is_wrong`: it lasts until the operator acts.
+    pub(super) fn report(&self, text: String, is_wrong: bool) {
+        let (mut trouble, now) = (self.troubles(), self.env.clock.monotonic());
+        let pause = |logged: &String| if *logged == text { SAME_TROUBLE_EVERY } else { OTHER_TROUBLE_EVERY };
+        if trouble.logged.as_ref().is_none_or(|(logged, at)| now >= *at + pause(logged)) {
+            if is_wrong {
+                tracing::error!("controller: {text}");
+            } else {
+                tracing::info!("controller: {text}");
+            }
+            trouble.logged = Some((text.clone(), now));
+        }
+        trouble.present = Some(text);
+    }
+}
+
+/// Above 0, and of 52 bits, which every JSON reader keeps.
+pub(super) fn draw_id(env: &Env) -> u64 {
+    (env.rng.next_u64() >> 12).max(1)
+}

@@ -1,0 +1,192 @@
+//! What a controller concludes from the responses of its peers: when to found a cluster, and what is set up wrongly.
+
+use std::collections::BTreeMap;
+
+use super::formats::Hello;
+use super::Id;
+use crate::config::keys::shown;
+
+/// Each address that was asked, with its response or the reason why there is none.
+pub(super) type Responses = BTreeMap<String, Result<Hello, String>>;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Finding {
+    Fine,
+    /// This controller founds a cluster of these voters.
+    Found(BTreeMap<u64, String>),
+    /// It ends once other processes run.
+    Waiting(String),
+    /// It ends only if the operator acts.
+    Wrong(String),
+}
+
+pub(super) fn list(addresses: &[String]) -> String {
+    shown(&addresses.join(";"))
+}
+
+pub(super) fn other_cluster(address: &str, theirs: u64, ours: u64) -> String {
+    format!(
+        "two clusters are mixed up: {address} is a controller of cluster {}, and this is cluster {}. Correct --peers or \
+         --data; or stop the controller that is in the wrong place, remove its folder controller/ and start it again",
+        Id(theirs),
+        Id(ours)
+    )
+}
+
+/// `responses` has the addresses of `own.peers` and of `own.roster`.
+pub(super) fn judge(own: &Hello, responses: &Responses) -> Finding {
+    let answered: Vec<(&String, &Hello)> =
+        responses.iter().filter_map(|(address, response)| Some((address, response.as_ref().ok()?))).collect();
+    let silent =
+        responses.iter().filter_map(|(address, response)| Some(format!("{address} ({})", response.as_ref().err()?)));
+    let silent = silent.collect::<Vec<_>>().join(", ");
+    let mut clusters = answered.iter().filter_map(|(address, hello)| Some((*address, hello.cluster?)));
+    let Some(cluster) = own.cluster else {
+        let Some((first, cluster)) = clusters.next() else { return first_start(own, &answered, &silent) };
+        return match clusters.find(|(_, other)| *other != cluster) {
+            Some((second, _)) => Finding::Wrong(format!(
+                "two clusters are mixed up: --peers names {first} and {second}, which belong to different ones. Correct --peers"
+            )),
+            None => newcomer(own, &answered),
+        };
+    };
+    if let Some((address, theirs)) = clusters.find(|(_, other)| *other != cluster) {
+        return Finding::Wrong(other_cluster(address, theirs, cluster));
+    }
+    if own.led {
+        return Finding::Fine;
+    }
+    if answered.iter().any(|(_, hello)| hello.led && !hello.roster.addresses.contains_key(&own.voter)) {
+        return Finding::Wrong(
+            "this controller was removed from its cluster. Start it without --peers, or add it again with \
+             `metaq cluster controllers --add HOST:PORT`"
+                .to_owned(),
+        );
+    }
+    without_leader(own, responses, &silent)
+}
+
+/// All that have answered are empty.
+fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Finding {
+    if let Some((address, other)) = answered.iter().find(|(_, other)| other.peers != own.peers) {
+        return Finding::Wrong(format!(
+            "the peer lists differ: this controller has `{}`, and {address} has `{}`. Start all with the same --peers",
+            list(&own.peers),
+            list(&other.peers)
+        ));
+    }
+    let mut voters = BTreeMap::new();
+    for (address, hello) in answered {
+        if let Some(first) = voters.insert(hello.voter, (*address).clone()) {
+            let is_one = answered.iter().all(|(_, other)| other.voter != hello.voter || other.run == hello.run);
+            return Finding::Wrong(if is_one {
+                format!("{first} and {address} are one process. List each controller once in --peers")
+            } else {
+                format!("{first} and {address} have copies of one folder controller/. Stop one, remove its copy and start it")
+            });
+        }
+    }
+    if !silent.is_empty() {
+        return Finding::Waiting(format!("the first start needs all peers; waiting for {silent}"));
+    }
+    match answered.iter().position(|(_, hello)| hello.run == own.run) {
+        Some(0) => Finding::Found(voters),
+        Some(_) => Finding::Waiting(format!("waiting for {} to found the cluster", answered[0].0)),
+        None => Finding::Wrong(not_listed(own)),
+    }
+}
+
+fn not_listed(own: &Hello) -> String {
+    format!("no address in --peers `{}` leads to this NameServer. Add its own address to the list", list(&own.peers))
+}
+
+/// This controller is empty, and a peer is in a cluster.
+fn newcomer(own: &Hello, answered: &[(&String, &Hello)]) -> Finding {
+    let Some((_, led)) = answered.iter().find(|(_, hello)| hello.led) else {
+        return Finding::Waiting("this controller is empty; waiting for the others to elect a leader".to_owned());
+    };
+    let mut own_addresses = answered.iter().filter(|(_, hello)| hello.run == own.run).map(|(address, _)| *address);
+    match own_addresses.clone().find(|address| led.roster.at(address).next().is_some()) {
+        Some(address) => Finding::Waiting(format!("this controller is empty; waiting to take its place as {address}")),
+        None => match own_addresses.next() {
+            Some(address) => Finding::Wrong(format!(
+                "{address} is not among the cluster's controllers `{}`. Add it with `metaq cluster controllers --add {address}`",
+                list(&led.roster.listed())
+            )),
+            None => Finding::Wrong(not_listed(own)),
+        },
+    }
+}
+
+/// This controller is in a cluster that has no leader, as far as it knows.
+fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
+    let voters = own.roster.voters.first().cloned().unwrap_or_default();
+    let answer = |id: &u64| responses.get(own.roster.addresses.get(id)?)?.as_ref().ok();
+    let lost: Vec<&u64> = voters.iter().filter(|id| answer(id).is_some_and(|hello| hello.voter != **id)).collect();
+    if lost.len() * 2 >= voters.len().max(1) {
+        let lost: Vec<String> = lost.iter().filter_map(|id| own.roster.addresses.get(id).cloned()).collect();
+        return Finding::Wrong(format!(
+            "no controller majority can form: `{}` do not have their folders controller/. Give them back; or stop all \
+             controllers, remove that folder at each and start them again, and the brokers' groups are adopted anew",
+            list(&lost)
+        ));
+    }
+    Finding::Waiting(match silent {
+        "" => "waiting for the election of a leader".to_owned(),
+        silent => format!("no leader is known; waiting for {silent}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::formats::Roster;
+    use super::*;
+
+    const PEERS: [&str; 3] = ["a:1", "b:1", "c:1"];
+
+    fn empty(voter: u64) -> Hello {
+        let peers = PEERS.map(str::to_owned).to_vec();
+        Hello { voter, run: voter, cluster: None, peers, roster: Roster::default(), led: false }
+    }
+
+    fn member(voter: u64) -> Hello {
+        let addresses = (1..).zip(PEERS.map(str::to_owned)).collect();
+        Hello { cluster: Some(7), roster: Roster { voters: vec![[1, 2, 3].into()], addresses }, ..empty(voter) }
+    }
+
+    /// What the first of three concludes.
+    fn finding(hellos: [Option<Hello>; 3]) -> String {
+        let own = hellos[0].clone().unwrap();
+        let responses = PEERS.iter().zip(hellos).map(|(at, hello)| ((*at).to_owned(), hello.ok_or("down".to_owned())));
+        format!("{:?}", judge(&own, &responses.collect()))
+    }
+
+    #[test]
+    fn only_the_first_of_all_empty_peers_founds() {
+        assert!(finding([empty(1), empty(2), empty(3)].map(Some)).starts_with("Found"));
+        assert!(finding([Some(empty(1)), Some(empty(2)), None]).contains("waiting for c:1 (down)"));
+        assert!(finding([empty(4), empty(5), member(3)].map(Some)).starts_with("Waiting"));
+        let responses = (1..).zip(PEERS).map(|(voter, at)| (at.to_owned(), Ok(empty(voter)))).collect();
+        assert!(matches!(judge(&empty(2), &responses), Finding::Waiting(_)));
+        assert!(matches!(judge(&empty(4), &responses), Finding::Wrong(why) if why.contains("Add its own address")));
+    }
+
+    #[test]
+    fn wrong_set_ups_are_named() {
+        let elsewhere = Roster { addresses: [(2, "b:1".to_owned())].into(), ..Roster::default() };
+        let without_first = Hello { led: true, roster: elsewhere, ..member(2) };
+        for (hellos, cause) in [
+            ([empty(1), empty(2), Hello { peers: vec!["c:1".to_owned()], ..empty(3) }], "peer lists differ"),
+            ([empty(1), empty(2), empty(2)], "are one process"),
+            ([empty(1), empty(2), Hello { run: 9, ..empty(2) }], "copies of one folder"),
+            ([member(1), member(2), Hello { cluster: Some(8), ..member(3) }], "two clusters"),
+            ([empty(1), member(2), Hello { cluster: Some(8), ..member(3) }], "two clusters"),
+            ([member(1), empty(4), empty(5)], "no controller majority can form"),
+            ([member(1), without_first.clone(), member(3)], "was removed"),
+            ([empty(4), without_first, member(3)], "--add a:1"),
+        ] {
+            let finding = finding(hellos.map(Some));
+            assert!(finding.starts_with("Wrong") && finding.contains(cause), "{cause}: {finding}");
+        }
+    }
+}

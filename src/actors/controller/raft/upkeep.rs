@@ -1,0 +1,135 @@
+//! What a voter does besides Raft: it founds the cluster, looks after absent controllers, and says what is wrong.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::future::join_all;
+
+use super::site::draw_id;
+use super::survey::{judge, list, Finding, Responses};
+use super::voter::Voter;
+use super::Id;
+
+const PAUSE: Duration = Duration::from_millis(100);
+/// How often a controller asks its peers about themselves: while it is empty, while one is absent, and otherwise.
+const EMPTY_SURVEY_EVERY: Duration = Duration::from_millis(100);
+const TROUBLED_SURVEY_EVERY: Duration = Duration::from_millis(500);
+const CALM_SURVEY_EVERY: Duration = Duration::from_secs(10);
+
+/// What the log has said last.
+#[derive(Default)]
+struct Said {
+    leader: Option<String>,
+    listed: Vec<String>,
+    absent: BTreeSet<String>,
+}
+
+impl Voter {
+    /// Never returns.
+    pub(super) async fn keep_up(&self) {
+        let (clock, mut said) = (&self.site.env.clock, Said::default());
+        let mut surveyed: Option<Duration> = None;
+        loop {
+            let (roster, leads) = (self.roster(), self.leads());
+            let leader = self.leader().and_then(|id| roster.addresses.get(&id));
+            if let Some(leader) = leader.filter(|leader| said.leader.as_ref() != Some(leader)) {
+                tracing::info!(leader, term = self.term(), "the controllers have a leader");
+                self.site.clear_trouble();
+                surveyed = None;
+            }
+            said.leader = leader.cloned();
+            if leader.is_some() && said.listed != roster.listed() {
+                said.listed = roster.listed();
+                self.compare_peers(&said.listed);
+            }
+            let has_absent = leads && roster.addresses.keys().any(|id| !self.is_alive(*id));
+            let every = if roster.voters.is_empty() {
+                EMPTY_SURVEY_EVERY
+            } else if leader.is_none() || has_absent || !said.absent.is_empty() || self.site.trouble().is_some() {
+                TROUBLED_SURVEY_EVERY
+            } else {
+                CALM_SURVEY_EVERY
+            };
+            if surveyed.is_none_or(|at| clock.monotonic() >= at + every) {
+                self.survey(&mut said.absent).await;
+                surveyed = Some(clock.monotonic());
+            }
+            if let Some(_changing) = self.changing.try_lock().ok().filter(|_| self.leads()) {
+                if let Err(reason) = self.settle().await {
+                    tracing::debug!(reason, "the change of the controllers has to wait");
+                }
+            }
+            clock.sleep(PAUSE).await;
+        }
+    }
+
+    fn compare_peers(&self, listed: &[String]) {
+        if listed != self.site.peers {
+            tracing::warn!(
+                "the cluster's controllers are `{}`, and --peers has `{}`. The cluster's list counts: change it with `metaq \
+                 cluster controllers`, or correct --peers for the next start",
+                list(listed),
+                list(&self.site.peers)
+            );
+        }
+    }
+
+    async fn survey(&self, absent: &mut BTreeSet<String>) {
+        let addresses: BTreeSet<String> = self.site.peers.iter().cloned().chain(self.roster().listed()).collect();
+        self.site.links.keep(|address| addresses.contains(address));
+        let hellos = join_all(addresses.iter().map(|address| self.site.links.hello(address))).await;
+        let responses: Responses = addresses.into_iter().zip(hellos).collect();
+        let refusal = if self.leads() {
+            self.look_after(&responses, absent).await
+        } else {
+            absent.clear();
+            None
+        };
+        match refusal.map_or_else(|| judge(&self.hello(), &responses), Finding::Wrong) {
+            Finding::Fine => self.site.clear_trouble(),
+            Finding::Found(voters) => self.found(voters).await,
+            Finding::Waiting(text) => self.site.report(text, false),
+            Finding::Wrong(text) => self.site.report(text, true),
+        }
+    }
+
+    /// At the leader: takes in whoever answers at a controller's address with another id. The text is why one is refused.
+    async fn look_after(&self, responses: &Responses, absent: &mut BTreeSet<String>) -> Option<String> {
+        let (_changing, mut refusal) = (self.changing.try_lock().ok()?, None);
+        let listed = self.roster().listed();
+        absent.retain(|address| listed.contains(address));
+        for (address, response) in responses.iter().filter(|(address, _)| listed.contains(address)) {
+            match response {
+                Ok(hello) => {
+                    if absent.remove(address) {
+                        tracing::info!(address, "a controller answers again");
+                    }
+                    refusal = self.enrol(address, hello).await.err().or(refusal);
+                }
+                Err(reason) if absent.insert(address.clone()) => {
+                    tracing::warn!(address, reason, "a controller does not answer");
+                }
+                Err(_) => {}
+            }
+        }
+        refusal.filter(|_| self.leads())
+    }
+
+    async fn found(&self, voters: BTreeMap<u64, String>) {
+        let _binding = self.binding.lock().await;
+        let cluster = draw_id(&self.site.env);
+        {
+            let mut state = self.files.state();
+            if state.bound().is_some() {
+                return;
+            }
+            state.cluster = cluster;
+        }
+        match self.raft.initialize(voters).await {
+            Ok(()) => tracing::info!(cluster = %Id(cluster), "founded a cluster of controllers"),
+            Err(error) if error.api_error().is_some() => self.renew("they hold a vote in a cluster that is gone"),
+            // `ended` reports it.
+            Err(_) => {}
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! One Raft node on one set of files. Its async methods have to run inside [`scoped`](super::runtime::scoped).
+
+use std::future::Future;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use openraft::{Config, Raft, RaftMetrics, SnapshotPolicy};
+use openraft_rt::WatchReceiver;
+use tokio::sync::Notify;
+
+use super::files::Files;
+use super::formats::{Ballot, Place, Roster};
+use super::log::Log;
+use super::machine::Machine;
+use super::network::{Network, STORE_LIMIT};
+use super::runtime::Moment;
+use super::serve::text;
+use super::site::Site;
+use super::{Observation, Types};
+use crate::env::Canary;
+
+/// A controller that has not answered for this long counts as absent.
+const SILENCE: Duration = Duration::from_secs(1);
+/// How long a write or a read may wait for a majority.
+const MAJORITY_LIMIT: Duration = Duration::from_secs(3);
+/// How long a leader that stops waits for its successor, and how often it looks.
+const HAND_OVER_LIMIT: Duration = Duration::from_secs(1);
+const HAND_OVER_PAUSE: Duration = Duration::from_millis(10);
+/// Entries between two snapshots. Half as many stay in the log after one.
+const SNAPSHOT_EVERY: u64 = 32;
+
+pub(super) struct Voter {
+    pub id: u64,
+    pub site: Arc<Site>,
+    pub files: Arc<Files>,
+    pub machine: Machine,
+    pub raft: Raft<Types, Machine>,
+    /// Held while an empty voter may become part of a cluster.
+    pub binding: tokio::sync::Mutex<()>,
+    /// Held during a change of the roster.
+    pub changing: tokio::sync::Mutex<()>,
+    notes: Mutex<Notes>,
+    renewing: Notify,
+}
+
+#[derive(Default)]
+struct Notes {
+    /// The last leader that this voter followed, and when.
+    heard: Option<(u64, Moment)>,
+    /// What was committed when it first heard from a leader.
+    first_committed: Option<Place>,
+    has_led: bool,
+    /// Why it has to give up its files.
+    renewal: Option<&'static str>,
+}
+
+/// Why a voter has ended.
+pub(super) enum End {
+    Failed(String),
+    Renew(&'static str),
+}
+
+impl Voter {
+    pub(super) async fn start(site: &Arc<Site>, files: &Arc<Files>) -> Result<Voter, String> {
+        let config = Config {
+            heartbeat_interval: 150,
+            election_timeout_min: 500,
+            election_timeout_max: 1_000,
+            enable_pre_vote: Some(true),
+            enable_leader_restore: Some(false),
+            install_snapshot_timeout: STORE_LIMIT.as_millis() as u64,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(SNAPSHOT_EVERY),
+            max_in_snapshot_log_to_keep: SNAPSHOT_EVERY / 2,
+            max_payload_entries: SNAPSHOT_EVERY,
+            allow_log_reversion: Some(site.env.canary(Canary::EmptyVoterKeepsId)),
+            ..Config::default()
+        };
+        let (id, ballot, last) = {
+            let state = files.state();
+            (state.voter, state.ballot, state.last())
+        };
+        site.observe(|| Observation::Started {
+            voter: id,
+            term: ballot.map_or(0, |ballot| ballot.term),
+            voted_for: ballot.map(|ballot| ballot.candidate),
+            last_index: last.map(|last| last.index),
+        });
+        let (network, machine) =
+            (Network { links: Arc::clone(&site.links), files: Arc::clone(files) }, Machine::new(site, files));
+        let config = Arc::new(config.validate().map_err(text)?);
+        let raft = Raft::new(id, config, network, Log(Arc::clone(files)), machine.clone()).await.map_err(text)?;
+        Ok(Voter {
+            id,
+            site: Arc::clone(site),
+            files: Arc::clone(files),
+            machine,
+            raft,
+            binding: tokio::sync::Mutex::default(),
+            changing: tokio::sync::Mutex::default(),
+            notes: Mutex::default(),
+            renewing: Notify::new(),
+        })
+    }
+
+    fn notes(&self) -> MutexGuard<'_, Notes> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn metrics<T>(&self, read: impl FnOnce(&RaftMetrics<Types>) -> T) -> T {
+        read(&self.raft.metrics().borrow_watched())
+    }
+
+    fn is_recent(&self, moment: Moment) -> bool {
+        Moment::of(&self.site.env) - moment < SILENCE
+    }
+
+    /// The newest roster in its log, committed or not.
+    pub(super) fn roster(&self) -> Roster {
+        self.metrics(|metrics| metrics.membership_config.membership().into())
+    }
+
+    pub(super) fn term(&self) -> u64 {
+        self.metrics(|metrics| metrics.current_term)
+    }
+
+    /// Whether it is the leader, has applied an entry of its own, and a majority has answered lately.
+    pub(super) fn leads(&self) -> bool {
+        let applied = self.machine.image().applied;
+        let leads = self.metrics(|metrics| {
+            let Ballot { term, candidate, .. } = metrics.vote.into();
+            let is_alone = || metrics.membership_config.voter_ids().all(|id| id == self.id);
+            metrics.state.is_leader()
+                && applied.is_some_and(|applied| (applied.term, applied.leader) == (term, candidate))
+                && (metrics.last_quorum_acked.is_some_and(|at| self.is_recent(at.into_inner())) || is_alone())
+        });
+        self.notes().has_led |= leads;
+        leads
+    }
+
+    /// The leader, if this voter has heard from it lately.
+    pub(super) fn leader(&self) -> Option<u64> {
+        let heard = self.notes().heard.filter(|(_, at)| self.is_recent(*at));
+        self.leads().then_some(self.id).or(heard.map(|(leader, _)| leader))
+    }
+
+    /// A leader's request was accepted.
+    pub(super) fn heard(&self, leader: u64, committed: Option<Place>) {
+        let mut notes = self.notes();
+        notes.heard = Some((leader, Moment::of(&self.site.env)));
+        notes.first_committed = notes.first_committed.or(committed);
+    }
+
+    /// Whether it has caught up with its cluster since it started. Before that, its groups may be old or another cluster's.
+    pub(super) fn is_informed(&self) -> bool {
+        let (applied, leads) = (self.machine.image().applied, self.notes().has_led);
+        leads || self.notes().first_committed.is_some_and(|committed| Some(committed) <= applied)
+    }
+
+    /// At the leader: whether this controller answers.
+    pub(super) fn is_alive(&self, id: u64) -> bool {
+        let answered = self.metrics(|metrics| *metrics.heartbeat.as_ref()?.get(&id)?);
+        id == self.id || answered.is_some_and(|at| self.is_recent(at.into_inner()))
+    }
+
+    /// At the leader: the last entry that this controller is known to have.
+    fn matched(&self, id: u64) -> Option<Place> {
+        self.metrics(|metrics| *metrics.replication.as_ref()?.get(&id)?).map(Into::into)
+    }
+
+    /// At the leader: whether this controller has the newest roster.
+    pub(super) fn has_caught_up(&self, id: u64) -> bool {
+        self.matched(id) >= self.metrics(|metrics| metrics.membership_config.log_id().map(Into::into))
+    }
+
+    /// Bounds a wait for a majority.
+    pub(super) async fn within<T>(&self, work: impl Future<Output = T>) -> Result<T, String> {
+        match select(pin!(work), self.site.env.clock.sleep(MAJORITY_LIMIT)).await {
+            Either::Left((result, _)) => Ok(result),
+            Either::Right(_) => Err("no majority of the controllers has answered in time".to_owned()),
+        }
+    }
+
+    /// Ends this voter. Its successor starts empty, with a new id.
+    pub(super) fn renew(&self, reason: &'static str) {
+        self.notes().renewal = Some(reason);
+        self.renewing.notify_one();
+    }
+
+    pub(super) async fn ended(&self) -> End {
+        let mut metrics = self.raft.server_metrics();
+        // The channel closes when Raft's task ends.
+        let failed = async { while metrics.changed().await.is_ok() {} };
+        select(pin!(failed), pin!(self.renewing.notified())).await;
+        let failure = self.metrics(|metrics| metrics.running_state.as_ref().err().map(text));
+        let renewal = self.notes().renewal;
+        renewal.map_or_else(|| End::Failed(failure.unwrap_or_else(|| "Raft has panicked".to_owned())), End::Renew)
+    }
+
+    /// If it leads, has the voter with the longest log elected, so that the cluster does not wait for a time-out.
+    pub(super) async fn hand_over(&self) {
+        let roster = self.roster();
+        let others = roster.voters.iter().flatten().copied().filter(|id| *id != self.id && self.is_alive(*id));
+        let Some(successor) = others.max_by_key(|id| self.matched(*id)).filter(|_| self.leads()) else { return };
+        let (clock, term) = (&self.site.env.clock, self.term());
+        let until = clock.monotonic() + HAND_OVER_LIMIT;
+        if self.raft.trigger().transfer_leader(successor).await.is_ok() {
+            // Its vote may be needed, and its acknowledgement of the successor's first entry.
+            let has_ended = || self.machine.image().applied.is_some_and(|applied| applied.term > term);
+            while !has_ended() && clock.monotonic() < until {
+                clock.sleep(HAND_OVER_PAUSE).await;
+            }
+        }
+    }
+}
