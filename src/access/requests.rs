@@ -212,6 +212,9 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         // Between servers.
         WAIT_METADATA_CHANGE
         | WAIT_ACCESS_CHANGE
+        | WAIT_TABLE_CHANGE
+        | GET_QUEUE_LOCKS
+        | CHECK_MASTER
         | GET_KEPT_OFFSETS
         | GET_DELETED_TOPICS
         | GET_EXPIRED_QUEUES

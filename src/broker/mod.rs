@@ -28,6 +28,7 @@ pub mod role;
 pub mod send;
 pub mod send_back;
 pub mod timer;
+pub(crate) mod table_copy;
 pub mod topics;
 pub mod transaction;
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::select;
 
 use crate::access::{Caller, ChangeError, Denied, Need, Rules, Table};
+use crate::actors::broker::slave_sync::stamps::stamp;
 use crate::actors::security::{AccessControl, Snapshot};
 use crate::actors::state::{store_failure, Lane, Log, Node, Replication};
 use crate::broker::BrokerError;
@@ -92,6 +93,7 @@ async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, B
 }
 
 /// Saves a change of users or policies, puts it in force, and waits for the slaves. Returns the ids of those that lack it.
+/// With failover it fails unless the whole in-sync set has it.
 pub(crate) async fn change_users(
     node: &Node,
     replication: &Replication,
@@ -101,7 +103,13 @@ pub(crate) async fn change_users(
     if access.is_from_file() {
         return Err(ChangeError::Failed("with aclEnable, users and rights are changed in plain_acl.yml".to_owned()));
     }
-    access.change(change).await?;
+    let changed = access.change(change).await;
+    if node.member().is_some() && access.has_members() && !node.env.canary(Canary::TablesNotAwaited) {
+        // Also after a refusal: "the user exists" must not rest on a change that can still be lost.
+        stamp(replication).await.map_err(|error| ChangeError::Failed(error.to_string()))?;
+        return changed.map(|()| Vec::new());
+    }
+    changed?;
     if !node.role.takes_writes() || node.env.canary(Canary::RevocationNotAwaited) {
         return Ok(Vec::new());
     }

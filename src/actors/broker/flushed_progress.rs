@@ -12,6 +12,14 @@ use crate::proto::PhysicalOffset;
 const STOP_LIMIT_MS: i64 = 2_000;
 const STOP_POLL: Duration = Duration::from_millis(10);
 
+/// Up to where the log is safe for progress to rest on. With failover, a master that is deposed loses what is not confirmed.
+pub(super) fn safe_end(node: &Node, log: &Log) -> PhysicalOffset {
+    match node.member() {
+        Some(_) => log.store.flushed().min(log.store.confirmed()),
+        None => log.store.flushed(),
+    }
+}
+
 /// One snapshot of progress at a time, and the log position that it depends on.
 pub(super) struct FlushedProgress<T> {
     /// Where the owner's last record ends.

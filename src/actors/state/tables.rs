@@ -1,6 +1,7 @@
 //! The rule tables of a broker.
 
 use std::future::Future;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
 use super::{lock, FlusherHandle, Ledgers, Node, NotApplied};
@@ -13,10 +14,11 @@ use crate::broker::metadata_sync::Marks;
 use crate::broker::modes::ModeTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::pop::Ledger;
+use crate::broker::table_copy::TableMarks;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
 use crate::broker::{Effect, QueueKey};
-use crate::env::{Canary, ConnectionId};
+use crate::env::{Canary, ConnectionId, Millis};
 
 /// Plain state machines behind one short lock each. Code that holds several locks takes them in the order of the fields.
 pub(crate) struct Tables {
@@ -35,6 +37,11 @@ pub(crate) struct Tables {
     pub ledgers: Ledgers,
     /// Applies the effects of all tables.
     pub flusher: FlusherHandle,
+    /// With failover: until when this master may grant locks. It is locked while a probe is out.
+    pub lease: futures::lock::Mutex<Option<Millis>>,
+    has_unconfirmed_topics: Arc<AtomicBool>,
+    /// See [`TableMarks::resets`].
+    resets: AtomicU64,
     node: Arc<Node>,
 }
 
@@ -50,9 +57,16 @@ pub(crate) struct LoadedTables {
 
 impl Tables {
     pub(crate) fn new(node: &Arc<Node>, loaded: LoadedTables) -> Arc<Tables> {
-        let LoadedTables { topics, groups, locks, offsets, delays, modes } = loaded;
+        let LoadedTables { mut topics, groups, mut locks, offsets, delays, modes } = loaded;
+        if node.member().is_some() {
+            topics.await_confirmations();
+            locks.follow_elected();
+        }
         let config = &node.settings().config;
         Arc::new(Tables {
+            lease: futures::lock::Mutex::default(),
+            has_unconfirmed_topics: topics.unconfirmed_flag(),
+            resets: AtomicU64::new(0),
             topic_directory: Arc::clone(topics.directory()),
             group_directory: Arc::clone(groups.directory()),
             topics: Mutex::new(topics),
@@ -181,6 +195,28 @@ impl Tables {
         marks
     }
 
+    /// The same for slaves with failover.
+    pub(crate) fn table_marks(&self) -> TableMarks {
+        // First: it is raised after the offsets have changed.
+        let resets = self.resets.load(Ordering::Acquire);
+        let Marks { incarnation, topics, offsets, delays, .. } = self.marks();
+        let groups = self.groups().recent_changes().count();
+        let locks = self.locks().changes();
+        let (modes, users) = (self.modes().changes(), self.node.access.table().revision);
+        TableMarks { run: incarnation as i64, topics, groups, modes, locks, users, resets, offsets, delays }
+    }
+
+    /// Slaves with failover must copy offsets and deletions before they report the next stamp.
+    pub(crate) fn on_reset(&self) {
+        self.resets.fetch_add(1, Ordering::AcqRel);
+    }
+
+    /// Whether a member of the in-sync set may lack this topic. It takes a lock only while there is such a topic.
+    #[inline]
+    pub(crate) fn is_unconfirmed(&self, topic: &str) -> bool {
+        self.has_unconfirmed_topics.load(Ordering::Acquire) && self.topics().is_unconfirmed(topic)
+    }
+
     /// Queues effects, in order, and does not wait for them.
     pub(crate) fn submit(&self, effects: Vec<Effect>) {
         if !effects.is_empty() {
@@ -188,7 +224,8 @@ impl Tables {
         }
     }
 
-    /// Queues effects at once. The future completes when they are applied and their files are fsynced.
+    /// Queues effects at once. The future completes when they are applied and their files are fsynced: at an
+    /// elected master, by the whole in-sync set.
     pub(crate) fn apply(&self, effects: Vec<Effect>) -> impl Future<Output = Result<(), NotApplied>> + use<> {
         let applied = (!effects.is_empty()).then(|| self.flusher.apply(effects));
         async move {

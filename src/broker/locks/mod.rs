@@ -11,8 +11,10 @@
 //! clients can rely on them, and a holder that comes back meanwhile goes on at once (REB-2).
 //!
 //! Where holders are not known, on a slave that becomes the master or without the file, nobody is given a lock for as long, and
-//! 10 s more: a master that is cut off from its group grants for as long as that ([`HEARD_WITHIN_MS`]).
+//! 10 s more: a master that is cut off from its group grants for as long as that ([`HEARD_WITHIN_MS`]). With failover,
+//! slaves know the holders.
 
+mod member;
 mod saved;
 #[cfg(test)]
 mod tests;
@@ -24,6 +26,7 @@ use crate::env::{Canaries, Canary, Millis};
 
 use super::{ConnectionId, QueueKey};
 
+pub(crate) use member::MASTER_LEASE_MS;
 pub use saved::SavedLocks;
 
 /// A lock not renewed for this long is free (`rocketmq.broker.rebalance.lockMaxLiveTime`).
@@ -56,6 +59,10 @@ pub struct QueueLocks {
     changes: u64,
     /// All changes up to this one are in the file.
     saved: u64,
+    /// With failover: the whole in-sync set has saved the changes up to this one.
+    confirmed: Option<u64>,
+    /// They are the locks of an elected master that this broker copies.
+    follows: bool,
     canaries: Canaries,
 }
 
@@ -114,6 +121,8 @@ impl QueueLocks {
             unknown_until: None,
             changes: 0,
             saved: 0,
+            confirmed: None,
+            follows: false,
             canaries: Canaries::default(),
         }
     }
@@ -203,7 +212,7 @@ impl QueueLocks {
 
     /// The same for a request that came over `connection`.
     pub(crate) fn unlock_over(&mut self, connection: ConnectionId, group: &str, client: &str, queues: &[QueueKey]) {
-        let Some(locks) = self.groups.get_mut(group) else { return };
+        let Some(locks) = self.groups.get_mut(group).filter(|_| !self.follows) else { return };
         for queue in queues {
             let anybody = self.canaries.has(Canary::AnybodyUnlocks);
             if locks
@@ -227,7 +236,9 @@ impl QueueLocks {
 
     /// The same for a request that came over `connection`.
     pub(crate) fn on_unregistered_over(&mut self, connection: ConnectionId, group: &str, client: &str) {
-        self.retain(Some(group), |lock| &*lock.client != client || !lock.give_back(connection));
+        if !self.follows {
+            self.retain(Some(group), |lock| &*lock.client != client || !lock.give_back(connection));
+        }
     }
 
     /// A connection ended without a word: the locks granted over it end as soon as the client itself distrusts them.
@@ -243,8 +254,11 @@ impl QueueLocks {
     }
 
     /// This broker takes the place of another one, whose locks it does not know: nobody is given a queue until all that
-    /// were granted there have run out.
+    /// were granted there have run out. With failover it knows them, and keeps each for its holder.
     pub fn on_promoted(&mut self, now: Millis) {
+        if self.confirmed.is_some() {
+            return self.on_elected(now);
+        }
         self.groups.clear();
         self.count = 0;
         self.changes += 1;

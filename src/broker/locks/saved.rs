@@ -67,7 +67,7 @@ impl QueueLocks {
 
     /// Whether the clients may be told of locks that a change gave them.
     pub fn is_saved(&self, change: u64) -> bool {
-        change <= self.saved || self.canaries.has(Canary::LocksNotSaved)
+        change <= self.saved.min(self.confirmed.unwrap_or(u64::MAX)) || self.canaries.has(Canary::LocksNotSaved)
     }
 
     /// What is to be saved, and the change up to which it is complete; `None` if that is in the file already.

@@ -71,15 +71,44 @@ impl OffsetTable {
         }
     }
 
+    /// With failover: takes the master's offsets in place of its own, but for the progress of transactions.
+    pub(crate) fn mirror(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
+        self.following = Following { hears: true, heard: true };
+        let before = self.count;
+        self.groups.retain(|group, topics| {
+            topics.retain(|topic, queues| {
+                let told = master.offset_table.get(&Wrapper::key(topic, group));
+                queues.retain(|queue_id, position| {
+                    position.keep_nothing();
+                    **group == *TRANS_CONSUMER_GROUP || told.is_some_and(|told| told.contains_key(queue_id))
+                });
+                !queues.is_empty()
+            });
+            !topics.is_empty()
+        });
+        if self.groups.values().flat_map(BTreeMap::values).map(BTreeMap::len).sum::<usize>() != before {
+            self.recount();
+        }
+        self.version = master.data_version.unwrap_or(self.version);
+        self.take_offsets(master, true, now, out);
+    }
+
     /// Takes over some offsets of a slave's master, and leaves all others.
     pub fn follow_some(&mut self, master: &Wrapper, now: Millis, out: &mut Vec<Effect>) {
+        self.take_offsets(master, false, now, out);
+    }
+
+    fn take_offsets(&mut self, master: &Wrapper, is_exact: bool, now: Millis, out: &mut Vec<Effect>) {
         let mut changed = false;
         for (key, queues) in &master.offset_table {
             let Some((topic, group)) = Wrapper::split_key(key) else { continue };
             for (queue_id, offset) in queues {
                 if let Some(position) = self.position(group, (topic, *queue_id), out) {
                     let target = master.reset_table.get(key).and_then(|queues| queues.get(queue_id));
-                    changed |= position.follow_reset(target.copied()) || position.follow(*offset, now);
+                    let was_reset = position.follow_reset(target.copied());
+                    // An elected master tells its offsets only once after each change.
+                    let follows = !was_reset || is_exact && target.is_none();
+                    changed |= was_reset | (follows && position.follow(*offset, now));
                 }
             }
         }
@@ -352,6 +381,16 @@ mod tests {
         let lowered = slave.lower_to_ends(|_, _| 100);
         assert_eq!(lowered, [Lowered { key: Wrapper::key("t", "g"), queue_id: 0, was: 103, is: 100 }]);
         assert_eq!((at(&slave, "g"), at(&slave, "h"), slave.take_dirty()), (Some(100), Some(100), true));
+    }
+
+    #[test]
+    fn nothing_is_kept_against_an_elected_master() {
+        let mut slave = slave(&[("gone", 5), ("reset", 9), (TRANS_CONSUMER_GROUP, 7)]);
+        commit(&mut slave, "here", 50, NOW);
+        slave.reset("reset", ("t", 0), 8, &mut Vec::new());
+        slave.mirror(&table(&[("here", 40), ("reset", 2)]), NOW, &mut Vec::new());
+        let found = ["gone", "here", "reset", TRANS_CONSUMER_GROUP].map(|group| at(&slave, group));
+        assert_eq!((found, slave.is_resetting("reset", ("t", 0))), ([None, Some(40), Some(2), Some(7)], false));
     }
 
     #[test]

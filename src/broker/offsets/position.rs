@@ -217,6 +217,11 @@ impl Position {
         }
     }
 
+    /// Whatever the master says counts from now on.
+    pub(super) fn keep_nothing(&mut self) {
+        self.kept_until = None;
+    }
+
     /// Nothing is kept any longer than this.
     pub(super) fn keep_at_most(&mut self, until: Millis) {
         self.kept_until = self.kept_until.map(|kept| kept.min(until));

@@ -4,6 +4,7 @@
 //! a new version with an old table or the reverse (NSR-2).
 
 mod follow;
+mod member;
 mod routed;
 #[cfg(test)]
 mod tests;
@@ -77,6 +78,7 @@ pub struct TopicTable {
     /// On a slave: the master's topics when it was asked last.
     followed: Option<Table<TopicView>>,
     role: Role,
+    unconfirmed: member::Unconfirmed,
 }
 
 /// Logs each attribute that a topic from a file or from a master has and this broker does not act on.
@@ -106,6 +108,7 @@ impl TopicTable {
             deleting: Vec::new(),
             followed: None,
             role: Role::master(),
+            unconfirmed: member::Unconfirmed::default(),
         };
         for (name, config) in loaded.topic_config_table {
             if name.len() <= STORED_NAME_MAX && !name.is_empty() {
@@ -275,9 +278,9 @@ impl TopicTable {
 
     /// Has the table saved unless it is. For who stores a message under a topic that it has [ensured](TopicTable::ensure): an
     /// earlier one may have made the topic, and its save have failed or not be over. What lies in a topic that a crash takes is
-    /// not found.
+    /// not found. With failover, the in-sync set must have saved it too.
     pub fn ensure_saved(&self, out: &mut Vec<Effect>) {
-        if self.saved < self.changes.count() {
+        if self.saved < self.changes.count() || self.unconfirmed.any() {
             out.push(Effect::PersistTopics);
         }
     }
@@ -326,6 +329,7 @@ impl TopicTable {
         for name in gone {
             if self.topics.remove(&name).is_some() {
                 self.directory.withdraw(&name);
+                self.unconfirmed.on_deleted(&name);
                 self.changes.add(Arc::clone(&name));
                 changed = true;
             }
@@ -424,6 +428,9 @@ impl TopicTable {
 
     fn publish(&mut self, view: Arc<TopicView>) {
         let name = Arc::clone(view.name());
+        if !self.topics.contains_key(&name) {
+            self.unconfirmed.on_made(&name, self.changes.count() + 1);
+        }
         self.directory.publish(Arc::clone(&name), Arc::clone(&view));
         self.topics.insert(Arc::clone(&name), view);
         self.changes.add(name);

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
+use futures::channel::oneshot;
+
 use super::topics::unused_topics;
+use crate::actors::address::Stopping;
 use crate::actors::state::{Log, Node, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::{BrokerError, Effect};
@@ -20,18 +23,49 @@ pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<Top
 }
 
 /// Deletes a topic with its queues and all offsets in it.
-pub(crate) async fn delete_topic(node: &Node, tables: &Tables, topic: &str) -> Result<(), BrokerError> {
+pub(crate) async fn delete_topic(node: &Node, tables: &Arc<Tables>, topic: &str) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
     tables.topics().delete(topic, node.wall(), &mut effects)?;
     tables.modes().retain(|of, _| of != topic, &mut effects);
+    if node.member().is_some() {
+        return delete_when_confirmed(Arc::clone(tables), effects).await;
+    }
     save(node, tables, effects, Effect::PersistTopics).await
+}
+
+/// With failover the queues go only once the whole in-sync set has saved that the topic is gone. Otherwise the next master
+/// could still have the topic, while this broker lacks its messages. A task does it, so that a cancelled request frees the name.
+async fn delete_when_confirmed(tables: Arc<Tables>, mut effects: Vec<Effect>) -> Result<(), BrokerError> {
+    let destroys =
+        |effect: &mut Effect| matches!(effect, Effect::DropQueues { .. } | Effect::ForgetTopicOffsets { .. });
+    let later: Vec<Effect> = effects.extract_if(.., destroys).collect();
+    effects.push(Effect::PersistTopics);
+    let (done, outcome) = oneshot::channel();
+    ractor::concurrency::spawn(async move {
+        let mut result = tables.apply(effects).await;
+        if result.is_ok() {
+            result = tables.apply(later).await;
+        } else {
+            for effect in later {
+                if let Effect::DropQueues { topic } = effect {
+                    tables.topics().on_deleted(&topic);
+                }
+            }
+        }
+        let _ = done.send(result);
+    });
+    Ok(outcome.await.map_err(|_| Stopping)??)
 }
 
 /// Deletes the queues of topics that have no configuration.
 pub(crate) async fn delete_unused_queues(node: &Node, log: &Log, tables: &Tables) -> Result<(), BrokerError> {
     // A slave may have messages of topics that it has not heard of yet.
     only_on_master(node, "its topics are")?;
+    if node.member().is_some() {
+        // A deletion that the in-sync set lacks can still be undone.
+        tables.apply(vec![Effect::PersistTopics]).await?;
+    }
     let stored = log.store.topics();
     let unused = unused_topics(&stored, &tables.topics());
     Ok(tables.apply(unused.into_iter().map(|topic| Effect::DropQueues { topic }).collect()).await?)

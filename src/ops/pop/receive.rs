@@ -169,10 +169,11 @@ impl<'a> Receive<'a> {
             dead_letters::bury_exhausted(self.popper, self.lane, &sources.group, &look.candidates, terms.attempts_max)?;
             look.again_at(now.plus(LOOK_AGAIN_MS));
         }
-        // Two masters must not give out one FIFO queue, so its leases follow the rule of queue locks.
+        // Two masters must not give out one FIFO queue, so its leases follow the rule of queue locks. With failover the
+        // journal sees to that: only a lease that the whole in-sync set has is handed out.
         if terms.is_ordered && look.has_messages() {
             let is_contested = tables.locks().has_unknown_holders(now);
-            if is_contested || !is_still_master(node, tables, replication).await {
+            if is_contested || node.member().is_none() && !is_still_master(node, tables, replication).await {
                 return Ok(Look { changes_at: Some(node.now().plus(10 * LOOK_AGAIN_MS)), ..Look::default() });
             }
         }

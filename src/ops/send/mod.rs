@@ -129,7 +129,7 @@ impl<R: ReplyToken> Sends<R> {
             true => None,
             false => session.topics.get(&tables.topic_directory, request.topic),
         };
-        let Some(topic) = known else {
+        let Some(topic) = known.filter(|topic| !tables.is_unconfirmed(topic.name())) else {
             return send_to_new_topic(writer, settings, session.flow, message, reply).map(Taken::Alone);
         };
         let waits = log.store.flush_mode() == FlushMode::Sync || quorum.waits();

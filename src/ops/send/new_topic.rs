@@ -29,8 +29,9 @@ impl<R: ReplyToken> Finished<R> {
     }
 }
 
-/// Takes a send whose topic does not exist, or that goes to a retry topic. It goes to the log at once, before the sends behind
-/// it, which find its topic, and whether or not its sender stays. The future completes when what it has created is saved.
+/// Takes a send whose topic does not exist or is not confirmed, or that goes to a retry topic. It goes to the log at once,
+/// before the sends behind it, which find its topic, and whether or not its sender stays. The future completes when its topic
+/// is saved.
 pub(super) fn send_to_new_topic<R: ReplyToken>(
     writer: &Writer<'_>,
     settings: &Arc<Settings>,

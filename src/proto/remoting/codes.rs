@@ -246,6 +246,12 @@ pub mod own_request {
         RELAY_LEAVE = 70026;
         /// Former master to member, one-way: the next frame is a request of the client that was not served.
         RELAY_RETURN = 70027;
+        /// Slave with failover to master: reports the tables that it has saved, and waits for their next change.
+        WAIT_TABLE_CHANGE = 70030;
+        /// Slave with failover to master: who holds which queue lock.
+        GET_QUEUE_LOCKS = 70031;
+        /// Slave with failover to master, after it has fetched tables: whether that is still the master of its epoch.
+        CHECK_MASTER = 70032;
     }
 }
 

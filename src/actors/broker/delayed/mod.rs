@@ -15,7 +15,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use super::deliveries::{Deliveries, Outcome};
-use super::flushed_progress::FlushedProgress;
+use super::flushed_progress::{safe_end, FlushedProgress};
 use crate::actors::address::Address;
 use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, QueueCache, Saved, Tables};
@@ -392,11 +392,15 @@ impl State {
 
     /// Saves the progress if the records that it counts as delivered are fsynced.
     async fn try_save(&mut self) -> Result<(), String> {
+        if self.node.member().is_some() {
+            // An elected slave takes its master's last progress before it has fsynced the copies.
+            self.progress.on_written(self.log.store.confirmed());
+        }
         self.progress.stage(|| {
             let mut delays = self.tables.delays();
             delays.take_dirty().then(|| delays.snapshot(self.node.wall()))
         });
-        let mut flushed = self.log.store.flushed();
+        let mut flushed = safe_end(&self.node, &self.log);
         if self.node.env.canary(Canary::DelayProgressUnsynced) {
             flushed = PhysicalOffset(u64::MAX);
         }

@@ -5,6 +5,7 @@
 //! What is asked for while one save runs is carried out together after it, with one
 //! save for all: its mailbox is FIFO, so that the `Commit` it tells itself comes behind everything that waits already.
 
+mod confirm;
 mod reconfigure;
 
 use std::pin::pin;
@@ -182,7 +183,9 @@ impl State {
         if gathered.iter().any(|asked| settings.iter().any(|effect| asked.wants(effect))) {
             self.arguments.replication.metadata_changed.notify_waiters();
         }
+        let confirmation = confirm::Confirmation::begin(&self.arguments, &gathered);
         for Asked { effects, done, result } in gathered {
+            let done = done.map(|done| confirmation.hold(&effects, done));
             self.answer(done, result, effects.contains(&Effect::Register));
         }
     }

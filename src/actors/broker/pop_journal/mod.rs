@@ -211,10 +211,14 @@ impl State {
         result
     }
 
-    /// A lost ack only repeats a message, so consumers go on while slaves are missing.
+    /// A lost ack only repeats a message, so consumers go on while slaves are missing. With failover they do not: a master
+    /// that the in-sync set does not confirm may have a successor, which gives out the same messages.
     fn judge(&self, appended: &Appended) -> Result<(), BrokerError> {
         match appended.durability {
             Durability::AsPromised => Ok(()),
+            Durability::ReplicationTimedOut | Durability::NotReplicated if self.parts.node.member().is_some() => {
+                Err(failed("the in-sync set has not confirmed the change; try again"))
+            }
             Durability::ReplicationTimedOut | Durability::NotReplicated => {
                 self.parts.tables.ledgers.unreplicated.fetch_add(1, Ordering::Relaxed);
                 Ok(())

@@ -3,25 +3,39 @@
 //! Only what two masters must not give out at once depends on it: locks of queues. A SYNC_MASTER that hears enough of its
 //! slaves is the master, for they leave it before another one takes its place. One that does not asks the NameServers, which
 //! know of promotions. An ASYNC_MASTER has no such witness, and goes on until it is told.
+//!
+//! With failover the master holds a lease, which counts from the moment when it sent a probe that the whole in-sync set or a
+//! majority of the controllers confirmed. Either shows that no successor had begun by then.
 
+use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::select;
+use futures::future::{select, Either};
 use futures::pin_mut;
 
+use crate::actors::broker::slave_sync::stamps::stamp;
+use crate::actors::failover::Failover;
 use crate::actors::state::{Node, Replication, Tables};
-use crate::broker::locks::HEARD_WITHIN_MS;
+use crate::broker::locks::{HEARD_WITHIN_MS, MASTER_LEASE_MS};
 use crate::broker::Effect;
 use crate::env::Canary;
 
 /// How long NameServers are waited for: clients wait a second for their locks.
 const ASK_LIMIT: Duration = Duration::from_millis(700);
 
+/// How long the in-sync set is waited for before the controllers are asked as well.
+const SET_FIRST: Duration = Duration::from_millis(100);
+
 /// Waits [`ASK_LIMIT`] at most.
 pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &Replication) -> bool {
     if node.env.canary(Canary::CutOffMasterLocks) {
         return node.role.takes_writes();
+    }
+    if let Some(failover) = node.member() {
+        let leased = pin!(has_lease(node, tables, replication, failover));
+        let is_leased = matches!(select(leased, node.env.clock.sleep(ASK_LIMIT)).await, Either::Left((true, _)));
+        return is_leased && node.role.takes_writes();
     }
     if replication.ha.quorum().hears_enough(HEARD_WITHIN_MS) {
         return node.role.takes_writes();
@@ -33,4 +47,27 @@ pub(crate) async fn is_still_master(node: &Node, tables: &Tables, replication: &
     let confirmed = replication.named_master.load(Ordering::Acquire) >= asked.0;
     crate::sometimes!(!confirmed, "a master that is cut off gave out no locks");
     confirmed && node.role.takes_writes()
+}
+
+/// Probes if the lease has run out. Requests that come meanwhile share the probe.
+async fn has_lease(node: &Node, tables: &Tables, replication: &Replication, failover: &Failover) -> bool {
+    let mut until = tables.lease.lock().await;
+    let sent = node.now();
+    if until.is_none_or(|until| until <= sent) && probe(node, replication, failover).await {
+        let from = if node.env.canary(Canary::LeaseFromAnswer) { node.now() } else { sent };
+        *until = Some(from.plus(MASTER_LEASE_MS));
+    }
+    until.is_some_and(|until| node.now() < until)
+}
+
+/// The set's probe is a stamp without a change: a slave reports none that it receives after its own election.
+async fn probe(node: &Node, replication: &Replication, failover: &Failover) -> bool {
+    let controllers = async {
+        node.env.clock.sleep(SET_FIRST).await;
+        failover.probe_controllers().await
+    };
+    match select(pin!(stamp(replication)), pin!(controllers)).await {
+        Either::Left((by_set, controllers)) => by_set.is_ok() || controllers.await,
+        Either::Right((by_controllers, set)) => by_controllers || set.await.is_ok(),
+    }
 }

@@ -3,8 +3,13 @@
 //!
 //! One question is under way at a time, in a task of its own; what it brings is taken over here, one after the other with
 //! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
+//!
+//! With failover the actor only starts and stops a `Mirror`, and [`stamps`] is the master's side.
 
 mod copy;
+mod fetch;
+mod mirror;
+pub(crate) mod stamps;
 mod users;
 
 use std::collections::BTreeSet;
@@ -32,6 +37,7 @@ use crate::store::Trouble;
 
 use copy::{copy, Copied};
 pub use copy::{header, marks};
+use mirror::Mirror;
 
 /// How often the log is looked at while progress waits for it.
 const RELEASE_LOOK: Duration = Duration::from_millis(200);
@@ -81,6 +87,7 @@ impl SlaveSyncHandle {
 /// Keeps a slave's tables equal to those of its master.
 pub(crate) struct MetadataSync;
 
+#[derive(Clone)]
 pub(crate) struct MetadataSyncArguments {
     pub node: Arc<Node>,
     pub log: Arc<Log>,
@@ -95,6 +102,8 @@ pub(crate) struct MetadataSyncArguments {
 #[doc(hidden)]
 pub struct State {
     arguments: MetadataSyncArguments,
+    /// With failover.
+    mirror: Option<Arc<Mirror>>,
     master: Option<String>,
     round: u64,
     connection: Option<OwnedConnection>,
@@ -114,6 +123,12 @@ pub struct State {
     copying: Trouble,
 }
 
+impl Drop for State {
+    fn drop(&mut self) {
+        self.mirror.iter().for_each(|mirror| mirror.cancel());
+    }
+}
+
 impl Actor for MetadataSync {
     type Msg = MetadataSyncMessage;
     type State = State;
@@ -125,6 +140,7 @@ impl Actor for MetadataSync {
         arguments: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         Ok(State {
+            mirror: arguments.node.member().map(|failover| Mirror::new(arguments.clone(), failover.clone())),
             arguments,
             master: None,
             round: 0,
@@ -159,6 +175,9 @@ impl Actor for MetadataSync {
                 state.release(&myself);
             }
             MetadataSyncMessage::Stop { done } => {
+                if let Some(mirror) = &state.mirror {
+                    mirror.stop().await;
+                }
                 state.release_last(&myself);
                 if !state.arguments.node.env.canary(Canary::StaleOffsetsPushed) {
                     state.round += 1;
@@ -175,8 +194,19 @@ impl Actor for MetadataSync {
 
 impl State {
     fn follow(&mut self, myself: &ActorRef<MetadataSyncMessage>, address: String) {
+        if let Some(mirror) = &self.mirror {
+            if self.master.replace(address).is_none() {
+                mirror.start();
+            }
+            return;
+        }
         if self.master.as_ref() == Some(&address) {
             return;
+        }
+        if self.arguments.node.failover.is_some() {
+            let mut effects = Vec::new();
+            self.arguments.tables.locks().on_holders_unknown(&mut effects);
+            self.arguments.tables.submit(effects);
         }
         tracing::info!(master = address, "copying topics, groups and offsets from the master");
         users::copy_from(&self.arguments.node, address.clone());

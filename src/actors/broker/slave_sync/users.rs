@@ -25,13 +25,43 @@ const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 
 /// Copies from `master` until the broker follows another one, or none. It needs inner credentials.
 pub(super) fn copy_from(node: &Arc<Node>, master: String) {
-    if !node.access.has_members() || node.access.is_from_file() {
+    if !are_copied(node) {
         return;
     }
     let copying = Copying { round: node.access.next_copying(), node: Arc::clone(node), master };
     ractor::concurrency::spawn(async move {
         select(pin!(copying.node.access.copying.since(copying.round)), pin!(copying.run())).await;
     });
+}
+
+pub(super) fn are_copied(node: &Node) -> bool {
+    node.access.has_members() && !node.access.is_from_file()
+}
+
+/// With failover: the master's table as it is now.
+pub(super) async fn fetch(node: &Node, connection: &ConnectionHandle) -> Result<Table> {
+    let header = WaitAccessChange { broker_id: node.role.broker_id() as i64, revision: None };
+    let command = Command::request(own_request::WAIT_ACCESS_CHANGE).with_ext(&header);
+    let answer = connection.call(&*node.env.clock, command, RESPONSE_LIMIT).await?;
+    match answer.code {
+        response::SUCCESS => unseal(node, &answer.body),
+        code => bail!("the users were refused with code {code}: {}", answer.remark.unwrap_or_default()),
+    }
+}
+
+/// Saves a fetched table, and puts it in force.
+pub(super) async fn replace(node: &Node, new: Table) -> Result<()> {
+    let replace = move |table: &mut Table| {
+        *table = new;
+        Ok(())
+    };
+    Ok(node.access.change(replace).await?)
+}
+
+fn unseal(node: &Node, body: &[u8]) -> Result<Table> {
+    let members = Arc::clone(&node.access.snapshot().rules.members);
+    let content = members.iter().find_map(|member| sealed::open(&member.secret, body));
+    Table::decode(&content.context("the table cannot be decrypted")?).map_err(|why| anyhow!(why))
 }
 
 struct Copying {
@@ -62,10 +92,7 @@ impl Copying {
             match answer.code {
                 response::SUCCESS if answer.body.is_empty() => {}
                 response::SUCCESS => {
-                    let members = Arc::clone(&access.snapshot().rules.members);
-                    let content = members.iter().find_map(|member| sealed::open(&member.secret, &answer.body));
-                    let table = Table::decode(&content.context("the table cannot be decrypted")?)
-                        .map_err(|why| anyhow!(why))?;
+                    let table = unseal(&self.node, &answer.body)?;
                     revision = Some(table.revision);
                     if !env.canary(Canary::SlaveKeepsOldUsers) || access.table().users.len() < table.users.len() {
                         self.take(table, true).await?;

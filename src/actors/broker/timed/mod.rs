@@ -97,6 +97,8 @@ pub struct State {
     status: Arc<TimerStatus>,
     deliveries: Deliveries,
     recovered: Recovered,
+    /// With failover: where the log ended when this broker became the master.
+    inherited: Option<PhysicalOffset>,
     /// Once it could be opened.
     open: Option<OpenTimer>,
     /// The earliest wake and the earliest settling that are arranged.
@@ -145,6 +147,7 @@ impl Actor for TimerActor {
         let state = State {
             deliveries: Deliveries::of(&node, &log, &tables),
             recovered: Recovered { end: log.store.confirmed(), next },
+            inherited: None,
             open: None,
             wake_armed: None,
             settle_armed: None,

@@ -25,6 +25,9 @@ const TAKE_IN_MAX: usize = 1024;
 /// Messages delivered before others get their turn.
 const DELIVER_MAX: usize = 512;
 
+/// How often a new master looks whether its log is confirmed.
+const CONFIRMED_LOOK_MS: i64 = 50;
+
 /// A message that is due, with what has to be known to copy it.
 struct TimedDue {
     due: TimerDue,
@@ -59,6 +62,14 @@ impl State {
         if self.node.role.is_slave() {
             self.open = None;
             return;
+        }
+        if self.node.member().is_some() {
+            // An acknowledged recall may lie in the part of the log that the new in-sync set has yet to confirm.
+            let store = &self.log.store;
+            if store.confirmed() < *self.inherited.get_or_insert(store.end()) {
+                let at = self.node.now().plus(CONFIRMED_LOOK_MS);
+                return self.wake_at(myself, at);
+            }
         }
         let mut result = self.try_round(myself).await;
         while result.as_ref().is_err_and(|error| self.log.store.shed_ballast(error)) {

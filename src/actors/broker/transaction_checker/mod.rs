@@ -15,7 +15,7 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::flushed_progress::FlushedProgress;
+use super::flushed_progress::{safe_end, FlushedProgress};
 use super::restore::{self, Unmoved};
 use crate::actors::address::{Address, Stopping};
 use crate::actors::log_writer::{Appended, Durability};
@@ -242,6 +242,10 @@ impl State {
             }
             TransactionMessage::Load { done } => {
                 let _ = done.send(self.read_log());
+                if self.node.member().is_some() {
+                    // The account rests on the whole log, confirmed or not.
+                    self.progress.on_written(self.log.store.end());
+                }
             }
             TransactionMessage::Round => self.round().await,
             TransactionMessage::Check => {
@@ -288,7 +292,7 @@ impl State {
     fn save(&mut self) {
         let Some(ledger) = &mut self.ledger else { return };
         self.progress.stage(|| Some(ledger.progress()));
-        let mut flushed = self.log.store.flushed();
+        let mut flushed = safe_end(&self.node, &self.log);
         if self.node.env.canary(Canary::ProgressBeforeSync) {
             flushed = PhysicalOffset(u64::MAX);
         }

@@ -13,6 +13,7 @@ mod replies;
 mod resets;
 mod slaves;
 pub(crate) mod statistics;
+mod tables;
 mod timers;
 mod transactions;
 mod users;
@@ -147,6 +148,9 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::GET_ALL_DELAY_OFFSET => Ok(exports::delay_offsets(&call)),
         request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG => exports::groups(&call),
         own_request::WAIT_METADATA_CHANGE => slaves::wait_metadata_change(&call).await,
+        own_request::WAIT_TABLE_CHANGE => Box::pin(tables::wait_change(&call)).await,
+        own_request::GET_QUEUE_LOCKS => tables::locks(&call),
+        own_request::CHECK_MASTER => tables::check_master(&call),
         own_request::GET_KEPT_OFFSETS => slaves::kept_offsets(&call),
         own_request::GET_DELETED_TOPICS => slaves::deleted_topics(&call).await,
         own_request::GET_EXPIRED_QUEUES => Ok(slaves::expired_queues(&call)),

@@ -1,5 +1,7 @@
 //! Subscription groups: how each consumer group may consume; `subscriptionGroup.json`.
 
+mod member;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -447,7 +449,7 @@ mod tests {
 
     #[test]
     fn the_file_of_an_apache_broker_is_read_and_kept() {
-        let bytes = include_bytes!("../../tests/vectors/store/captured/config/subscriptionGroup.json");
+        let bytes = include_bytes!("../../../tests/vectors/store/captured/config/subscriptionGroup.json");
         let loaded = SubscriptionGroupWrapper::parse(bytes).unwrap();
         let mut out = Vec::new();
         let groups = GroupTable::new(GroupRules { auto_create: true, groups_max: 100 }, loaded.clone(), WALL, &mut out);

@@ -1,0 +1,74 @@
+//! With failover, a master's change of a table is acknowledged once the whole in-sync set has saved it (INV-FO-8).
+
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, FutureExt, Shared};
+use tokio::sync::oneshot;
+
+use super::{Asked, FlusherArguments};
+use crate::actors::broker::slave_sync::stamps::stamp;
+use crate::actors::log_writer::NotConfirmed;
+use crate::actors::state::Done;
+use crate::broker::role::MASTER_ID;
+use crate::broker::Effect;
+use crate::env::Canary;
+
+/// The set's word on one commit of the flusher; `None` where none is needed.
+pub(super) struct Confirmation(Option<Shared<BoxFuture<'static, Result<(), NotConfirmed>>>>);
+
+/// Slaves copy offsets and deletions at once after such an effect.
+fn is_reset(effect: &Effect) -> bool {
+    use Effect::{DropQueues, ForgetGroupOffsets, ForgetTopicOffsets, PersistOffsets};
+    matches!(effect, PersistOffsets | DropQueues { .. } | ForgetTopicOffsets { .. } | ForgetGroupOffsets { .. })
+}
+
+fn is_change(effect: &Effect) -> bool {
+    use Effect::{PersistGroups, PersistLocks, PersistModes, PersistTopics};
+    matches!(effect, PersistTopics | PersistGroups | PersistModes | PersistLocks) || is_reset(effect)
+}
+
+impl Confirmation {
+    /// Stamps the effects that have just been applied. The flusher goes on meanwhile.
+    pub(super) fn begin(parts: &FlusherArguments, applied: &[Asked]) -> Confirmation {
+        let FlusherArguments { node, tables, replication, .. } = parts;
+        let effects = || applied.iter().flat_map(|asked| &asked.effects);
+        // The id stays when a master is deposed, whose last changes must fail.
+        let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
+        if !has_led || !effects().any(is_change) {
+            return Confirmation(None);
+        }
+        if effects().any(is_reset) {
+            tables.on_reset();
+        }
+        let topics = tables.topics().saved_changes();
+        let locks = tables.locks().saved_changes();
+        let (stamped, tables) = (stamp(replication), Arc::clone(tables));
+        let is_awaited = !node.env.canary(Canary::TablesNotAwaited);
+        let confirmed = async move {
+            if is_awaited {
+                stamped.await?;
+            }
+            tables.topics().on_confirmed(topics);
+            tables.locks().on_confirmed(locks);
+            Ok(())
+        };
+        let confirmed = confirmed.boxed().shared();
+        ractor::concurrency::spawn(confirmed.clone());
+        Confirmation(Some(confirmed))
+    }
+
+    /// Returns where to send the outcome of `effects`, so that `done` hears of success only with the set's word.
+    pub(super) fn hold(&self, effects: &[Effect], done: Done) -> Done {
+        let Some(confirmed) = self.0.clone().filter(|_| effects.iter().any(is_change)) else { return done };
+        let (held, outcome) = oneshot::channel::<Result<(), String>>();
+        ractor::concurrency::spawn(async move {
+            let Ok(outcome) = outcome.await else { return };
+            let outcome = match outcome {
+                Ok(()) => confirmed.await.map_err(|error| error.to_string()),
+                failed => failed,
+            };
+            let _ = done.send(outcome);
+        });
+        held
+    }
+}

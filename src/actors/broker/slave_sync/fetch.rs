@@ -1,0 +1,137 @@
+//! One question of a slave to its elected master, and the whole tables that the response makes it fetch.
+
+use std::time::Duration;
+
+use anyhow::{bail, ensure, Context, Result};
+use serde::de::DeserializeOwned;
+
+use super::users;
+use crate::access::Table;
+use crate::actors::state::Node;
+use crate::broker::locks::SavedLocks;
+use crate::broker::log_progress::{take_transactions, LogProgress};
+use crate::broker::table_copy::{News, Question, StillMaster, TableMarks, HOLD_MS};
+use crate::env::Millis;
+use crate::net::ConnectionHandle;
+use crate::proto::body::modes::RequestModes;
+use crate::proto::body::{
+    from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, SubscriptionGroupWrapper,
+    TopicConfigSerializeWrapper,
+};
+use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
+use crate::proto::remoting::{own_request, request, response, Command};
+use crate::proto::PhysicalOffset;
+
+/// How long any response may take.
+const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS + 5_000);
+
+/// What a question brought. A table that cannot be read fails all of it: the slave must not report what it lacks.
+#[derive(Default)]
+pub(super) struct Fetched {
+    /// Its marks are those of the tables that the slave has afterwards.
+    pub news: News,
+    pub topics: Option<TopicConfigSerializeWrapper>,
+    pub groups: Option<SubscriptionGroupWrapper>,
+    pub modes: Option<RequestModes>,
+    pub locks: Option<SavedLocks>,
+    pub users: Option<Table>,
+    pub offsets: Option<ConsumerOffsetSerializeWrapper>,
+    pub progress: Option<LogProgress>,
+    pub deleted: Option<DeletedTopics>,
+    pub expired: Option<ExpiredQueues>,
+    /// How long offsets and delay progress took, if they were fetched.
+    pub progress_ms: Option<u64>,
+}
+
+pub(super) struct Fetch<'a> {
+    pub node: &'a Node,
+    pub connection: &'a ConnectionHandle,
+    /// Before this, offsets and delay progress come only with a reset.
+    pub rests_until: Millis,
+    /// The own log has missed records since the master last told of its expired queues.
+    pub has_new_start: bool,
+}
+
+impl Fetch<'_> {
+    pub(super) async fn run(&self, question: &Question) -> Result<Fetched> {
+        let asked = Command::request(own_request::WAIT_TABLE_CHANGE).with_body(to_vec(question));
+        let mut news: News = from_slice(&self.call(asked).await?.body)?;
+        let (marks, seen) = (news.marks, question.seen.filter(|seen| seen.run == news.marks.run));
+        let moved = |mark: fn(&TableMarks) -> u64| seen.is_none_or(|seen| mark(&seen) != mark(&marks));
+        let was_reset = moved(|marks| marks.resets);
+        let mut fetched = Fetched {
+            topics: self.pages(news.topics.is_none(), request::GET_ALL_TOPIC_CONFIG).await?,
+            groups: self.pages(news.groups.is_none(), request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?,
+            modes: self.table(moved(|marks| marks.modes), request::GET_ALL_MESSAGE_REQUEST_MODE).await?,
+            locks: self.pages(moved(|marks| marks.locks), own_request::GET_QUEUE_LOCKS).await?,
+            ..Fetched::default()
+        };
+        if moved(|marks| marks.users as u64) && users::are_copied(self.node) {
+            fetched.users = Some(users::fetch(self.node, self.connection).await?);
+        }
+
+        let (begun, mut delays) = (self.node.now(), None);
+        match seen.filter(|_| !was_reset && begun < self.rests_until) {
+            Some(seen) => (news.marks.offsets, news.marks.delays) = (seen.offsets, seen.delays),
+            None => {
+                let wants_offsets = was_reset || moved(|marks| marks.offsets);
+                fetched.offsets = self.pages(wants_offsets, request::GET_ALL_CONSUMER_OFFSET).await?;
+                delays = self.table(moved(|marks| marks.delays), request::GET_ALL_DELAY_OFFSET).await?;
+                fetched.progress_ms = (wants_offsets || delays.is_some()).then(|| self.node.now().since(begun));
+            }
+        }
+        // A deletion takes the numbers of a newer topic.
+        let has_missed = news.log_min > 0 && (was_reset || self.has_new_start);
+        fetched.expired = self.table(has_missed, own_request::GET_EXPIRED_QUEUES).await?;
+        fetched.deleted = self.table(was_reset, own_request::GET_DELETED_TOPICS).await?;
+
+        if fetched.has_tables() {
+            // A connection outlasts the run of a master, and any broker responds to those requests.
+            let check = Command::request(own_request::CHECK_MASTER).with("epoch", &question.epoch.to_string());
+            let master: StillMaster = from_slice(&self.call(check).await?.body)?;
+            ensure!(master.run == marks.run, "the master has opened its store again");
+            let transactions = fetched.offsets.as_mut().map(take_transactions);
+            let transactions = transactions.filter(|theirs| !theirs.offset_table.is_empty());
+            if delays.is_some() || transactions.is_some() {
+                fetched.progress = Some(LogProgress { end: PhysicalOffset(master.log_end), delays, transactions });
+            }
+        }
+        Ok(Fetched { news, ..fetched })
+    }
+
+    async fn call(&self, command: Command) -> Result<Command> {
+        let asked = command.code;
+        let answer = self.connection.call(&*self.node.env.clock, command, RESPONSE_LIMIT).await?;
+        match answer.code {
+            response::SUCCESS => Ok(answer),
+            code => bail!("request {asked} was refused with code {code}: {}", answer.remark.unwrap_or_default()),
+        }
+    }
+
+    async fn table<T: DeserializeOwned>(&self, wanted: bool, code: i32) -> Result<Option<T>> {
+        if !wanted {
+            return Ok(None);
+        }
+        let answer = self.call(Command::request(code)).await?;
+        from_slice(&answer.body).map(Some).with_context(|| format!("cannot read the response to request {code}"))
+    }
+
+    async fn pages<T: Paged>(&self, wanted: bool, code: i32) -> Result<Option<T>> {
+        let mut pages = Pages::new(code, PAGE_BYTES);
+        let mut next = wanted.then(|| pages.first());
+        while let Some(command) = next {
+            let answer = self.call(command).await?;
+            next = pages.take(&answer).with_context(|| format!("cannot read the response to request {code}"))?;
+        }
+        Ok(pages.into_table())
+    }
+}
+
+impl Fetched {
+    /// Whether anything came by requests of its own.
+    fn has_tables(&self) -> bool {
+        let Fetched { topics, groups, modes, locks, users, deleted, expired, progress_ms, .. } = self;
+        let settings = topics.is_some() || groups.is_some() || modes.is_some() || locks.is_some() || users.is_some();
+        settings || deleted.is_some() || expired.is_some() || progress_ms.is_some()
+    }
+}

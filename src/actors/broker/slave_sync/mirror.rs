@@ -1,0 +1,296 @@
+//! A slave's side of [`table_copy`](crate::broker::table_copy): one task makes the tables equal to those of the master that
+//! the broker's standing names, saves them, and reports that with its next question.
+//!
+//! An elected master has every acknowledged change, so nothing of the slave's own is kept against it.
+
+use std::future::Future;
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use futures::future::{select, Either};
+
+use super::fetch::{Fetch, Fetched};
+use super::{users, MetadataSyncArguments, RELEASE_LOOK};
+use crate::actors::failover::{Failover, Standing};
+use crate::actors::security::Upstream;
+use crate::broker::log_progress::{HeldProgress, LogProgress};
+use crate::broker::metadata_sync::{rest_ms, PROGRESS_EVERY_MS};
+use crate::broker::table_copy::Question;
+use crate::broker::Effect;
+use crate::env::Millis;
+use crate::net::watched::Changes;
+use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::proto::body::DeletedTopics;
+use crate::proto::PhysicalOffset;
+use crate::store::Trouble;
+
+const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+/// A master that is still in its promotion refuses, and its sends wait for this slave.
+const RETRY_SOON: Duration = Duration::from_millis(25);
+/// After so many failures in a row the slave logs them, and asks less often.
+const QUIET_FAILURES: u32 = 40;
+const RETRY_LATER: Duration = Duration::from_millis(100);
+/// A slave that keeps failing behind the question would fetch whole tables all the time.
+const RETRY_AFTER_SAVE: Duration = Duration::from_millis(500);
+
+pub(super) struct Mirror {
+    parts: MetadataSyncArguments,
+    failover: Failover,
+    /// A task copies while this is what it was at the task's start.
+    round: Changes,
+    /// Locked while tables are taken over.
+    held: futures::lock::Mutex<HeldProgress>,
+}
+
+/// The master that a standing names, and what this slave is called there.
+#[derive(Clone, PartialEq, Eq)]
+struct Source {
+    address: String,
+    epoch: i32,
+    id: u64,
+    start: u64,
+}
+
+impl Source {
+    fn of(standing: &Standing) -> Option<Source> {
+        let address = standing.other_master()?.address.clone();
+        Some(Source { address, epoch: standing.epoch(), id: standing.id?, start: standing.start })
+    }
+}
+
+/// What a slave remembers between its questions to one master.
+struct Session {
+    source: Source,
+    round: u64,
+    question: Question,
+    connection: Option<OwnedConnection>,
+    rests_until: Millis,
+    /// Where the own log began when the master last told of its expired queues.
+    numbered_at: Option<PhysicalOffset>,
+}
+
+impl Mirror {
+    pub(super) fn new(parts: MetadataSyncArguments, failover: Failover) -> Arc<Mirror> {
+        Arc::new(Mirror { parts, failover, round: Changes::default(), held: futures::lock::Mutex::default() })
+    }
+
+    /// Copies from each master that the standing names, until [`Mirror::stop`].
+    pub(super) fn start(self: &Arc<Self>) {
+        let (mirror, round) = (Arc::clone(self), self.round.count());
+        ractor::concurrency::spawn(async move {
+            while mirror.round.count() == round {
+                match Source::of(&mirror.failover.standing()) {
+                    Some(source) => mirror.copy_from(source, round).await,
+                    None => mirror.left(None, round).await,
+                }
+            }
+        });
+    }
+
+    /// Ends the task without waiting for it.
+    pub(super) fn cancel(&self) {
+        self.round.add();
+    }
+
+    /// When this returns, nothing more of a master's tables is applied. It waits for no other broker.
+    pub(super) async fn stop(&self) {
+        self.cancel();
+        let mut held = self.held.lock().await;
+        self.release(&mut held);
+        // The delay actor saves this only once the log is fsynced that far.
+        while let Some(progress) = held.release(self.parts.log.store.confirmed()) {
+            self.take_progress(LogProgress { transactions: None, ..progress });
+        }
+        *held = HeldProgress::default();
+    }
+
+    /// Completes when the task is stopped, or the standing names another master than `source`.
+    async fn left(&self, source: Option<&Source>, round: u64) {
+        let mut standing = self.failover.watch();
+        let changed = async { drop(standing.wait_for(|standing| Source::of(standing).as_ref() != source).await) };
+        select(pin!(changed), pin!(self.round.since(round))).await;
+    }
+
+    /// `None` if the master was left first.
+    async fn unless_left<T>(&self, source: &Source, round: u64, work: impl Future<Output = T>) -> Option<T> {
+        match select(pin!(self.left(Some(source), round)), pin!(work)).await {
+            Either::Left(_) => None,
+            Either::Right((done, _)) => Some(done),
+        }
+    }
+
+    async fn copy_from(&self, source: Source, round: u64) {
+        let node = &self.parts.node;
+        let Source { address, epoch, id, start } = source.clone();
+        tracing::info!(master = address, epoch, "copying topics, groups and offsets from the master");
+        let mut session = Session {
+            source: source.clone(),
+            round,
+            question: Question { id, start, epoch, ..Question::default() },
+            connection: None,
+            rests_until: node.now(),
+            numbered_at: None,
+        };
+        let (mut failures, mut trouble) = (0, Trouble::default());
+        while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
+            let (outcome, pause) = match fetched {
+                Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_AFTER_SAVE),
+                Err(error) if failures < QUIET_FAILURES => (Err(error), RETRY_SOON),
+                Err(error) => (Err(error), RETRY_LATER),
+            };
+            failures = if outcome.is_ok() { 0 } else { failures.saturating_add(1) };
+            if pause != RETRY_SOON {
+                trouble.note("copy topics, groups and offsets from the master", &outcome);
+            }
+            if outcome.is_err() {
+                *node.access.upstream() = Upstream::Unknown;
+                self.unless_left(&source, round, node.env.clock.sleep(pause)).await;
+            }
+        }
+        *node.access.upstream() = Upstream::Unknown;
+        let mut held = self.held.lock().await;
+        if self.round.count() == round {
+            // The next master's log may go on otherwise.
+            self.release(&mut held);
+            *held = HeldProgress::default();
+        }
+    }
+
+    async fn ask(&self, session: &mut Session) -> Result<Fetched> {
+        let MetadataSyncArguments { node, log, .. } = &self.parts;
+        let connection = match session.connection.take().filter(|connection| !connection.is_closed()) {
+            Some(connection) => connection,
+            None => {
+                OwnedConnection(connect(&node.env, &session.source.address, Arc::new(NoRequests), CONNECT_LIMIT).await?)
+            }
+        };
+        let (rests_until, own_min) = (session.rests_until, log.store.min());
+        session.question.rest_ms = rests_until.since(node.now());
+        let fetch =
+            Fetch { node, connection: &connection, rests_until, has_new_start: session.numbered_at != Some(own_min) };
+        let fetched = match select(pin!(fetch.run(&session.question)), pin!(self.release_when_safe())).await {
+            Either::Left((fetched, _)) => fetched?,
+            Either::Right((_, fetch)) => fetch.await?,
+        };
+        if fetched.expired.is_some() {
+            session.numbered_at = Some(own_min);
+        }
+        session.connection = Some(connection);
+        Ok(fetched)
+    }
+
+    async fn take_and_save(&self, session: &mut Session, fetched: Fetched) -> Result<()> {
+        let MetadataSyncArguments { node, tables, .. } = &self.parts;
+        let (stamp, marks) = (fetched.news.stamp, fetched.news.marks);
+        // After a failure from here on, everything is fetched and saved again.
+        let is_whole = session.question.seen.take().is_none_or(|seen| seen.run != marks.run);
+        if let Some(took_ms) = fetched.progress_ms {
+            session.rests_until = node.now().plus(PROGRESS_EVERY_MS.max(rest_ms(took_ms) as i64));
+        }
+        let saved = {
+            let mut held = self.held.lock().await;
+            let is_current = Source::of(&self.failover.standing()).as_ref() == Some(&session.source);
+            if self.round.count() != session.round || !is_current {
+                return Ok(());
+            }
+            let mut effects = self.take_over(fetched, &mut held).await?;
+            if is_whole {
+                effects.extend([Effect::PersistTopics, Effect::PersistGroups, Effect::PersistModes]);
+            }
+            // The report must not wait for the NameServers.
+            let registers = effects.extract_if(.., |effect| *effect == Effect::Register).collect();
+            let saved = tables.apply(effects);
+            tables.submit(registers);
+            saved
+        };
+        let Some(saved) = self.unless_left(&session.source, session.round, saved).await else { return Ok(()) };
+        saved?;
+        (session.question.stamp, session.question.seen) = (stamp, Some(marks));
+        if users::are_copied(node) {
+            *node.access.upstream() = Upstream::Master(session.source.address.clone());
+        }
+        Ok(())
+    }
+
+    /// Returns the effects that save the tables.
+    async fn take_over(&self, fetched: Fetched, held: &mut HeldProgress) -> Result<Vec<Effect>> {
+        let Fetched { news, topics, groups, modes, locks, users, offsets, progress, deleted, expired, .. } = fetched;
+        let MetadataSyncArguments { node, log, tables, .. } = &self.parts;
+        let mut effects = Vec::new();
+        // Only the master knows which messages still wait for their time.
+        log.store.pin(Some(PhysicalOffset(news.log_min)));
+        if let Some(users) = users {
+            users::replace(node, users).await?;
+        }
+        if let Some(deleted) = deleted {
+            self.delete(deleted).await?;
+            effects.push(Effect::PersistOffsets);
+        }
+        if offsets.is_some() {
+            // These offsets are the new topics'.
+            log.store.take_topics_begun_anew().await;
+        }
+        if let Some(expired) = expired {
+            log.writer.number_on(expired);
+        }
+        let topics = topics.map(|whole| tables.topics().delta_to(whole)).or(news.topics);
+        topics.into_iter().for_each(|delta| tables.topics().mirror(delta, &mut effects));
+        let groups = groups.map(|whole| tables.groups().delta_to(whole)).or(news.groups);
+        groups.into_iter().for_each(|delta| tables.groups().mirror(delta, &mut effects));
+        if let Some(modes) = modes {
+            tables.modes().follow(modes, |_| false, &mut effects);
+        }
+        if let Some(locks) = locks {
+            tables.locks().mirror(locks, node.now(), &mut effects);
+        }
+        if let Some(offsets) = offsets {
+            tables.offsets().mirror(&offsets, node.now(), &mut effects);
+        }
+        if let Some(progress) = progress {
+            held.hold(progress);
+        }
+        Ok(effects)
+    }
+
+    /// Messages of deleted topics go, and those of newer topics of the same names stay.
+    async fn delete(&self, deleted: DeletedTopics) -> Result<()> {
+        let log = &self.parts.log;
+        log.knows_deletions.store(true, Ordering::Release);
+        log.store.expect_deletions_of(deleted.epoch).await?;
+        for (topic, deleted_at) in deleted.deleted {
+            log.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await.map_err(anyhow::Error::msg)?;
+        }
+        Ok(())
+    }
+
+    /// Completes when no progress waits for the log any more.
+    async fn release_when_safe(&self) {
+        while !self.release(&mut *self.held.lock().await) {
+            self.parts.node.env.clock.sleep(RELEASE_LOOK).await;
+        }
+    }
+
+    /// Takes over the progress that no power cut and no other master can take the log of. Returns whether that was all.
+    fn release(&self, held: &mut HeldProgress) -> bool {
+        let store = &self.parts.log.store;
+        while let Some(progress) = held.release(store.confirmed().min(store.flushed())) {
+            self.take_progress(progress);
+        }
+        held.is_empty()
+    }
+
+    fn take_progress(&self, LogProgress { delays, transactions, .. }: LogProgress) {
+        let MetadataSyncArguments { node, tables, delay, .. } = &self.parts;
+        let mut effects = Vec::new();
+        if let Some(transactions) = transactions {
+            tables.offsets().follow_some(&transactions, node.now(), &mut effects);
+        }
+        if delays.is_some_and(|delays| tables.delays().follow(delays)) {
+            delay.save();
+        }
+        tables.submit(effects);
+    }
+}

@@ -1,0 +1,77 @@
+//! An elected master's side of [`table_copy`](crate::broker::table_copy): it stamps changes, and waits for the in-sync set.
+
+use std::future::Future;
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::future::select;
+
+use crate::actors::log_writer::NotConfirmed;
+use crate::actors::state::{Log, Node, Replication, Tables};
+use crate::broker::table_copy::{News, Question, StillMaster};
+use crate::broker::BrokerError;
+
+/// How often a held question looks for changes that have no stamp, and for the end of its connection.
+const LOOK_EVERY_MS: u64 = 500;
+
+/// Stamps the tables as they are now. The future completes once the whole set has saved that.
+pub(crate) fn stamp(replication: &Replication) -> impl Future<Output = Result<(), NotConfirmed>> + use<> {
+    let quorum = replication.ha.quorum().clone();
+    let stamp = quorum.tables_changed();
+    replication.metadata_changed.notify_waiters();
+    async move {
+        match stamp {
+            0 => Err(NotConfirmed),
+            stamp => quorum.tables_confirmed(stamp).await,
+        }
+    }
+}
+
+/// For a switch-over: completes once the whole set has the offsets and the delay progress as they are now.
+pub(crate) async fn copy_progress(tables: &Tables, replication: &Replication) -> Result<(), NotConfirmed> {
+    tables.on_reset();
+    stamp(replication).await
+}
+
+/// Refuses unless this broker serves as the master of `epoch`.
+pub(crate) fn check_master(
+    node: &Node,
+    log: &Log,
+    replication: &Replication,
+    epoch: i32,
+) -> Result<StillMaster, BrokerError> {
+    let leads = replication.ha.quorum().counted().is_some_and(|(own, _)| own == epoch);
+    match leads && node.role.takes_writes() {
+        true => Ok(StillMaster { run: node.incarnation as i64, log_end: log.store.end().0 }),
+        false => Err(BrokerError::NotAMaster),
+    }
+}
+
+/// Takes a slave's report, and waits until there is something to tell it.
+pub(crate) async fn news(
+    (node, log, tables, replication): (&Node, &Log, &Tables, &Replication),
+    question: &Question,
+    is_closed: impl Fn() -> bool,
+) -> Result<News, BrokerError> {
+    let (quorum, asked) = (replication.ha.quorum(), node.now());
+    let mut standing = node.member().ok_or(BrokerError::NotAMaster)?.watch();
+    loop {
+        // It gets every notification from here on.
+        let changed = replication.metadata_changed.notified();
+        standing.mark_unchanged();
+        let run = check_master(node, log, replication, question.epoch)?.run;
+        // Again after each wait: the set takes no report of a member that it does not know yet.
+        quorum.tables_saved(question.id, question.start, question.epoch, question.stamp);
+        // The stamp first, so that the marks cover it.
+        let (stamp, marks, waited_ms) = (quorum.tables_stamp(), tables.table_marks(), node.now().since(asked));
+        if question.is_due(stamp, &marks, waited_ms) || is_closed() {
+            let seen = question.seen.filter(|seen| seen.run == run);
+            let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
+            let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
+            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups });
+        }
+        let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(LOOK_EVERY_MS);
+        let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(LOOK_EVERY_MS)));
+        select(select(pin!(changed), pin!(standing.changed())), pause).await;
+    }
+}

@@ -1,0 +1,145 @@
+//! The locks of a broker with failover. A slave holds its master's, and they do not run out there, because renewals are not
+//! copied. Once it is elected, each stays with its holder for as long as that client can trust the old master.
+
+use std::ops::Bound::{Included, Unbounded};
+use std::sync::Arc;
+
+use super::{QueueLocks, SavedLocks, LEASE_WITHOUT_CONNECTION_MS, UNKNOWN_MS};
+use crate::broker::{Effect, QueueKey};
+use crate::env::Millis;
+use crate::proto::body::{from_slice, to_vec};
+use crate::proto::pages::Paged;
+
+/// An elected master grants and renews locks for this long after it sent a probe that was confirmed.
+pub(crate) const MASTER_LEASE_MS: i64 = 3_000;
+
+/// The old master may renew a lock until its lease ends, and the client trusts that renewal.
+const INHERITED_MS: i64 = LEASE_WITHOUT_CONNECTION_MS + MASTER_LEASE_MS;
+
+const NEVER: Millis = Millis(i64::MAX);
+
+/// About how long a lock is in JSON, without its names.
+const LOCK_BYTES: usize = 24;
+
+impl QueueLocks {
+    /// This broker is a slave with failover: only [`QueueLocks::mirror`] ends a lock.
+    pub(crate) fn follow_elected(&mut self) {
+        (self.follows, self.confirmed) = (true, Some(0));
+        self.unknown_until = self.unknown_until.map(|_| NEVER);
+        self.groups.values_mut().flat_map(|locks| locks.values_mut()).for_each(|lock| lock.lease_ms = i64::MAX);
+    }
+
+    /// This broker follows a master whose locks it does not copy, and may be elected when its group moves to failover.
+    pub(crate) fn on_holders_unknown(&mut self, out: &mut Vec<Effect>) {
+        self.unknown_until = Some(NEVER);
+        self.changes += 1;
+        out.push(Effect::PersistLocks);
+    }
+
+    /// Takes the master's locks in place of its own.
+    pub(crate) fn mirror(&mut self, master: SavedLocks, now: Millis, out: &mut Vec<Effect>) {
+        let QueueLocks { groups, count, unknown_until, .. } = QueueLocks::load(master, false, self.limit, now);
+        (self.groups, self.count, self.unknown_until) = (groups, count, unknown_until);
+        self.changes += 1;
+        self.follow_elected();
+        out.push(Effect::PersistLocks);
+    }
+
+    /// The old master can begin no lease after `now`.
+    pub(super) fn on_elected(&mut self, now: Millis) {
+        self.follows = false;
+        self.unknown_until = self.unknown_until.map(|_| now.plus(UNKNOWN_MS));
+        // A grant that was never acknowledged may have reached only this broker, so a first renewal waits for the set.
+        self.changes += 1;
+        for lock in self.groups.values_mut().flat_map(|locks| locks.values_mut()) {
+            (lock.granted, lock.lease_ms, lock.change) = (now, INHERITED_MS, self.changes);
+        }
+    }
+
+    /// Counts the changes of who holds what.
+    pub(crate) fn changes(&self) -> u64 {
+        self.changes
+    }
+
+    /// So many changes are on this broker's disk.
+    pub(crate) fn saved_changes(&self) -> u64 {
+        self.saved
+    }
+
+    /// The whole in-sync set has saved the first so many changes.
+    pub(crate) fn on_confirmed(&mut self, changes: u64) {
+        self.confirmed = self.confirmed.map(|before| before.max(changes));
+    }
+
+    /// About `bytes` of the live locks behind the key `after`; see [`pages`](crate::proto::pages).
+    pub(crate) fn page(&self, after: Option<&str>, bytes: usize, now: Millis) -> (SavedLocks, Option<String>) {
+        let after = after.and_then(|key| from_slice::<(String, String, i32)>(key.as_bytes()).ok());
+        let after = after.map(|(group, topic, id)| (Arc::<str>::from(group), QueueKey::new(topic, id)));
+        let from = after.as_ref().map_or(Unbounded, |(group, _)| Included(Arc::clone(group)));
+        let all = self.groups.range::<Arc<str>, _>((from, Unbounded));
+        let all = all.flat_map(|(group, locks)| locks.iter().map(move |(queue, lock)| ((group, queue), lock)));
+        let is_behind = |key| after.as_ref().is_none_or(|(group, queue)| key > (group, queue));
+        let mut page = SavedLocks { incomplete: self.holders_are_unknown(now), ..SavedLocks::default() };
+        let mut left = bytes;
+        for ((group, queue), lock) in all.filter(|(key, lock)| is_behind(*key) && lock.is_live(now)) {
+            let topics = page.groups.entry(group.to_string()).or_default().entry(lock.client.to_string()).or_default();
+            topics.entry(queue.topic.to_string()).or_default().push(queue.queue_id);
+            left = left.saturating_sub(group.len() + lock.client.len() + queue.topic.len() + LOCK_BYTES);
+            if left == 0 {
+                return (page, String::from_utf8(to_vec(&(&**group, &*queue.topic, queue.queue_id)).into()).ok());
+            }
+        }
+        (page, None)
+    }
+}
+
+impl Paged for SavedLocks {
+    fn append(&mut self, page: Self) {
+        self.incomplete |= page.incomplete;
+        for (group, clients) in page.groups {
+            let own = self.groups.entry(group).or_default();
+            for (client, topics) in clients {
+                let own = own.entry(client).or_default();
+                topics.into_iter().for_each(|(topic, ids)| own.entry(topic).or_default().extend(ids));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::broker::ConnectionId;
+
+    fn lock(locks: &mut QueueLocks, client: &str, id: i32, now: Millis) -> Option<u64> {
+        let held = locks.lock_batch("g", client, ConnectionId(1), vec![QueueKey::new("t", id)], now);
+        (!held.queues.is_empty()).then_some(held.change)
+    }
+
+    #[test]
+    fn an_elected_slave_keeps_each_lock_for_its_holder() {
+        let (mut master, mut slave, start) = (QueueLocks::new(9), QueueLocks::new(9), Millis(0));
+        (0..3).for_each(|id| assert!(lock(&mut master, "a", id, start).is_some()));
+        let (mut copy, mut after) = master.page(None, 1, start);
+        while let Some(key) = after {
+            let (page, next) = master.page(Some(&key), 1, start);
+            copy.append(page);
+            after = next;
+        }
+        assert_eq!(copy, master.unsaved(start).unwrap().0);
+        slave.mirror(copy, start, &mut Vec::new());
+        slave.on_unregistered("g", "a");
+        let elected = start.plus(3_600_000);
+        slave.on_tick(elected);
+        slave.on_promoted(elected);
+
+        assert!(lock(&mut slave, "b", 7, elected).is_some(), "a free queue is granted at once");
+        let renewed = lock(&mut slave, "a", 0, elected).unwrap();
+        slave.on_saved(slave.changes());
+        assert!(!slave.is_saved(renewed));
+        slave.on_confirmed(slave.saved_changes());
+        assert!(slave.is_saved(renewed));
+        assert_eq!(lock(&mut slave, "b", 1, elected.plus(34_000)), None);
+        assert!(lock(&mut slave, "b", 1, elected.plus(34_001)).is_some());
+    }
+}

@@ -1,0 +1,106 @@
+//! With failover: what a slave and its elected master say to each other about their tables (INV-FO-8).
+//!
+//! The master gives each change that must survive it a *stamp*. A slave's [`Question`] names the stamp up to which it has
+//! saved the tables, and waits for [`News`]. Topics and groups come as their last changes where the master still knows those.
+//! Offsets and delay progress move with every message, so they get no stamp, and the slave sets their pace.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::proto::body::{DataVersion, SubscriptionGroupConfig, TopicConfig};
+
+/// How long a master holds a question, in ms.
+pub(crate) const HOLD_MS: u64 = 3_000;
+
+/// How far a master's tables are. Each number changes with its table.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+pub(crate) struct TableMarks {
+    /// The run of the master that counts them.
+    pub run: i64,
+    pub topics: u64,
+    pub groups: u64,
+    pub modes: u64,
+    pub locks: u64,
+    pub users: i64,
+    /// Resets and deletions: changes of offsets that cannot wait.
+    pub resets: u64,
+    pub offsets: u64,
+    pub delays: u64,
+}
+
+/// The body of WAIT_TABLE_CHANGE.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Question {
+    pub id: u64,
+    pub start: u64,
+    /// Only the master of this epoch responds.
+    pub epoch: i32,
+    /// The slave has saved the tables up to here; 0 if it has nothing of this epoch.
+    pub stamp: u64,
+    pub seen: Option<TableMarks>,
+    /// Changes without a stamp are not told before this time has passed.
+    pub rest_ms: u64,
+}
+
+impl Question {
+    /// Whether a master that has held the question for `waited_ms` responds now.
+    pub(crate) fn is_due(&self, stamp: u64, marks: &TableMarks, waited_ms: u64) -> bool {
+        let has_moved = self.seen.as_ref() != Some(marks);
+        stamp != self.stamp || has_moved && waited_ms >= self.rest_ms || waited_ms >= HOLD_MS
+    }
+}
+
+/// The entries of a table that changed since the slave's marks, as they are now.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+pub(crate) struct Delta<V> {
+    pub version: DataVersion,
+    pub put: Vec<V>,
+    pub removed: Vec<String>,
+}
+
+/// A group, and the topics that it may not read.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+pub(crate) struct GroupEntry {
+    pub config: SubscriptionGroupConfig,
+    pub forbidden: BTreeMap<String, i32>,
+}
+
+/// The response to a [`Question`]. Whatever is read from this master afterwards holds all changes up to `stamp`.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct News {
+    pub stamp: u64,
+    pub marks: TableMarks,
+    /// Where the master's log begins.
+    pub log_min: u64,
+    /// `None` if the slave has to fetch the whole table.
+    pub topics: Option<Delta<TopicConfig>>,
+    pub groups: Option<Delta<GroupEntry>>,
+}
+
+/// The response to CHECK_MASTER, which closes a fetch of whole tables.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct StillMaster {
+    pub run: i64,
+    pub log_end: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::body::{from_slice, to_vec};
+
+    #[test]
+    fn a_stamp_is_told_at_once_and_progress_after_the_slaves_rest() {
+        let seen = TableMarks { run: i64::MIN, offsets: 3, ..TableMarks::default() };
+        let question = Question { start: u64::MAX, stamp: 4, seen: Some(seen), rest_ms: 900, ..Question::default() };
+        assert_eq!(from_slice::<Question>(&to_vec(&question)).unwrap(), question);
+        let moved = TableMarks { offsets: 4, ..seen };
+        assert!(question.is_due(5, &seen, 0));
+        assert!(!question.is_due(4, &moved, 899) && question.is_due(4, &moved, 900));
+        assert!(!question.is_due(4, &seen, HOLD_MS - 1) && question.is_due(4, &seen, HOLD_MS));
+    }
+}

@@ -1,0 +1,32 @@
+//! What a slave with failover asks of its master about the tables.
+
+use super::exports::{asked, page};
+use super::{json, Call, Refused};
+use crate::actors::broker::slave_sync::stamps;
+use crate::broker::table_copy::Question;
+use crate::frontend::Backend;
+use crate::proto::body::from_slice;
+use crate::proto::pages::PAGE_BYTES;
+use crate::proto::remoting::Response;
+
+/// 70030
+pub async fn wait_change(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, log, tables, replication, .. } = &*call.backend;
+    let question: Question = from_slice(&call.command.body)?;
+    Ok(json(&stamps::news((node, log, tables, replication), &question, || call.connection.is_closed()).await?))
+}
+
+/// 70031
+pub fn locks(call: &Call) -> Result<Response, Refused> {
+    let (after, bytes) = asked(call)?.unwrap_or((None, PAGE_BYTES));
+    let locks = call.backend.tables.locks().page(after.as_deref(), bytes, call.backend.node.now());
+    Ok(page(locks))
+}
+
+/// 70032
+pub fn check_master(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, log, replication, .. } = &*call.backend;
+    let epoch = call.command.ext("epoch").and_then(|epoch| epoch.parse().ok());
+    let epoch = epoch.ok_or_else(|| "the field `epoch` is missing, or not a number".to_owned())?;
+    Ok(json(&stamps::check_master(node, log, replication, epoch)?))
+}
