@@ -17,14 +17,14 @@ pub(super) struct Unconfirmed {
     any: Arc<AtomicBool>,
     /// Nothing is confirmed in this run yet. An unacknowledged topic of an earlier master may have reached only this broker.
     all: bool,
-    /// New topics, each with the change that made it. `None` without failover.
+    /// Topics that it has made as the master, each with the change that made it. `None` without failover.
     made: Option<BTreeMap<Arc<str>, u64>>,
 }
 
 impl Unconfirmed {
     /// Call it before the topic is published.
     pub(super) fn on_made(&mut self, topic: &Arc<str>, change: u64) {
-        if let Some(made) = self.made.as_mut().filter(|_| !self.all) {
+        if let Some(made) = &mut self.made {
             made.insert(Arc::clone(topic), change);
             self.any.store(true, Ordering::Release);
         }
@@ -65,9 +65,8 @@ impl TopicTable {
     pub(crate) fn on_confirmed(&mut self, changes: u64) {
         let Some(made) = &mut self.unconfirmed.made else { return };
         made.retain(|_, change| *change > changes);
-        // A topic that was made before the first confirmation is not listed.
-        self.unconfirmed.all &= changes < self.changes.count();
-        self.unconfirmed.any.store(self.unconfirmed.all || !made.is_empty(), Ordering::Release);
+        self.unconfirmed.all = false;
+        self.unconfirmed.any.store(!made.is_empty(), Ordering::Release);
     }
 
     /// For a slave that has the first `seen` changes; `None` if that is too long ago.

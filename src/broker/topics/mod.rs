@@ -428,7 +428,7 @@ impl TopicTable {
 
     fn publish(&mut self, view: Arc<TopicView>) {
         let name = Arc::clone(view.name());
-        if !self.topics.contains_key(&name) {
+        if self.role.takes_writes() && !self.topics.contains_key(&name) {
             self.unconfirmed.on_made(&name, self.changes.count() + 1);
         }
         self.directory.publish(Arc::clone(&name), Arc::clone(&view));

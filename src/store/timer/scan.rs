@@ -22,6 +22,16 @@ impl LogScan {
         LogScan { at: from.0.max(store.min().0), to: store.end().0, buffer: Vec::new() }
     }
 
+    /// The same up to `to`, which is a record's end.
+    pub(crate) fn between(store: &Store, from: PhysicalOffset, to: PhysicalOffset) -> LogScan {
+        LogScan { to: to.0, ..LogScan::new(store, from) }
+    }
+
+    /// All records below this were shown.
+    pub(crate) fn position(&self) -> PhysicalOffset {
+        PhysicalOffset(self.at)
+    }
+
     /// Shows the next records to `visit`; `false` once all were shown. Damaged parts are left out: what is not a record
     /// up to the end of its segment.
     ///

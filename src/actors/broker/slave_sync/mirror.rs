@@ -98,8 +98,12 @@ impl Mirror {
     /// When this returns, nothing more of a master's tables is applied. It waits for no other broker.
     pub(super) async fn stop(&self) {
         self.cancel();
-        let mut held = self.held.lock().await;
-        self.release(&mut held);
+        self.release_last(&mut *self.held.lock().await);
+    }
+
+    /// The next master's log may go on otherwise, so progress that the confirmed log does not bear out is dropped.
+    fn release_last(&self, held: &mut HeldProgress) {
+        self.release(held);
         // The delay actor saves this only once the log is fsynced that far.
         while let Some(progress) = held.release(self.parts.log.store.confirmed()) {
             self.take_progress(LogProgress { transactions: None, ..progress });
@@ -153,9 +157,7 @@ impl Mirror {
         *node.access.upstream() = Upstream::Unknown;
         let mut held = self.held.lock().await;
         if self.round.count() == round {
-            // The next master's log may go on otherwise.
-            self.release(&mut held);
-            *held = HeldProgress::default();
+            self.release_last(&mut held);
         }
     }
 

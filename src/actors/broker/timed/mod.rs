@@ -4,6 +4,7 @@
 //! a waiter parked like a consumer's pull.
 
 mod apache;
+mod copies;
 mod open;
 mod round;
 mod status;
@@ -99,6 +100,8 @@ pub struct State {
     recovered: Recovered,
     /// With failover: where the log ended when this broker became the master.
     inherited: Option<PhysicalOffset>,
+    /// With failover: what this broker has noted as a slave.
+    copies: copies::Copies,
     /// Once it could be opened.
     open: Option<OpenTimer>,
     /// The earliest wake and the earliest settling that are arranged.
@@ -148,6 +151,7 @@ impl Actor for TimerActor {
             deliveries: Deliveries::of(&node, &log, &tables),
             recovered: Recovered { end: log.store.confirmed(), next },
             inherited: None,
+            copies: copies::Copies::default(),
             open: None,
             wake_armed: None,
             settle_armed: None,

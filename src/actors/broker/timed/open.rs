@@ -21,11 +21,16 @@ pub struct Recovered {
     pub next: QueueOffset,
 }
 
-/// Opens the timer of a store whose timer topic has this queue.
+/// Opens the timer of a store whose timer topic has this queue. The caller knows the copies below `known_to`.
 ///
 /// # Errors
 /// The disk's; nothing is lost, and it can be tried again.
-pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> io::Result<Timer<TimerLog>> {
+pub async fn open(
+    store: &Store,
+    queue: &ConsumeQueue,
+    recovered: Recovered,
+    known_to: PhysicalOffset,
+) -> io::Result<Timer<TimerLog>> {
     let mut log = TimerLog::open(Arc::clone(&store.env.disk), store.root()).await?;
     if let Some(foreign) = first_foreign(&mut log, recovered, |pending| matches(store, queue, pending))? {
         crate::sometimes!("the timer log was ahead of the commit log");
@@ -42,7 +47,7 @@ pub async fn open(store: &Store, queue: &ConsumeQueue, recovered: Recovered) -> 
         is_used = false;
     }
     if is_used {
-        let mut scan = LogScan::new(store, timer.scan_from());
+        let mut scan = LogScan::new(store, timer.scan_from().max(known_to));
         while scan.step(store, &mut |record| copies.extend(copied_number(record))).map_err(io::Error::other)? {}
     }
     timer.adopt_copies(&copies, store.end())?;

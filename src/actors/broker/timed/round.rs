@@ -61,6 +61,9 @@ impl State {
         // A slave holds its master's messages: only the master delivers them.
         if self.node.role.is_slave() {
             self.open = None;
+            if self.node.member().is_some() {
+                self.note_copies(myself);
+            }
             return;
         }
         if self.node.member().is_some() {
@@ -82,10 +85,17 @@ impl State {
         }
     }
 
+    fn note_copies(&mut self, myself: &ActorRef<TimerMessage>) {
+        let has_more = self.copies.follow(&self.log.store);
+        self.trouble.note("read the commit log for the timer", &has_more);
+        let pause = if matches!(has_more, Ok(true)) { 1 } else { RETRY_MS };
+        self.wake_at(myself, self.node.now().plus(pause));
+    }
+
     async fn try_round(&mut self, myself: &ActorRef<TimerMessage>) -> io::Result<()> {
         if self.open.is_none() {
             let queue = self.log.store.queue_or_create(system::TIMER_TOPIC, TIMER_QUEUE).map_err(io::Error::other)?;
-            let timer = open::open(&self.log.store, &queue, self.recovered).await?;
+            let timer = open::open(&self.log.store, &queue, self.recovered, self.copies.read_to).await?;
             self.status.set_recalls(timer.recalls());
             let apache = Apache::read(&self.log.store)?;
             self.open = Some(OpenTimer { timer, queue, apache });
@@ -141,6 +151,10 @@ impl State {
         let mut result = Ok(());
         for (number, entry) in &entries {
             timer.leave_out(*number);
+            if let Some(behind) = self.copies.behind(*number) {
+                timer.leave_out(behind.min(max));
+                continue;
+            }
             match read_pending(&self.log, &mut bytes, entry.physical, *number, now) {
                 Ok(pending) if apache.has_delivered(&pending) => timer.leave_out(QueueOffset(number.0 + 1)),
                 Ok(pending) => {

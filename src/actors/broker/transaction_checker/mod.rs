@@ -34,6 +34,9 @@ use checks::Pass;
 /// The shortest time between two rounds of questions, whatever the settings say.
 const CHECK_INTERVAL_MIN_MS: u64 = 100;
 
+/// How often an elected slave that owes op records looks whether it may write them.
+const ELECTED_LOOK: Duration = Duration::from_millis(5);
+
 /// What somebody wants of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionRequest {
@@ -245,9 +248,13 @@ impl State {
                 if self.node.member().is_some() {
                     // The account rests on the whole log, confirmed or not.
                     self.progress.on_written(self.log.store.end());
+                    myself.cast(TransactionMessage::Round)?;
                 }
             }
-            TransactionMessage::Round => self.round().await,
+            TransactionMessage::Round => {
+                self.round().await;
+                self.pay_when_elected(&myself).await;
+            }
             TransactionMessage::Check => {
                 self.begin_pass(&myself).await;
                 self.arm_check(&myself);
@@ -272,6 +279,18 @@ impl State {
     /// A slave holds its master's messages: only the master decides about them.
     fn is_slave(&self) -> bool {
         self.node.role.is_slave()
+    }
+
+    /// With failover the next master may follow within seconds. It finds a commit without its op only among the last
+    /// messages of the queue, so the op must not wait for a round of questions.
+    async fn pay_when_elected(&mut self, myself: &ActorRef<TransactionMessage>) {
+        if self.node.member().is_none() || self.ledger.as_ref().is_none_or(|ledger| ledger.owed().is_empty()) {
+            return;
+        }
+        match self.is_slave() {
+            true => drop(myself.send_after(ELECTED_LOOK, || TransactionMessage::Round)),
+            false => self.pay().await,
+        }
     }
 
     fn arm_check(&self, myself: &ActorRef<TransactionMessage>) {

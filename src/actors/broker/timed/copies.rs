@@ -1,0 +1,76 @@
+//! With failover, a slave notes which records of the timer topic have a copy in the log, as the log comes. Once elected, it
+//! reads only the log's last second and the records that still wait, where a slave promoted by hand reads the whole log.
+
+use std::collections::BTreeMap;
+
+use crate::broker::timer::record::{copied_number, TIMER_QUEUE};
+use crate::proto::message::system;
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::timer::LogScan;
+use crate::store::{Store, StoreError};
+
+/// Chunks of the log that are read before other messages get their turn.
+const STEPS_MAX: usize = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Copies {
+    /// All copies below this are noted. It is confirmed, so no master takes them back.
+    pub read_to: PhysicalOffset,
+    /// Runs of record numbers, from the first to behind the last. There is one more than records without a copy, at most.
+    runs: BTreeMap<u64, u64>,
+}
+
+impl Copies {
+    /// Reads on in the confirmed log. Returns whether there is more.
+    pub(super) fn follow(&mut self, store: &Store) -> Result<bool, StoreError> {
+        let confirmed = store.confirmed();
+        let queue = store.queue(system::TIMER_TOPIC, TIMER_QUEUE).filter(|queue| queue.stored_end() > queue.min());
+        let Some(queue) = queue else {
+            // No record, no copy.
+            self.read_to = self.read_to.max(confirmed);
+            return Ok(false);
+        };
+        while let Some(expired) = self.runs.first_entry().filter(|run| *run.get() <= queue.min().0) {
+            expired.remove();
+        }
+        let mut scan = LogScan::between(store, self.read_to, confirmed);
+        for _ in 0..STEPS_MAX {
+            let has_read =
+                scan.step(store, &mut |record| copied_number(record).into_iter().for_each(|n| self.add(n)))?;
+            self.read_to = scan.position();
+            if !has_read {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn add(&mut self, number: u64) {
+        let Some(next) = number.checked_add(1).filter(|_| self.behind(QueueOffset(number)).is_none()) else { return };
+        let end = self.runs.remove(&next).unwrap_or(next);
+        match self.runs.range_mut(..number).next_back().filter(|(_, before)| **before == number) {
+            Some((_, before)) => *before = end,
+            None => drop(self.runs.insert(number, end)),
+        }
+    }
+
+    /// If this record has a copy: the next one that has none.
+    pub(super) fn behind(&self, number: QueueOffset) -> Option<QueueOffset> {
+        let (_, end) = self.runs.range(..=number.0).next_back()?;
+        (*end > number.0).then_some(QueueOffset(*end))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_in_any_order_become_runs() {
+        let mut copies = Copies::default();
+        [3, 1, 7, 2, 2, 6, 0, u64::MAX].into_iter().for_each(|number| copies.add(number));
+        assert_eq!(copies.runs, BTreeMap::from([(0, 4), (6, 8)]));
+        let behind = [0, 3, 4, 5, 6, 8].map(|number| copies.behind(QueueOffset(number)).map(|next| next.0));
+        assert_eq!(behind, [Some(4), Some(4), None, None, Some(8), None]);
+    }
+}
