@@ -20,6 +20,8 @@ mod client;
 mod cluster;
 mod config_files;
 #[cfg(feature = "tokio")]
+mod failover;
+#[cfg(feature = "tokio")]
 mod grpc;
 mod ha_frames;
 #[cfg(feature = "tokio")]

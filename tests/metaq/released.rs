@@ -17,7 +17,7 @@ use crate::cluster::support::{bodies, messages, until, Client, Message};
 
 const LEVELS: &str = "1s 60s";
 /// The settings that the fixtures were written with.
-const SETTINGS: [&str; 7] = [
+pub const SETTINGS: [&str; 7] = [
     "mappedFileSizeCommitLog=16384",
     "mappedFileSizeConsumeQueue=400",
     "maxHashSlotNum=64",

@@ -42,6 +42,7 @@ class Connection:
     def __init__(self, address: str) -> None:
         host, port = address.rsplit(":", 1)
         self.stream = socket.create_connection((host, int(port)), timeout=30).makefile("rwb")
+        self.body = b""  # of the last response
 
     def call(self, code: int, body: bytes = b"", /, **fields: object) -> dict[str, str]:
         ext = {key: str(value) for key, value in fields.items()}
@@ -51,7 +52,8 @@ class Connection:
         self.stream.flush()
         while True:
             length, size = struct.unpack(">II", self.stream.read(8))
-            response = json.loads(self.stream.read(length - 4)[: size & 0xFFFFFF])
+            frame, size = self.stream.read(length - 4), size & 0xFFFFFF
+            response, self.body = json.loads(frame[:size]), frame[size:]
             if response["flag"] & 1:
                 break
         if response["code"] != 0:

@@ -1,0 +1,79 @@
+//! One node of three ends, and the others go on.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use metaq::client::{Client, Durability, Message};
+use metaq::env::real;
+
+use super::trio::{until, Trio, NAME};
+use crate::cli::process::run;
+
+#[test]
+fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
+    let mut trio = Trio::start(&[]);
+    trio.send("before");
+    let (first, old) = (trio.whole(), trio.master());
+    trio.kill(old);
+    trio.send("without it");
+    trio.start_node(old);
+    let second = trio.whole();
+    assert!(second.epoch > first.epoch && second.master != first.master, "{first:?} {second:?}");
+    assert!(second.members.keys().eq(first.members.keys()), "{first:?} {second:?}");
+
+    // The member that rejoined has everything, also as the master.
+    trio.done(&["broker", "promote", NAME, "--id", &first.master.unwrap().to_string(), "--yes"]);
+    assert_eq!(trio.master(), old);
+    trio.send("after");
+    assert_eq!(trio.bodies(), ["before", "without it", "after"].map(str::to_owned).into());
+    for n in 0..3 {
+        trio.stop(n);
+        let check = run(&["store", "check", trio.nodes[n].data.to_str().unwrap()]);
+        assert_eq!(check.code, Some(0), "{check:?}");
+    }
+}
+
+/// Sends with the default options until it is told to stop, and returns what it sent. No send may fail.
+#[tokio::main(flavor = "current_thread")]
+async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTreeSet<String> {
+    let client = Client::new(&real::env(), nameservers).unwrap();
+    let (producer, mut sent) = (client.producer("pg").start().unwrap(), BTreeSet::new());
+    while !stop.load(Ordering::Acquire) {
+        let body = sent.len().to_string();
+        let answer = producer.send(Message::new("Orders", body.clone())).await.unwrap();
+        assert_eq!(answer.durability, Durability::AsAsked, "{body}");
+        sent.insert(body);
+        count.store(sent.len(), Ordering::Release);
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    client.close().await;
+    sent
+}
+
+#[test]
+fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
+    static COUNT: AtomicUsize = AtomicUsize::new(0);
+    static STOP: AtomicBool = AtomicBool::new(false);
+    let mut trio = Trio::start(&[]);
+    trio.send("first");
+    let peers = trio.peers.clone();
+    let load = std::thread::spawn(move || load(&peers, &COUNT, &STOP));
+    let more = || {
+        let before = COUNT.load(Ordering::Acquire);
+        until("more sends", || (load.is_finished() || COUNT.load(Ordering::Acquire) > before + 20).then_some(()));
+    };
+
+    more();
+    let first = trio.master();
+    trio.done(&["broker", "promote", NAME, "--yes"]);
+    more();
+    trio.whole();
+    let second = trio.master();
+    assert_ne!(second, first);
+    trio.stop(second);
+    more();
+    STOP.store(true, Ordering::Release);
+    let sent = load.join().expect("a send failed");
+    assert!(sent.is_subset(&trio.bodies()));
+}

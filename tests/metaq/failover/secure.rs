@@ -1,0 +1,78 @@
+//! Failover with the settings for production of docs/security.md.
+
+use metaq::env::{real, Credentials};
+use metaq::proto::remoting::{own_request, response, Command};
+
+use super::trio::{Trio, NAME};
+use crate::cluster::support::{send_command, Client};
+
+/// A slave signs with the inner credentials, but what it relays has only the rights of the client.
+#[tokio::main(flavor = "current_thread")]
+async fn relays_with_the_rights_of(user: &Credentials, slave: &str) {
+    let client = Client::connect(&real::env(), slave.parse().unwrap()).await;
+    client.get(send_command("Orders", "relayed", &[]).signed(user)).await;
+    let as_a_relay = Command::request(own_request::RELAY_OPEN).signed(user);
+    for refused in [send_command("Orders", "unsigned", &[]), send_command("Other", "", &[]).signed(user), as_a_relay] {
+        assert_eq!(client.ask(refused).await.code, response::NO_PERMISSION);
+    }
+}
+
+#[test]
+fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
+    let mut trio = Trio::new(&["tls.server.mode=enforcing", "tls.enable=true"]);
+    let folder = trio.directory.path().to_owned();
+    let put = |name: &str, content: &str| {
+        std::fs::write(folder.join(name), content).unwrap();
+        folder.join(name).display().to_string()
+    };
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let (certificate, key) = (put("cert.pem", &made.cert.pem()), put("key.pem", &made.signing_key.serialize_pem()));
+    trio.settings.extend([
+        format!("tls.server.certPath={certificate}"),
+        format!("tls.server.keyPath={key}"),
+        format!("tls.client.trustCertPath={certificate}"),
+        format!("innerCredentialsFile={}", put("inner.json", r#"{"accessKey":"inner","secretKey":"of the servers"}"#)),
+        "authenticationEnabled=true".to_owned(),
+        "authorizationEnabled=true".to_owned(),
+        r#"initAuthenticationUser={"username":"admin","password":"of the admin"}"#.to_owned(),
+    ]);
+    let signed_by = |user: &str, secret: &str| {
+        ["--tls-ca", &certificate, "--user", user, "--secret-file", &put(user, secret)].map(str::to_owned).to_vec()
+    };
+    let admin = signed_by("admin", "of the admin");
+    trio.connection.clone_from(&admin);
+    trio.start_all();
+    trio.send("before");
+    let secret = trio.done(&["user", "create", "shop"]);
+    let shop = signed_by("shop", &secret);
+    trio.done(&["acl", "grant", "shop", "Pub", "Topic:Orders"]);
+
+    let members = |trio: &Trio| {
+        let list = ["cluster", "list", "--format", "{id} {address} {inSet} {doubted}"];
+        trio.until(&list, |ran| ran.out.lines().filter(|line| line.ends_with(" yes no")).count() == 3).out
+    };
+    let master = |trio: &Trio| {
+        let listed = members(trio);
+        trio.nodes.iter().position(|node| listed.contains(&format!("0 {} ", node.broker))).unwrap()
+    };
+    let old = master(&trio);
+    trio.kill(old);
+    trio.connection.clone_from(&shop);
+    trio.send("by a user");
+    trio.connection.clone_from(&admin);
+    // For the test's own client, which has no TLS.
+    trio.settings.push("tls.server.mode=permissive".to_owned());
+    trio.start_node(old);
+    assert_ne!(master(&trio), old);
+    relays_with_the_rights_of(&Credentials::new("shop", secret.trim()), &trio.nodes[old].broker);
+
+    // Only a user with the right gives orders to the controllers.
+    for connection in [signed_by("nobody", "a guess"), shop] {
+        trio.connection = connection;
+        let refused = trio.run(&["broker", "manual", NAME, "--yes"]);
+        assert!(refused.code == Some(1) && refused.err.contains("NO_PERMISSION"), "{refused:?}");
+    }
+    trio.connection = admin;
+    trio.done(&["broker", "promote", NAME, "--yes"]);
+    assert_eq!(trio.bodies(), ["before", "by a user", "relayed"].map(str::to_owned).into());
+}

@@ -1,0 +1,241 @@
+//! Three `metaq up --peers` processes, and tools that run against them.
+
+use std::collections::BTreeSet;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use metaq::proto::controller::{Group, Overview};
+use metaq::proto::remoting::own_request;
+use serde_json::{json, Value};
+use tempfile::TempDir;
+
+use crate::cli::process::{metaq, Process};
+use crate::cli::tool::Ran;
+use crate::cluster::support::free_port;
+
+/// The broker name of the group.
+pub const NAME: &str = "broker-a";
+/// Small files, so that no test takes a gigabyte.
+const SMALL: [&str; 2] = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000"];
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// A NameServer with a controller, and a broker. It keeps its addresses and its folder over restarts.
+pub struct Node {
+    pub nameserver: String,
+    pub broker: String,
+    pub data: PathBuf,
+    pub process: Option<Process>,
+    /// The number of its start when the group was last whole.
+    seen_start: u64,
+    /// The number of a start that has ended, though the controllers may not know that yet.
+    ended_start: u64,
+}
+
+/// Its processes end with the test.
+pub struct Trio {
+    pub nodes: [Node; 3],
+    /// All NameServers.
+    pub peers: String,
+    /// `key=value`, for the next starts.
+    pub settings: Vec<String>,
+    /// Added to the arguments of each tool.
+    pub connection: Vec<String>,
+    pub directory: TempDir,
+}
+
+impl Trio {
+    /// Starts all three with more `settings`, and waits until they are in the set.
+    pub fn start(settings: &[&str]) -> Trio {
+        let mut trio = Trio::new(settings);
+        trio.start_all();
+        trio.whole();
+        trio
+    }
+
+    /// Chooses addresses and folders, and starts nothing.
+    pub fn new(settings: &[&str]) -> Trio {
+        let directory = TempDir::new().unwrap();
+        let address = || format!("127.0.0.1:{}", free_port());
+        let nodes = [1, 2, 3].map(|n| Node {
+            nameserver: address(),
+            broker: address(),
+            data: directory.path().join(format!("m{n}")),
+            process: None,
+            seen_start: 0,
+            ended_start: 0,
+        });
+        let peers = nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
+        let settings = SMALL.iter().chain(settings).map(|setting| setting.to_string()).collect();
+        Trio { nodes, peers, settings, connection: Vec::new(), directory }
+    }
+
+    pub fn start_all(&mut self) {
+        (0..3).for_each(|n| self.start_node(n));
+    }
+
+    /// Starts a node with the line that it always has. It does not wait.
+    pub fn start_node(&mut self, n: usize) {
+        self.nodes[n].process = Some(self.up(n, &["--peers", &self.peers]));
+    }
+
+    /// `metaq up` on a node's folder and addresses. It has no `--peers` unless `more` does.
+    pub fn up(&self, n: usize, more: &[&str]) -> Process {
+        let node = &self.nodes[n];
+        let addresses = ["--nameserver", &node.nameserver, "--broker", &node.broker];
+        self.server(&[&["up", "--data", node.data.to_str().unwrap(), "--http", "off"], &addresses[..], more].concat())
+    }
+
+    /// Only the NameServer of a node.
+    pub fn nameserver(&self, n: usize, more: &[&str]) -> Process {
+        let Node { nameserver, data, .. } = &self.nodes[n];
+        Process::start(&[&["nameserver", "--listen", nameserver, "--data", data.to_str().unwrap()], more].concat())
+    }
+
+    /// Only the broker of a node.
+    pub fn broker(&self, n: usize, more: &[&str]) -> Process {
+        let Node { broker, data, .. } = &self.nodes[n];
+        let place = ["broker", "-n", &self.peers, "--listen", broker, "--data", data.to_str().unwrap()];
+        self.server(&[&place[..], &["--set", "brokerName=broker-a", "--set", "brokerIP1=127.0.0.1"], more].concat())
+    }
+
+    fn server(&self, args: &[&str]) -> Process {
+        let settings = self.settings.iter().flat_map(|setting| ["--set", setting]);
+        Process::start(&args.iter().copied().chain(["--grpc", "off"]).chain(settings).collect::<Vec<_>>())
+    }
+
+    /// kill -9
+    pub fn kill(&mut self, n: usize) {
+        assert_eq!(self.end(n, libc::SIGKILL), None);
+    }
+
+    /// SIGTERM; the node has to stop cleanly.
+    pub fn stop(&mut self, n: usize) {
+        assert_eq!(self.end(n, libc::SIGTERM), Some(0));
+    }
+
+    fn end(&mut self, n: usize, signal: i32) -> Option<i32> {
+        let node = &mut self.nodes[n];
+        node.ended_start = node.seen_start;
+        let process = node.process.take().expect("the node runs");
+        process.signal(signal);
+        let ended = process.ended();
+        // Shown only if the test fails.
+        eprintln!("node {n} ended:\n{}", ended.lines_with("").collect::<Vec<_>>().join("\n"));
+        ended.code
+    }
+
+    /// Waits until the leading controller reports a group that is `so`, and whose master takes sends.
+    #[track_caller]
+    pub fn group_when(&self, what: &str, so: impl Fn(&Group) -> bool) -> Group {
+        until(what, || {
+            let mut overviews = self.nodes.iter().filter_map(|node| overview(&node.nameserver));
+            let report = overviews.find(|overview| overview.leads)?.groups.remove(NAME)?;
+            let group = report.group.filter(&so)?;
+            let master = report.living.get(&group.master?)?;
+            (master.epoch == group.epoch && !master.promoting).then_some(group)
+        })
+    }
+
+    /// Waits until the present starts of all three are trusted members of the set.
+    #[track_caller]
+    pub fn whole(&mut self) -> Group {
+        let start_of = |group: &Group, node: &Node| {
+            let mut trusted = group.trusted().map(|id| &group.members[&id]);
+            trusted.find(|member| member.address == node.broker && member.start != node.ended_start).map(|it| it.start)
+        };
+        let group =
+            self.group_when("all three in the set", |group| self.nodes.iter().all(|n| start_of(group, n).is_some()));
+        for node in &mut self.nodes {
+            node.seen_start = start_of(&group, node).unwrap();
+        }
+        group
+    }
+
+    /// Waits for a master, and returns its node.
+    #[track_caller]
+    pub fn master(&self) -> usize {
+        let running = |group: &Group| {
+            let address = &group.master_member()?.address;
+            self.nodes.iter().position(|node| node.process.is_some() && node.broker == *address)
+        };
+        running(&self.group_when("a master", |group| running(group).is_some())).unwrap()
+    }
+
+    /// Runs a tool on this cluster.
+    pub fn run(&self, args: &[&str]) -> Ran {
+        let output = metaq(args).args(&self.connection).env("NAMESRV_ADDR", &self.peers).output().unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        Ran { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
+    }
+
+    /// Runs a tool that has to succeed, and returns what it printed.
+    #[track_caller]
+    pub fn done(&self, args: &[&str]) -> String {
+        let ran = self.run(args);
+        assert_eq!(ran.code, Some(0), "{args:?} {ran:?}");
+        ran.out
+    }
+
+    /// The same with `--json`.
+    #[track_caller]
+    pub fn json(&self, args: &[&str]) -> Value {
+        let out = self.done(&[args, &["--json"]].concat());
+        serde_json::from_str(&out).unwrap_or_else(|error| panic!("{args:?} {error}: {out}"))
+    }
+
+    /// Runs a tool until its result is `so`.
+    #[track_caller]
+    pub fn until(&self, args: &[&str], so: impl Fn(&Ran) -> bool) -> Ran {
+        let started = Instant::now();
+        loop {
+            let ran = self.run(args);
+            if so(&ran) {
+                return ran;
+            }
+            assert!(started.elapsed() < LIMIT, "{args:?} {ran:?}");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+
+    /// Sends to `Orders` until the message is acknowledged. An attempt that fails may store it too.
+    #[track_caller]
+    pub fn send(&self, body: &str) {
+        self.until(&["send", "Orders", body], |ran| ran.code == Some(0));
+    }
+
+    /// The bodies in `Orders`.
+    #[track_caller]
+    pub fn bodies(&self) -> BTreeSet<String> {
+        let tail = ["tail", "Orders", "--from", "begin", "--format", "{body}"];
+        self.until(&tail, |ran| ran.code == Some(0)).out.lines().map(str::to_owned).collect()
+    }
+}
+
+/// Asks until there is an answer.
+#[track_caller]
+pub fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+    let started = Instant::now();
+    loop {
+        if let Some(found) = ask() {
+            return found;
+        }
+        assert!(started.elapsed() < LIMIT, "waited in vain for {what}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+/// What the controller of this NameServer knows; `None` if it does not respond.
+pub fn overview(nameserver: &str) -> Option<Overview> {
+    let header = json!({ "code": own_request::GET_CONTROLLERS, "language": "RUST", "opaque": 1 }).to_string();
+    let (len, mut stream) = (header.len() as u32, TcpStream::connect(nameserver).ok()?);
+    stream.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
+    stream.write_all(&[&(len + 4).to_be_bytes(), &len.to_be_bytes(), header.as_bytes()].concat()).ok()?;
+    let mut lengths = [0; 8];
+    stream.read_exact(&mut lengths).ok()?;
+    let lengths = u64::from_be_bytes(lengths) as usize;
+    let mut rest = vec![0; (lengths >> 32) - 4];
+    stream.read_exact(&mut rest).ok()?;
+    serde_json::from_slice(&rest[lengths & 0xff_ffff..]).ok()
+}
