@@ -180,6 +180,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         GET_BROKER_CONFIG
         | GET_BROKER_RUNTIME_INFO
         | GET_BROKER_HA_STATUS
+        | GET_BROKER_EPOCH_CACHE
         | GET_BROKER_CONSUME_STATS
         | VIEW_BROKER_STATS_DATA
         | GET_PRODUCER_CONNECTION_LIST
@@ -255,6 +256,8 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             }
             _ => one(Need::cluster(update)),
         },
+        CONTROLLER_GET_METADATA_INFO | CONTROLLER_GET_SYNC_STATE_DATA => Needs::new(),
+        CONTROLLER_ELECT_MASTER | CLEAN_BROKER_DATA => one(Need::cluster(update)),
         WIPE_WRITE_PERM_OF_BROKER | ADD_WRITE_PERM_OF_BROKER | UPDATE_NAMESRV_CONFIG => one(Need::cluster(update)),
 
         CHECK_TRANSACTION_STATE

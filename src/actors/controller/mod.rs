@@ -4,6 +4,7 @@
 //! wait for a majority do so in their own futures, so the actor never waits.
 
 mod actor;
+pub(crate) mod apache;
 mod raft;
 pub(crate) mod service;
 

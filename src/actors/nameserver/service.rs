@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 
 use super::guard::{Guard, Verdict};
 use super::{NameServerMessage, Reply, Request};
+use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
@@ -131,6 +132,9 @@ impl Service for NameServerService {
         let acquire =
             |bytes| connection.flow.acquire(bytes).map_err(|error| Response::error(error.code(), error.to_string()));
         let taken = acquire(frame.len + REQUEST_BYTES).and_then(|permit| {
+            if let Some(refusal) = self.controller.as_ref().and_then(|_| apache::refusal(head.code)) {
+                return Err(refusal);
+            }
             let verdict = self.guard.as_ref().map(|guard| (guard, guard.judge(connection.peer, head, frame)));
             let check = match verdict {
                 None | Some((_, Verdict::Serve)) => None,
@@ -145,6 +149,14 @@ impl Service for NameServerService {
                     Some((Arc::clone(guard), question, self.prepare(connection.id, code, &lookup, acquire(frame.len)?)))
                 }
             };
+            if let Some(request) = apache::Request::decode(head.code, &head.ext, frame.body) {
+                let (controller, request) = (self.controller.clone().ok_or_else(controller_service::absent)?, request?);
+                let response = async move {
+                    let _permit = permit;
+                    request.answer(&controller).await
+                };
+                return Ok((check, Job::Controller(response.boxed())));
+            }
             if !controller_service::handles(head.code) {
                 let (request, response) = self.prepare(connection.id, head.code, frame, permit);
                 return Ok((check, Job::Routes(request, response)));

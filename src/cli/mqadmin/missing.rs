@@ -4,10 +4,13 @@
 const MISSING: &[(&str, &str)] = &[
     ("updateStaticTopic remappingStaticTopic", "metaq has no static topics"),
     ("exportPopRecord", "metaq keeps the state of POP consumers in its commit log, not in RocksDB"),
+    ("getSyncStateSet getBrokerEpoch", "`metaq cluster list` shows each group's epoch and in-sync set"),
+    ("getControllerMetaData", "use `metaq cluster controllers`"),
+    ("electMaster", "`metaq broker promote` makes a new master"),
+    ("cleanBrokerMetadata", "use `metaq broker forget NAME --id ID`"),
     (
-        "getSyncStateSet getControllerMetaData getControllerConfig updateControllerConfig electMaster cleanBrokerMetadata \
-         getBrokerEpoch",
-        "metaq has no controller: `metaq cluster list` shows the replicas, and `metaq broker promote` makes a new master",
+        "getControllerConfig updateControllerConfig",
+        "a controller takes its settings from its NameServer's start: `metaq nameserver -p` lists them",
     ),
     ("addBroker removeBroker", "metaq has no broker container: start each broker with `metaq broker`"),
     ("checkRocksdbCqWriteProgress exportMetadataInRocksDB rocksDBConfigToJson", "metaq has no RocksDB store"),

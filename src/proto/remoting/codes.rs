@@ -174,6 +174,17 @@ pub mod request {
         GET_BROKER_HA_STATUS = 907;
         RESET_MASTER_FLUSH_OFFSET = 908;
 
+        /// Tool to the leading controller.
+        CONTROLLER_ELECT_MASTER = 1002;
+        /// Tool to controller: who leads.
+        CONTROLLER_GET_METADATA_INFO = 1005;
+        /// Tool to the leading controller.
+        CONTROLLER_GET_SYNC_STATE_DATA = 1006;
+        /// Tool to broker.
+        GET_BROKER_EPOCH_CACHE = 1007;
+        /// Tool to the leading controller: forget members.
+        CLEAN_BROKER_DATA = 1011;
+
         AUTH_CREATE_USER = 3001;
         AUTH_UPDATE_USER = 3002;
         AUTH_DELETE_USER = 3003;

@@ -1,0 +1,29 @@
+//! The epochs of the log, for `mqadmin getBrokerEpoch`.
+
+use serde_json::{json, Value};
+
+use super::Call;
+use crate::proto::remoting::{response, Response};
+
+/// 1007
+pub fn list(call: &Call) -> Response {
+    let (node, backend) = (&call.backend.node, &call.backend);
+    if node.failover.is_none() {
+        return Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "this broker runs without --failover");
+    }
+    let (settings, epochs) = (node.settings(), backend.replication.ha.epochs());
+    // RocketMQ gives the last epoch the largest end.
+    let ends = epochs.list().iter().skip(1).map(|next| next.start.0).chain([i64::MAX as u64]);
+    let entries = epochs.list().iter().zip(ends);
+    let entries: Vec<Value> = entries
+        .map(|(epoch, end)| json!({ "epoch": epoch.number, "startOffset": epoch.start.0, "endOffset": end }))
+        .collect();
+    let body = json!({
+        "clusterName": settings.config.broker_cluster_name,
+        "brokerName": settings.config.broker_name,
+        "brokerId": node.role.broker_id(),
+        "epochList": entries,
+        "maxOffset": backend.log.store.end().0,
+    });
+    Response::success().with_body(body.to_string())
+}
