@@ -122,7 +122,7 @@ enum Command {
         #[command(flatten)]
         http: HttpArgs,
     },
-    /// Start a broker, or administer one: promote, drain, undrain, lag, producers, clean
+    /// Start a broker, or administer one: promote, forget, manual, drain, undrain, lag, producers, clean
     Broker {
         #[command(flatten)]
         args: BrokerArgs,
@@ -150,7 +150,7 @@ enum Command {
     Txn(txn::TxnArgs),
     /// Offsets: search, entries
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, health, config, stats, forget, import, kv
+    /// Brokers and NameServers: list, health, controllers, config, stats, forget, import, kv
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),

@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use super::cluster::clean::{clean, CleanArgs};
 use super::cluster::drain::{drain, undrain, DrainArgs};
 use super::cluster::inspect::{lag, producers, BrokerLagArgs, InspectArgs};
+use super::cluster::orders::{self, GroupArgs, MemberArgs};
 use super::cluster::size;
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::console::tell;
@@ -20,11 +21,22 @@ use crate::store::epoch::Lineage;
 
 #[derive(Debug, Subcommand)]
 pub enum BrokerCommand {
-    /// Promote a slave to master after its master has failed
+    /// Promote a slave to master
     ///
-    /// Without --id, the slave with the newest log is promoted. The other slaves follow it automatically. Restart the
-    /// old master as a slave (`metaq broker --broker-id ID`).
+    /// Without --id, the slave with the newest log is promoted. The other slaves follow it automatically.
+    ///
+    /// With automatic failover this is a planned switch-over: the master finishes its sends and becomes a slave.
+    ///
+    /// Otherwise use it after the master has failed, and restart the old master as a slave (`metaq broker --broker-id ID`).
     Promote(PromoteArgs),
+    /// Remove a member that is gone for good from a group with automatic failover
+    ///
+    /// The member has to be stopped, and outside the in-sync set.
+    Forget(MemberArgs),
+    /// End automatic failover for a group, and go back to promotion by hand
+    ///
+    /// The members save their present roles. Then restart each without --failover.
+    Manual(GroupArgs),
     /// Stop routing sends to a broker, while consumers finish its messages
     ///
     /// This clears the write bit of the master's brokerPermission. The broker saves it, so it lasts across restarts, until
@@ -45,10 +57,11 @@ pub enum BrokerCommand {
 pub struct PromoteArgs {
     /// Broker name (brokerName)
     pub broker: String,
-    /// The slave's brokerId (default: the slave with the newest log)
+    /// The slave's brokerId or member id (default: the slave with the newest log)
     #[arg(long, value_name = "ID")]
     pub id: Option<i64>,
-    /// Promote even if the master responds, or another slave is unreachable or has a newer log. Messages may be lost
+    /// Promote even if the master responds, or another slave is unreachable or has a newer log, or this one is not in the
+    /// in-sync set. Acknowledged messages may be lost
     #[arg(long)]
     pub force: bool,
     #[command(flatten)]
@@ -63,6 +76,8 @@ pub struct PromoteArgs {
 pub fn run(command: BrokerCommand) -> Result<ExitCode> {
     match command {
         BrokerCommand::Promote(args) => run_on(&args.cluster.clone(), |cluster| promote(cluster, args)),
+        BrokerCommand::Forget(args) => run_on(&args.of.cluster.clone(), |cluster| orders::forget(cluster, args)),
+        BrokerCommand::Manual(args) => run_on(&args.cluster.clone(), |cluster| orders::manual(cluster, args)),
         BrokerCommand::Drain(args) => run_on(&args.cluster.clone(), |cluster| drain(cluster, args)),
         BrokerCommand::Undrain(args) => run_on(&args.cluster.clone(), |cluster| undrain(cluster, args)),
         BrokerCommand::Lag(args) => run_on(&args.of.cluster.clone(), |cluster| lag(cluster, args)),
@@ -89,6 +104,12 @@ impl Slave {
 }
 
 async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<ExitCode> {
+    if let Some(all) = cluster.admin.controllers().await? {
+        let is_applying = all.overview.groups.get(&args.broker).is_some_and(|report| !report.applicants.is_empty());
+        if is_applying || all.managed(&args.broker).is_some() {
+            return orders::promote(cluster, all, args).await;
+        }
+    }
     let table = cluster.admin.clusters().await?.broker_addr_table;
     let Some(data) = table.get(&args.broker) else {
         let failure = Failure::refused(format!("broker `{}` is not registered", args.broker));

@@ -75,8 +75,8 @@ mod unpacking;
 pub use crate::env::Credentials;
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
-pub(crate) use admin::Expired;
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
+pub(crate) use admin::{Controllers, Expired};
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,

@@ -19,6 +19,7 @@ mod letters;
 mod looking;
 mod operating;
 pub mod process;
+mod peers;
 mod popping;
 mod promoting;
 mod rolling;

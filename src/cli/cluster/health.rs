@@ -1,5 +1,6 @@
 //! `metaq cluster health`: what is well, and what is not.
 
+mod failover;
 mod findings;
 
 use std::collections::BTreeMap;
@@ -11,12 +12,13 @@ use clap::Args;
 use futures::stream::{self, StreamExt};
 
 use self::findings::State;
-use super::{ask_brokers, Broker};
+use super::{survey_of, Broker, Survey};
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
 use crate::cli::show::{seconds, Cell, ListArgs, Listing};
 use crate::cli::EXIT_REFUSED;
+use crate::client::Controllers;
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::ClusterInfo;
 
@@ -77,7 +79,7 @@ pub async fn health(cluster: Cluster, args: HealthArgs) -> Result<ExitCode> {
 pub(in crate::cli) fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
     // Without the others, a slave would be found to have no master.
     let (cluster, name, address) = Default::default();
-    let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None };
+    let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None, seat: None };
     let (state, what) = findings::of_registered(&broker, &[]);
     (state == State::Failed).then_some(what)
 }
@@ -115,9 +117,16 @@ async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
     let known: Vec<_> = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()).collect();
     // A NameServer that has just started does not know all brokers yet.
     let fullest = known.iter().rev().max_by_key(|info| processes(info));
+    let Survey { all, unlisted, controllers } = match fullest {
+        Some(info) => survey_of(cluster, info.broker_addr_table.clone()).await,
+        None => Survey { all: Vec::new(), unlisted: Vec::new(), controllers: None },
+    };
+    // A cluster with failover is made to run without one of its nodes.
+    let if_one_fails =
+        if controllers.as_ref().is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
     for (address, answer) in &answers {
         let (state, what) = match answer {
-            Err(error) => (State::Failed, error.to_string()),
+            Err(error) => (if_one_fails, error.to_string()),
             Ok(info) => {
                 let count = processes(info);
                 let registered = format!("{count} broker{} registered", if count == 1 { "" } else { "s" });
@@ -130,20 +139,35 @@ async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
         };
         put("nameserver", Cell::None, address, state, what);
     }
-    let all = match fullest {
-        Some(info) => ask_brokers(cluster, info.broker_addr_table.clone()).await,
-        None => Vec::new(),
-    };
+    if let Some(controllers) = &controllers {
+        for (address, (state, what)) in failover::of_controllers(controllers) {
+            put("controller", Cell::None, address, state, what);
+        }
+        for (name, report) in &controllers.overview.groups {
+            if let Some((state, what)) = failover::of_group(controllers, name, report, &all) {
+                put("replicas", Cell::text(name), "-", state, what);
+            }
+        }
+    }
     for broker in &all {
         let (state, what) = findings::of_registered(broker, &all);
         put("broker", Cell::text(&broker.name), &broker.address, state, what);
     }
+    for member in &unlisted {
+        let (state, what) = failover::of_unlisted(member);
+        put("broker", Cell::text(&member.name), &member.address, state, what);
+    }
     let mut unrouted = cluster.admin.unrouted_brokers().await;
+    // The controllers know better who is missing from their groups.
+    let is_managed = |name: &str| controllers.as_ref().is_some_and(|controllers| controllers.managed(name).is_some());
+    unrouted.retain(|it| {
+        !(it.lost && is_managed(&it.broker_name)) && unlisted.iter().all(|member| member.address != it.address)
+    });
     unrouted.retain(|unrouted| all.iter().all(|broker| broker.address != unrouted.address));
     let probe = async |unrouted: UnroutedBroker| {
         let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
         let state = cluster.admin.broker_state(&address).await;
-        (Broker { cluster: of, name, id, address, state, replication: None }, lost)
+        (Broker { cluster: of, name, id, address, state, replication: None, seat: None }, lost)
     };
     for (broker, lost) in stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await {
         if let Some((state, what)) = findings::of_unrouted(&broker, lost, &all) {

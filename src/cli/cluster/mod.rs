@@ -2,12 +2,16 @@
 
 pub(super) mod clean;
 mod config;
+mod controllers;
 pub(super) mod drain;
 mod forget;
 mod health;
 mod import;
 pub(super) mod inspect;
 mod kv;
+mod list;
+pub(super) mod orders;
+mod seats;
 pub(super) mod target;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,15 +21,19 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use self::config::ConfigArgs;
+use self::controllers::{controllers, ControllersArgs};
 use self::forget::{forget, ForgetArgs};
 pub(super) use self::health::own_failure;
 use self::health::{health, HealthArgs};
 use self::import::{import, ImportArgs};
 use self::kv::KvArgs;
+use self::list::list;
+use self::seats::{Seat, Unlisted};
 use super::connect::{run as run_on, Cluster, ClusterArgs};
 use super::fail::Failure;
 use super::show::{span, Cell, ListArgs, Listing};
 use crate::broker::admin::health::KNOWN_SLAVES;
+use crate::client::Controllers;
 use crate::config::keys::nearest;
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
 use crate::proto::remoting::response;
@@ -42,6 +50,7 @@ enum ClusterCommand {
     /// List brokers with their role, address and replication state
     List(BrokersArgs),
     Health(HealthArgs),
+    Controllers(ControllersArgs),
     Config(Box<ConfigArgs>),
     /// Show each broker's throughput, log size and disk usage
     Stats(BrokersArgs),
@@ -64,6 +73,7 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     match args.command {
         ClusterCommand::List(args) => run_on(&args.cluster.clone(), |cluster| list(cluster, args)),
         ClusterCommand::Health(args) => run_on(&args.cluster.awaited(args.watch), |cluster| health(cluster, args)),
+        ClusterCommand::Controllers(args) => run_on(&args.cluster.clone(), |cluster| controllers(cluster, args)),
         ClusterCommand::Config(args) => config::run(*args),
         ClusterCommand::Stats(args) => run_on(&args.cluster.clone(), |cluster| stats(cluster, args)),
         ClusterCommand::Forget(args) => run_on(&args.cluster.clone(), |cluster| forget(cluster, args)),
@@ -82,6 +92,8 @@ struct Broker {
     state: Result<BTreeMap<String, String>, crate::client::Error>,
     /// How replication stands there, if it tells.
     replication: Option<HaRuntimeInfo>,
+    /// In a group with automatic failover.
+    seat: Option<Seat>,
 }
 
 impl Broker {
@@ -121,6 +133,9 @@ impl Broker {
 
     /// Of a master: how many slaves are in sync, and how many there should be.
     fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
+        if let Some(seat) = &self.seat {
+            return (self.id == 0).then_some(seat.slaves);
+        }
         let state = self.replication.as_ref().filter(|_| self.id == 0)?;
         Some([i64::from(state.in_sync_slave_nums), self.slave_ids(all).len() as i64])
     }
@@ -128,7 +143,10 @@ impl Broker {
     /// [`Broker::in_sync`] for programs: a master's two counts, a slave's flag.
     fn in_sync_values(&self, all: &[Broker]) -> [Cell; 3] {
         let [in_sync, slaves] = self.slave_counts(all).map_or([Cell::None, Cell::None], |both| both.map(Cell::Number));
-        let flag = (self.id != 0).then(|| self.at_master(all).is_some_and(|slave| slave.in_sync));
+        let flag = (self.id != 0).then(|| match &self.seat {
+            Some(seat) => seat.is_trusted(),
+            None => self.at_master(all).is_some_and(|slave| slave.in_sync),
+        });
         [in_sync, slaves, flag.map_or(Cell::None, Cell::Flag)]
     }
 
@@ -137,9 +155,10 @@ impl Broker {
         match (self.id, self.slave_counts(all)) {
             (0, Some([in_sync, slaves])) => Cell::text(format!("{in_sync} of {slaves}")),
             (0, None) => Cell::None,
-            _ => match self.at_master(all) {
-                Some(slave) => Cell::text(if slave.in_sync { "yes" } else { "no" }),
-                None => Cell::text("no"),
+            _ => match (&self.seat, self.at_master(all)) {
+                (Some(seat), _) => Cell::text(seat.in_sync()),
+                (None, Some(slave)) if slave.in_sync => Cell::text("yes"),
+                (None, _) => Cell::text("no"),
             },
         }
     }
@@ -170,9 +189,24 @@ impl Broker {
     }
 }
 
-/// All brokers of the routes, asked how they are.
-async fn brokers(cluster: &Cluster) -> Result<Vec<Broker>> {
-    Ok(ask_brokers(cluster, cluster.admin.clusters().await?.broker_addr_table).await)
+/// What the brokers and the controllers say.
+struct Survey {
+    /// The brokers of the routes.
+    all: Vec<Broker>,
+    unlisted: Vec<Unlisted>,
+    controllers: Option<Controllers>,
+}
+
+async fn survey(cluster: &Cluster) -> Result<Survey> {
+    Ok(survey_of(cluster, cluster.admin.clusters().await?.broker_addr_table).await)
+}
+
+async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Survey {
+    // Whether the NameServers respond is known from the request for the table.
+    let controllers = cluster.admin.controllers().await.ok().flatten();
+    let mut all = ask_brokers(cluster, table).await;
+    let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| seats::assign(controllers, &mut all));
+    Survey { all, unlisted, controllers }
 }
 
 async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Vec<Broker> {
@@ -183,7 +217,7 @@ async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> 
             // RocketMQ before 5.0 does not know the question.
             let replication = cluster.admin.replication(&address).await.ok();
             let (cluster, name) = (data.cluster.clone(), name.clone());
-            brokers.push(Broker { cluster, name, id, address, state, replication });
+            brokers.push(Broker { cluster, name, id, address, state, replication, seat: None });
         }
     }
     brokers
@@ -215,61 +249,6 @@ fn none_registered(cluster: &Cluster) {
     cluster.hint("start a broker with", "broker");
 }
 
-/// `metaq cluster list`
-pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
-    let columns = [
-        ("cluster", "CLUSTER"),
-        ("broker", "BROKER"),
-        ("id", "ID"),
-        ("role", "ROLE"),
-        ("address", "ADDRESS"),
-        ("inSync", "IN SYNC"),
-        ("slavesInSync", ""),
-        ("slaves", ""),
-        ("isInSync", ""),
-        ("lagBytes", ""),
-        ("lagMillis", ""),
-        ("lag", "LAG"),
-        ("version", "VERSION"),
-        ("inPerSecond", "IN/S"),
-        ("outPerSecond", "OUT/S"),
-        ("state", "STATE"),
-    ];
-    let mut listing = Listing::new(&columns, "no broker is registered");
-    let all = brokers(&cluster).await?;
-    for broker in &all {
-        let rate = |key: &str| broker.number(key).map_or(Cell::None, Cell::Rate);
-        let [in_sync, bytes, millis, lag] = broker.replicated(&all);
-        let [slaves_in_sync, slaves, is_in_sync] = broker.in_sync_values(&all);
-        listing.push(vec![
-            Cell::text(&broker.cluster),
-            Cell::text(&broker.name),
-            Cell::Number(broker.id),
-            Cell::text(if broker.id == 0 { "master" } else { "slave" }),
-            Cell::text(&broker.address),
-            in_sync,
-            slaves_in_sync,
-            slaves,
-            is_in_sync,
-            bytes,
-            millis,
-            lag,
-            Cell::maybe(broker.text("brokerVersionDesc")),
-            rate("putTps"),
-            rate("getTransferredTps"),
-            match &broker.state {
-                Ok(_) => Cell::text("up"),
-                Err(_) => Cell::text(broker.silence()),
-            },
-        ]);
-    }
-    cluster.screen.list(&listing, &args.list)?;
-    if listing.rows.is_empty() && !args.list.json.json {
-        none_registered(&cluster);
-    }
-    Ok(ExitCode::SUCCESS)
-}
-
 /// `metaq cluster stats`
 pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
     let columns = [
@@ -298,7 +277,7 @@ pub async fn stats(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
     ];
     let mut listing = Listing::new(&columns, "no broker is registered");
     let now = cluster.now();
-    let all = brokers(&cluster).await?;
+    let all = survey(&cluster).await?.all;
     for broker in &all {
         let [in_sync, bytes, millis, lag] = broker.replicated(&all);
         let [slaves_in_sync, slaves, is_in_sync] = broker.in_sync_values(&all);

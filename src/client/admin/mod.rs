@@ -1,6 +1,7 @@
 //! Cluster administration: topics, groups, offsets, routes, message queries and statistics. Start with [`Admin`].
 
 mod brokers;
+mod controllers;
 mod groups;
 mod lag;
 mod members;
@@ -26,6 +27,7 @@ use super::{Client, MessageQueue};
 use crate::proto::body::{ClusterInfo, TopicRouteData};
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::Command;
+pub(crate) use controllers::Controllers;
 pub(crate) use lag::Expired;
 pub use lag::GroupLag;
 pub use offsets::ResetTo;

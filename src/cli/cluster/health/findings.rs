@@ -1,8 +1,10 @@
 //! What is wrong with one broker.
 
+use super::failover;
 use crate::broker::admin::health::{ERROR_PREFIX, FENCED, WARNING_PREFIX};
 use crate::cli::cluster::Broker;
 use crate::cli::console::words;
+use crate::client::Error;
 
 /// Disks fuller than this get a warning: cleaning begins there.
 const DISK_WARNS: f64 = 0.75;
@@ -26,6 +28,7 @@ pub type Finding = (State, String);
 pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
     let table = match &broker.state {
         Ok(table) => table,
+        Err(error) if is_spare(broker) => return (State::Warning, error.to_string()),
         Err(error) => return (State::Failed, error.to_string()),
     };
     let reported = |prefix: &'static str, state: State| {
@@ -47,11 +50,18 @@ pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
         findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));
     }
     findings.extend(replication(broker, all));
-    findings.extend(missing_slaves(broker, all));
+    if broker.seat.is_none() {
+        findings.extend(missing_slaves(broker, all));
+    }
     findings.extend(parked(broker));
     findings.sort_by_key(|(state, _)| std::cmp::Reverse(*state));
     let Some((worst, _)) = findings.first() else { return (State::Ok, percent) };
     (*worst, findings.iter().map(|(_, what)| what.as_str()).collect::<Vec<_>>().join("; "))
+}
+
+/// Whether it is a slave whose loss the controllers deal with, and whose silence is not a lack of rights.
+fn is_spare(broker: &Broker) -> bool {
+    broker.seat.as_ref().is_some_and(|seat| !seat.is_master) && !matches!(broker.state, Err(Error::Refused { .. }))
 }
 
 /// The state of a broker that is in no route; `None` for one that was replaced and has stopped. `lost`: it vanished
@@ -91,6 +101,9 @@ fn replication(broker: &Broker, all: &[Broker]) -> Option<Finding> {
     }
     if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
         return Some((State::Failed, why));
+    }
+    if let Some(seat) = &broker.seat {
+        return failover::of_slave(seat);
     }
     let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
         let promote = words!("`metaq broker promote {}`", broker.name);

@@ -1,0 +1,125 @@
+//! The controllers of automatic failover, and the groups that they manage.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+use serde::Serialize;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::remote::ANSWER_LIMIT;
+use crate::client::timing::within;
+use crate::proto::body::BrokerData;
+use crate::proto::controller::{ControllerChange, ControllerReport, Group, GroupReport, Order, Overview};
+use crate::proto::remoting::{own_request, response, Command};
+
+/// How long silent NameServers are waited for once another one has said that it runs no controller.
+const OTHERS_LIMIT: Duration = Duration::from_millis(300);
+
+/// What the best informed controller knows.
+pub(crate) struct Controllers {
+    /// Where it was asked.
+    pub asked: String,
+    /// Only the groups of the client's scope.
+    pub overview: Overview,
+}
+
+impl Controllers {
+    pub fn is_leader(&self, controller: &ControllerReport) -> bool {
+        self.overview.leads && self.overview.leader.as_ref() == Some(&controller.address)
+    }
+
+    /// Whether the leader reaches this controller; `None` without a leader.
+    pub fn reaches(&self, controller: &ControllerReport) -> Option<bool> {
+        self.overview.leads.then(|| self.is_leader(controller) || controller.reached == Some(true))
+    }
+
+    pub fn voters(&self) -> impl Iterator<Item = &ControllerReport> {
+        self.overview.controllers.iter().filter(|controller| controller.votes)
+    }
+
+    /// Whether a leader responded that reaches a majority. A leader that is cut off still calls itself one.
+    pub fn have_majority(&self) -> bool {
+        2 * self.voters().filter(|voter| self.reaches(voter) == Some(true)).count() > self.voters().count()
+    }
+
+    /// The group of this name and its report, unless it is promoted by hand.
+    pub fn managed(&self, name: &str) -> Option<(&Group, &GroupReport)> {
+        let report = self.overview.groups.get(name)?;
+        Some((report.group.as_ref().filter(|group| !group.manual)?, report))
+    }
+
+    fn rank(&self) -> (bool, bool, u64) {
+        let versions = self.overview.groups.values().filter_map(|report| Some(report.group.as_ref()?.version));
+        (self.have_majority(), self.overview.leads, versions.fold(0, u64::saturating_add))
+    }
+}
+
+impl Admin {
+    /// Asks the NameServers, and the leader that they name. `None` if those that respond run no controller.
+    pub(crate) async fn controllers(&self) -> Result<Option<Controllers>, Error> {
+        let ask = |address: String| async move {
+            let answer = self.ask(&address, Command::request(own_request::GET_CONTROLLERS)).await?;
+            Ok(Controllers { overview: read(&address, &answer)?, asked: address })
+        };
+        let mut asked: BTreeSet<String> = self.nameservers().iter().cloned().collect();
+        let mut answers: FuturesUnordered<_> = asked.iter().cloned().map(ask).collect();
+        let (mut best, mut failed, mut runs_none) = (None::<Controllers>, None, false);
+        while !best.as_ref().is_some_and(Controllers::have_majority) {
+            let limit = if runs_none && best.is_none() { OTHERS_LIMIT } else { 2 * ANSWER_LIMIT };
+            match within(&*self.client.env.clock, limit, answers.next()).await.flatten() {
+                None => break,
+                Some(Err(Error::Refused { code: response::REQUEST_CODE_NOT_SUPPORTED, .. })) => runs_none = true,
+                Some(Err(error)) => failed = Some(error),
+                Some(Ok(answer)) => {
+                    // Only the given NameServers are followed, so that the number of requests has a bound.
+                    let leader = answer.overview.leader.clone().filter(|_| self.nameservers().contains(&answer.asked));
+                    answers.extend(
+                        leader.filter(|leader| !answer.overview.leads && asked.insert(leader.clone())).map(ask),
+                    );
+                    best = best.into_iter().chain([answer]).max_by_key(Controllers::rank);
+                }
+            }
+        }
+        match (best, failed) {
+            (Some(mut best), _) => {
+                best.overview.groups.retain(|name, report| self.client.scope.holds(&as_registered(name, report)));
+                Ok(Some(best))
+            }
+            (None, Some(error @ Error::Refused { .. })) => Err(error),
+            (None, Some(error)) if !runs_none => Err(Error::NoNameServer { reason: error.to_string() }),
+            (None, _) => Ok(None),
+        }
+    }
+
+    /// Has the leader change a group, and returns the group afterwards.
+    pub(crate) async fn order(&self, leader: &str, order: &Order) -> Result<Group, Error> {
+        read(leader, &self.change(leader, request(own_request::ORDER_GROUP, order)).await?)
+    }
+
+    /// Has the leader add or remove a controller.
+    pub(crate) async fn change_controllers(&self, leader: &str, change: &ControllerChange) -> Result<(), Error> {
+        self.tell(leader, request(own_request::CHANGE_CONTROLLERS, change)).await
+    }
+}
+
+fn request(code: i32, body: &impl Serialize) -> Command {
+    Command::request(code).with_body(serde_json::to_vec(body).expect("the body has only texts and numbers"))
+}
+
+fn read<T: serde::de::DeserializeOwned>(address: &str, answer: &Command) -> Result<T, Error> {
+    serde_json::from_slice(&answer.body)
+        .map_err(|error| Error::Malformed { address: address.to_owned(), what: error.to_string() })
+}
+
+/// A group as a NameServer would list it if all of its brokers ran.
+fn as_registered(name: &str, report: &GroupReport) -> BrokerData {
+    let members = report.group.iter().flat_map(|group| group.members.values()).map(|member| &member.address);
+    BrokerData {
+        broker_name: name.to_owned(),
+        cluster: report.group.as_ref().map(|group| group.cluster.clone()).unwrap_or_default(),
+        broker_addrs: (0..).zip(members.chain(&report.applicants).cloned()).collect(),
+        ..BrokerData::default()
+    }
+}

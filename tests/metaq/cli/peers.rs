@@ -1,0 +1,84 @@
+//! The flags and commands of automatic failover, as far as they need no cluster of three.
+
+use std::net::TcpListener;
+
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::process::run;
+use super::tool::Server;
+use super::{text, up, up_args};
+
+#[test]
+fn flags_that_cannot_work_with_peers_are_refused_before_anything_is_made() {
+    let directory = TempDir::new().unwrap();
+    let data = directory.path().join("node");
+    let peers = "127.0.0.1:1;127.0.0.1:2;127.0.0.1:3";
+    for (flags, says) in [
+        (&["--peers", peers, "--slaves", "1"][..], "--slaves cannot be used with --peers"),
+        (&["--peers", peers, "--secure"], "each node would make its own secrets"),
+        (&["--peers", peers, "--set", "authenticationEnabled=true"], "needs the inner credentials"),
+        (&["--peers", peers, "--set", "tls.server.mode=enforcing"], "needs a tls.server.certPath"),
+        (&["--peers", ""], "it lists no address"),
+        (&["--peers", "a;b;c"], "`a` is not HOST:PORT"),
+        (&["--set", "standbyRoutes=maybe"], "true or false"),
+    ] {
+        let ended = run(&[&up_args(&data)[..], flags].concat());
+        assert!(ended.code == Some(2) && ended.says(says), "{flags:?}: {ended:?}");
+    }
+    let ended = run(&["up", "--data", text(&data), "--peers", "a.invalid:1;b.invalid:1"]);
+    assert!(ended.code == Some(2) && ended.says("--broker 0.0.0.0:10911"), "{ended:?}");
+    assert!(!data.exists());
+}
+
+#[test]
+fn the_flags_set_their_keys() {
+    assert!(run(&["nameserver", "-p", "--peers", "a:1;b:1"]).says("controllerPeers=a"));
+    assert!(run(&["broker", "-p", "-n", "a:1", "--failover"]).says("enableFailover=true"));
+}
+
+#[test]
+fn up_gives_its_nameserver_the_keys_that_it_has() {
+    let directory = TempDir::new().unwrap();
+    let mut server = up(directory.path(), &["--set", "orderMessageEnable=true"]);
+    let nameserver = server.line("nameserver ");
+    server.line("ready");
+    let shown = run(&["cluster", "config", "nameserver", "orderMessageEnable", "-n", &nameserver]);
+    assert!(shown.lines_with("orderMessageEnable").any(|line| line.contains("true")), "{shown:?}");
+    server.signal(libc::SIGTERM);
+    assert!(!server.ended().says("unknown setting"));
+}
+
+#[test]
+fn without_controllers_the_commands_say_so() {
+    let server = Server::start();
+    assert_eq!(server.json(&["cluster", "controllers"]), json!([]));
+    assert!(!server.done(&["cluster", "list"]).contains("EPOCH"));
+    for command in [
+        &["broker", "forget", "broker-a", "--id", "1"][..],
+        &["broker", "manual", "broker-a"],
+        &["cluster", "controllers", "--remove", "127.0.0.1:1"],
+    ] {
+        server.fails(command, 1, &["no NameServer runs a controller", "--peers"]);
+    }
+}
+
+#[test]
+fn a_node_starts_without_its_peers_and_health_says_what_is_missing() {
+    let directory = TempDir::new().unwrap();
+    // The other two stay bound, so that no other test's server gets their ports.
+    let [own, second, third] = [(); 3].map(|()| TcpListener::bind(super::ANY).unwrap());
+    let addresses = [&own, &second, &third].map(|listener| listener.local_addr().unwrap().to_string());
+    drop(own);
+    let (peers, mut args) = (addresses.join(";"), up_args(directory.path()));
+    let at = args.iter().position(|word| *word == "--nameserver").unwrap();
+    args[at + 1] = &addresses[0];
+    let mut node = super::Process::start(&[&args[..], &["--peers", &peers]].concat());
+    assert!(node.line("peers").contains(&addresses[2]));
+    node.line("ready");
+    let health = run(&["cluster", "health", "-n", &addresses[0]]);
+    let controllers = health.lines_with("FAILED").find(|line| line.contains("controller")).unwrap_or_default();
+    assert!(health.code == Some(1) && controllers.contains(&addresses[1]), "{health:?}");
+    let promoted = run(&["broker", "manual", "broker-a", "--yes", "-n", &addresses[0]]);
+    assert_eq!(promoted.code, Some(3), "{promoted:?}");
+}
