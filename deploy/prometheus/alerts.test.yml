@@ -80,6 +80,46 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'metaq_failover_master{cluster="c",node_id="broker-a",instance="a"}', values: 1 0x10}
+      - {series: 'metaq_failover_master{cluster="c",node_id="broker-a",instance="b"}', values: 0x4 1x6}
+      - {series: 'metaq_controller_has_leader{instance="a"}', values: 1 0x3 1x6}
+      - {series: 'metaq_controller_has_leader{instance="b"}', values: 1x11}
+    alert_rule_test:
+      - {alertname: MetaqNoMaster, eval_time: 1m, exp_alerts: []}
+      - {alertname: MetaqNoMaster, eval_time: 6m, exp_alerts: []}
+      - alertname: MetaqNoMaster
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations:
+              summary: broker-a has no master
+              description: "`metaq cluster health` says which member is awaited."
+      - {alertname: MetaqNoControllerLeader, eval_time: 1m, exp_alerts: []}
+      - alertname: MetaqNoControllerLeader
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: The controller at a knows no leader
+              description: Without a majority of controllers, no master can be elected. Run `metaq cluster controllers`.
+
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_failover_epoch{cluster="c",node_id="broker-a",instance="a"}', values: 1001 2002 3003 4001 5002x40}
+      - {series: 'metaq_failover_epoch{cluster="c",node_id="broker-b",instance="b"}', values: 0 1001 2002 3003 4001x40}
+    alert_rule_test:
+      - {alertname: MetaqFrequentElections, eval_time: 3m, exp_alerts: []}
+      - {alertname: MetaqFrequentElections, eval_time: 40m, exp_alerts: []}
+      - alertname: MetaqFrequentElections
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations:
+              summary: broker-a keeps changing its master
+              description: Look for pauses of the network, the disks or the processes, or raise controllerHeartBeatTimeoutMills.
+
+  - interval: 1m
+    input_series:
       - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-a",instance="a"}', values: 0.8x20}
       - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-b",instance="b"}', values: 0.75x20}
     alert_rule_test:

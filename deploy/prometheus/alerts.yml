@@ -42,6 +42,33 @@ groups:
           summary: "{{ $labels.node_id }} has a slave that is missing or behind"
           description: "`metaq cluster list` shows which. Promoting that slave would lose messages."
 
+  # Only servers with automatic failover have these metrics.
+  - name: metaq-failover
+    rules:
+      - alert: MetaqNoMaster
+        expr: max by (cluster, node_id) (metaq_failover_master) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node_id }} has no master"
+          description: "`metaq cluster health` says which member is awaited."
+
+      - alert: MetaqNoControllerLeader
+        expr: metaq_controller_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The controller at {{ $labels.instance }} knows no leader
+          description: Without a majority of controllers, no master can be elected. Run `metaq cluster controllers`.
+
+      # A rolling restart of three nodes causes up to three elections.
+      - alert: MetaqFrequentElections
+        expr: changes(max by (cluster, node_id) (metaq_failover_epoch > 0)[30m:1m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} keeps changing its master"
+          description: Look for pauses of the network, the disks or the processes, or raise controllerHeartBeatTimeoutMills.
+
   - name: metaq-resources
     rules:
       - alert: MetaqDiskFilling

@@ -103,7 +103,7 @@ pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, 
             say!("slave {}     {}", slave.node().role.broker_id(), slave.address());
         }
         serve_grpc::announce(broker);
-        http.announce(nameservers.clone(), true, &members);
+        http.announce(nameservers.clone(), Some(&nameserver), &members);
         let flags = match administrator {
             Some(administrator) => {
                 administrator.announce(&broker.node().stored_settings(), reachable(nameserver.address()))
@@ -279,7 +279,7 @@ pub fn nameserver(args: Given<NameserverArgs>, peers: &PeersArgs, http: HttpArgs
         say!("nameserver  {}", nameserver.address());
         serve_peers::announce(&controller);
         say!("data        {}", kv_config.parent().unwrap_or(&data).display());
-        http.announce(reachable(nameserver.address()).to_string(), true, &[]);
+        http.announce(reachable(nameserver.address()).to_string(), Some(&nameserver), &[]);
         let nameservers = serve_peers::nameservers(&controller, reachable(nameserver.address()));
         if controller.peers().is_empty() {
             say!("ready       try: metaq broker -n {nameservers}");
@@ -330,7 +330,7 @@ pub fn broker(args: BrokerArgs, failover: bool, grpc: GrpcArgs, http: HttpArgs) 
         print_broker(&broker);
         settings::announce_store(&root, is_new);
         serve_grpc::announce(&broker);
-        http.announce(nameservers.clone(), false, std::slice::from_ref(&broker));
+        http.announce(nameservers.clone(), None, std::slice::from_ref(&broker));
         if nameservers.is_empty() {
             tell!("warning: no NameServer is configured: clients will not find this broker; use -n HOST:PORT");
             say!("ready");

@@ -8,6 +8,7 @@ mod openapi;
 mod operations;
 mod pages;
 mod probes;
+mod probes_failover;
 mod reply;
 mod routes;
 mod standalone;
@@ -25,6 +26,8 @@ pub(super) use self::login::Protection;
 pub(super) use self::standalone::{run as run_console, ConsoleArgs};
 use super::console::{say, tell};
 use super::serve::{reachable, resolve, resolve_bind_address};
+use crate::actors::controller::ControllerHandle;
+use crate::actors::nameserver::NameServerHandle;
 use crate::actors::security::{self, with_tls_file, Security};
 use crate::client::ClientOptions;
 use crate::config::broker::{BrokerSettings, ExtraConfig};
@@ -98,7 +101,8 @@ enum Purpose {
 struct Servers {
     /// The NameServers that the API asks.
     nameservers: String,
-    has_nameserver: bool,
+    own_nameserver: Option<SocketAddr>,
+    controller: Option<ControllerHandle>,
     brokers: Vec<Weak<Backend>>,
 }
 
@@ -149,10 +153,12 @@ impl Http {
     }
 
     /// Serves these servers from now on, and prints the ports' addresses.
-    pub(super) fn announce(&self, nameservers: String, has_nameserver: bool, brokers: &[BrokerHandle]) {
+    pub(super) fn announce(&self, nameservers: String, own: Option<&NameServerHandle>, brokers: &[BrokerHandle]) {
         if let Some((_, site)) = &self.running {
             let brokers = brokers.iter().map(BrokerHandle::watched).collect();
-            site.servers.get_or_init(|| Servers { nameservers, has_nameserver, brokers });
+            let own_nameserver = own.map(|own| reachable(own.address()));
+            let controller = own.and_then(NameServerHandle::controller);
+            site.servers.get_or_init(|| Servers { nameservers, own_nameserver, controller, brokers });
         }
         self.lines.iter().for_each(|line| say!("{line}"));
     }

@@ -42,8 +42,10 @@ fn describe(operation: &Operation, command: &Command) -> Value {
     let mut parameters: Vec<Value> = subject
         .map(|name| json!({ "name": name, "in": "path", "required": true, "schema": { "type": "string" } }))
         .collect();
+    let is_second = OPERATIONS.iter().find(|first| first.command == operation.command).map(|it| it.method)
+        != Some(operation.method);
     let mut described = json!({
-        "operationId": operation.command.replace(' ', "_"),
+        "operationId": operation.command.replace(' ', "_") + if is_second { "_change" } else { "" },
         "summary": command.get_about().map(ToString::to_string).unwrap_or_default(),
         "description": format!("The same as `metaq {}`.", operation.command),
         "responses": responses(),

@@ -1,13 +1,15 @@
 //! `/metrics`, `/healthz` and `/readyz`: the state of this process's own servers. They need no login.
 
+use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::{select, Either};
 use hyper::StatusCode;
 
+use super::probes_failover::{add_controller, controller_failure, member_failure};
 use super::reply::{reply, Problem, Reply};
-use super::{Servers, Site};
+use super::Site;
 use crate::cli::cluster::own_failure;
 use crate::client::{Client, Scope};
 use crate::env::real::{self, process};
@@ -34,14 +36,17 @@ pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
-    let registered = match site.servers.get().filter(|servers| servers.has_nameserver) {
-        Some(servers) => registered_brokers(site, servers).await,
+    let registered = match site.servers.get().and_then(|servers| servers.own_nameserver) {
+        Some(nameserver) => registered_brokers(site, nameserver).await,
         None => None,
     };
     in_turn(site, move |site| {
         let mut report = Report::default();
         brokers(site).for_each(|broker| add_broker(&mut report, &broker));
         registered.into_iter().for_each(|count| report.gauge(BROKERS, &[], count as f64));
+        if let Some(controller) = site.servers.get().and_then(|servers| servers.controller.as_ref()) {
+            add_controller(&mut report, &controller.status());
+        }
         report.gauge(READY, &[], f64::from(u8::from(failure(site).is_none())));
         add_process(&mut report, site);
         reply(StatusCode::OK, METRICS_TEXT, report.into_text())
@@ -72,14 +77,18 @@ fn brokers(site: &Site) -> impl Iterator<Item = Arc<Backend>> + use<'_> {
 
 fn failure(site: &Site) -> Option<String> {
     let Some(servers) = site.servers.get() else { return Some("starting".to_owned()) };
-    servers.brokers.iter().find_map(|broker| match broker.upgrade() {
-        Some(broker) => own_failure(broker.status().runtime_info()),
-        None => Some("stopping".to_owned()),
+    let of_controller = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
+    of_controller.or_else(|| {
+        servers.brokers.iter().find_map(|broker| {
+            let Some(broker) = broker.upgrade() else { return Some("stopping".to_owned()) };
+            let of_member = broker.node.failover.as_ref().and_then(|failover| member_failure(&failover.standing()));
+            of_member.or_else(|| own_failure(broker.status().runtime_info()))
+        })
     })
 }
 
-async fn registered_brokers(site: &Site, servers: &Servers) -> Option<usize> {
-    let client = Client::within(&site.env, &servers.nameservers, Scope::default(), site.client.clone()).ok()?;
+async fn registered_brokers(site: &Site, nameserver: SocketAddr) -> Option<usize> {
+    let client = Client::within(&site.env, &nameserver.to_string(), Scope::default(), site.client.clone()).ok()?;
     let clusters = client.admin().clusters().await;
     client.close().await;
     Some(clusters.ok()?.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum())

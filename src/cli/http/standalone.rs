@@ -52,7 +52,7 @@ pub(in crate::cli) fn run(ConsoleArgs { http_cert, http_key, mut http, login }: 
     serve::run(async move {
         let stop = signals::stop_requested();
         let http = Http::start(&real::env(), http, false, host).await?;
-        http.announce(login.nameservers().to_owned(), false, &[]);
+        http.announce(login.nameservers().to_owned(), None, &[]);
         say!("ready");
         stop.await?;
         Ok(ExitCode::SUCCESS)

@@ -100,8 +100,14 @@ fn replication(report: &mut Report, backend: &Backend) {
     if status.is_slave {
         return;
     }
-    report.gauge(IN_SYNC, &[], status.in_sync.saturating_sub(1) as f64);
-    report.gauge(KNOWN, &[], backend.replication.group.get().slaves.len() as f64);
+    let (in_sync, known) = match backend.node.member().and_then(|member| member.standing().group) {
+        Some(group) => {
+            (group.trusted().count(), group.members.values().filter(|it| !it.learner).count().saturating_sub(1))
+        }
+        None => (status.in_sync, backend.replication.group.get().slaves.len()),
+    };
+    report.gauge(IN_SYNC, &[], in_sync.saturating_sub(1) as f64);
+    report.gauge(KNOWN, &[], known as f64);
     for slave in status.slaves {
         let name = match slave.id {
             SlaveId::Broker(id) => id.to_string(),

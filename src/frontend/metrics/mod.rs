@@ -2,6 +2,7 @@
 
 mod broker;
 mod clients;
+mod failover;
 mod report;
 
 pub(crate) use self::report::Report;
@@ -18,5 +19,8 @@ pub(crate) fn add_broker(report: &mut Report, backend: &Backend) {
     ]);
     clients::add(report, backend);
     broker::add(report, backend);
+    if let Some(member) = backend.node.member() {
+        failover::add(report, &member.standing());
+    }
     report.set_common_labels(&[]);
 }

@@ -2,7 +2,8 @@
 
 import { path } from "./api.js";
 import { Chart } from "./chart.js";
-import { badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
+import { confirmPlan } from "./dialog.js";
+import { action, badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
 import { bytes, number, sum, version } from "./format.js";
 import { isDenied, isOutage } from "./outage.js";
 import { Table } from "./table.js";
@@ -11,14 +12,16 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 /** @import {Group} from "./groups.js" */
 /** @import {View} from "./view.js" */
 /** @typedef {{state: string, kind: string, name: string | null, address: string, what: string}} Check */
-/** @typedef {{cluster: string, broker: string, id: number, role: string, address: string, inSync: string | null,
- *   slaves: number | null, lag: string | null, version: string | null, state: string}} Broker */
+/** @typedef {{cluster: string, broker: string, id: number | null, role: string | null, address: string,
+ *   memberId: number | null, epoch: number | null, inSync: string | null, isInSync: boolean | null, slaves: number | null,
+ *   lag: string | null, version: string | null, state: string}} Broker */
 /** @typedef {{broker: string, id: number, up: string, inPerSecond: number | null, outPerSecond: number | null,
  *   inToday: number | null, outToday: number | null, logBytes: number | null, diskRatio: number | null}} Stats */
-/** @typedef {Pick<Broker, "broker" | "address" | "state"> & Partial<Broker & Stats>} BrokerRow */
+/** @typedef {Pick<Broker, "broker" | "address" | "state"> & Partial<Broker & Omit<Stats, "id">>} BrokerRow */
 
 const LAGGING_MAX = 5;
 const NO_ACCESS = "no access";
+const TONES = new Map([["up", "good"], ["joining", "warn"], [NO_ACCESS, ""]]);
 
 /** Messages a second between two polls. The brokers' own rates are averages that trail by ten seconds.
  * @param {Stats[]} now @param {Stats[]} before @param {number} seconds @param {"in" | "out"} way */
@@ -58,18 +61,40 @@ function lagPanel(view) {
 const disk = (ratio) => typeof ratio === "number" &&
   h("span", "", h("meter", { value: ratio, high: 0.85, optimum: 0, ariaLabel: "Disk used" }), ` ${Math.round(ratio * 100)}%`);
 
-/** @returns {Table<BrokerRow>} */
-function brokersTable() {
+/** The master has id 0 in the routes, and keeps its member id.
+ * @param {BrokerRow} row */
+function role({ role, id, memberId, epoch }) {
+  if (!memberId) return role && badge(id ? `${role} ${id}` : role);
+  return h("span", "", badge(`${role ?? "member"} ${memberId}`), id === 0 && ` epoch ${epoch}`);
+}
+
+/** The button that a member of a group with failover has, if any.
+ * @param {BrokerRow} row @param {() => void} done */
+function memberAction({ broker, memberId: id, isInSync, state }, done) {
+  /** @param {string} verb @param {string} route */
+  const offer = (verb, route) => action(verb, () => confirmPlan(verb, ["POST", route, { id }], [
+    { title: "Broker", key: "broker" },
+    { title: "Member", key: "id" },
+    { title: "Address", cell: ({ address }) => mono(address) },
+  ], done));
+  if (!id) return null;
+  if (state === "down") return offer("Forget", path`/brokers/${broker}/forget`);
+  return isInSync && offer("Make master", path`/brokers/${broker}/promote`);
+}
+
+/** @param {() => void} refresh @returns {Table<BrokerRow>} */
+function brokersTable(refresh) {
   return new Table([
     { title: "Broker", key: "broker", cell: (row) => link(path`/settings?broker=${row.address}`, row.broker) },
-    { title: "Role", key: "role", cell: (row) => row.role && badge(row.id ? `${row.role} ${row.id}` : row.role) },
-    { title: "State", key: "state", cell: (row) => badge(row.state, row.state === "up" ? "good" : row.state === NO_ACCESS ? "" : "bad") },
+    { title: "Role", key: "role", cell: role },
+    { title: "State", key: "state", cell: (row) => badge(row.state, TONES.get(row.state) ?? "bad") },
     { title: "Cluster", key: "cluster", kind: "wide" },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
     { title: "In sync", kind: "wide", cell: (row) => row.slaves !== 0 && [row.inSync, row.lag].filter(Boolean).join(", lag ") },
     { title: "Uptime", kind: "wide", cell: (row) => row.state === "up" && row.up },
     { title: "Protocol", key: "version", kind: "wide", cell: (row) => version(row.version) },
     { title: "Disk", key: "diskRatio", kind: "number wide", cell: (row) => disk(row.diskRatio) },
+    { title: "", kind: "buttons", cell: (row) => memberAction(row, refresh) },
   ], { empty: "" });
 }
 
@@ -129,7 +154,7 @@ function summary(rows) {
 
 /** @param {View} view */
 export function overviewPage(view) {
-  const [verdict, tiles, table] = [h("span", "verdict"), h("div", "tiles", ...summary([])), brokersTable()];
+  const [verdict, tiles, table] = [h("span", "verdict"), h("div", "tiles", ...summary([])), brokersTable(view.refresh)];
   /** @type {BrokerRow[] | null} */
   let registered = null;
   /** @type {Check[]} */
