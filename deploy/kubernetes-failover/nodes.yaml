@@ -1,0 +1,119 @@
+# Three equal pods, each a NameServer, a controller and a member of broker-a. A member is known by its volume, so a pod
+# may come back with another IP address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: metaq
+spec:
+  clusterIP: None
+  # No pod is ready before it has found the others by their names.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: metaq
+    app.kubernetes.io/component: node
+  ports:
+    - {name: nameserver, port: 9876}
+    - {name: remoting, port: 10911}
+    - {name: grpc, port: 8081}
+    - {name: metrics, port: 5557}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: metaq
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: metaq
+      app.kubernetes.io/component: node
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: metaq
+spec:
+  serviceName: metaq
+  replicas: 3
+  # The first start needs all three at once. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  # Clients refresh their routes every 30 s. An update gives them that long before it stops the next pod.
+  minReadySeconds: 35
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: metaq
+      app.kubernetes.io/component: node
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: metaq
+        app.kubernetes.io/component: node
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 45
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10911
+        fsGroup: 10911
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      # Two pods on one machine would fail together. Remove this to try it on a cluster of one machine.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: metaq
+                  app.kubernetes.io/component: node
+      containers:
+        - name: node
+          image: metaq
+          args:
+            - up
+            - --data=/var/lib/metaq/node
+            # The broker advertises the pod's IP address. Its DNS name may still lead to the previous pod when it starts.
+            - --broker=0.0.0.0:10911
+            - --set=brokerIP1=$(POD_IP)
+            - --peers=metaq-0.metaq:9876;metaq-1.metaq:9876;metaq-2.metaq:9876
+          envFrom:
+            - configMapRef: {name: metaq}
+          env:
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          ports:
+            - {name: nameserver, containerPort: 9876}
+            - {name: remoting, containerPort: 10911}
+            - {name: grpc, containerPort: 8081}
+            - {name: metrics, containerPort: 5557}
+          startupProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Ready means that this pod votes and is in the in-sync set, so the next one may stop.
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            # The page cache counts as the pod's memory.
+            requests: {cpu: "1", memory: 2Gi}
+            limits: {memory: 2Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/metaq}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 100Gi}
