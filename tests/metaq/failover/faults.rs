@@ -4,11 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use metaq::client::grpc::Channel;
 use metaq::client::{Client, Durability, Message};
 use metaq::env::real;
+use metaq::proto::grpc::Status;
 
 use super::trio::{until, Trio, NAME};
 use crate::cli::process::run;
+use crate::client::support::LIMIT;
+use crate::grpc::{plain, sending};
 
 #[test]
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
@@ -76,4 +80,27 @@ fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
     STOP.store(true, Ordering::Release);
     let sent = load.join().expect("a send failed");
     assert!(sent.is_subset(&trio.bodies()));
+}
+
+#[tokio::test]
+async fn each_grpc_port_takes_sends_before_and_after_a_switch_over() {
+    let mut trio = Trio::start(&[]);
+    trio.send("first");
+    let (mut channels, mut sent) = (Vec::new(), BTreeSet::from(["first".to_owned()]));
+    for node in &trio.nodes {
+        channels.push(Channel::connect(&real::env(), &node.grpc, "c1").await.unwrap());
+    }
+    for switches in [true, false] {
+        for channel in &channels {
+            let body = sent.len().to_string();
+            let response = channel.call(&sending(plain(&body)), LIMIT).await.unwrap();
+            assert_eq!(response.status, Some(Status::ok()), "{body}");
+            sent.insert(body);
+        }
+        if switches {
+            trio.done(&["broker", "promote", NAME, "--yes"]);
+            trio.whole();
+        }
+    }
+    assert_eq!(trio.bodies(), sent);
 }

@@ -25,6 +25,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 pub struct Node {
     pub nameserver: String,
     pub broker: String,
+    pub grpc: String,
     pub data: PathBuf,
     pub process: Option<Process>,
     /// The number of its start when the group was last whole.
@@ -61,6 +62,7 @@ impl Trio {
         let nodes = [1, 2, 3].map(|n| Node {
             nameserver: address(),
             broker: address(),
+            grpc: address(),
             data: directory.path().join(format!("m{n}")),
             process: None,
             seen_start: 0,
@@ -83,7 +85,7 @@ impl Trio {
     /// `metaq up` on a node's folder and addresses. It has no `--peers` unless `more` does.
     pub fn up(&self, n: usize, more: &[&str]) -> Process {
         let node = &self.nodes[n];
-        let addresses = ["--nameserver", &node.nameserver, "--broker", &node.broker];
+        let addresses = ["--nameserver", &node.nameserver, "--broker", &node.broker, "--grpc", &node.grpc];
         self.server(&[&["up", "--data", node.data.to_str().unwrap(), "--http", "off"], &addresses[..], more].concat())
     }
 
@@ -102,7 +104,7 @@ impl Trio {
 
     fn server(&self, args: &[&str]) -> Process {
         let settings = self.settings.iter().flat_map(|setting| ["--set", setting]);
-        Process::start(&args.iter().copied().chain(["--grpc", "off"]).chain(settings).collect::<Vec<_>>())
+        Process::start(&args.iter().copied().chain(settings).collect::<Vec<_>>())
     }
 
     /// kill -9

@@ -159,7 +159,7 @@ fn message(body: &str, change: impl FnOnce(&mut SystemProperties)) -> Message {
     Message { topic: Resource::named(TOPIC), system_properties: Some(system), body, ..Message::default() }
 }
 
-fn plain(body: &str) -> Message {
+pub fn plain(body: &str) -> Message {
     message(body, |_| ())
 }
 
@@ -171,7 +171,7 @@ fn to(topic: &str, message: Message) -> Message {
     Message { topic: Resource::named(topic), ..message }
 }
 
-fn sending(message: Message) -> SendMessageRequest {
+pub fn sending(message: Message) -> SendMessageRequest {
     SendMessageRequest { messages: vec![message] }
 }
 
