@@ -48,7 +48,7 @@ pub async fn controllers(cluster: Cluster, args: ControllersArgs) -> Result<Exit
     }
     let columns = [("address", "ADDRESS"), ("role", "ROLE"), ("id", "ID"), ("state", "STATE")];
     let mut listing = Listing::new(&columns, "no NameServer runs a controller");
-    for all in &found {
+    if let Some(all) = &found {
         for controller in &all.overview.controllers {
             let id = if controller.id == 0 { Cell::None } else { Cell::Number(controller.id as i64) };
             let state = all.reaches(controller).map_or("unknown", |reached| if reached { "up" } else { "down" });
