@@ -164,6 +164,22 @@ impl Cluster {
         cluster
     }
 
+    /// What clients need of a cluster whose machines somebody else runs. `brokers` are the present masters.
+    pub(crate) fn seen(world: &World, plan: &Plan, nameservers: Vec<NodeId>, brokers: Vec<NodeId>) -> Cluster {
+        Cluster {
+            world: world.clone(),
+            admin: world.add_node("admin"),
+            nameservers,
+            masters: brokers.iter().map(|first| Mutex::new(Masters::new(*first))).collect(),
+            brokers,
+            slaves: Vec::new(),
+            config: plan.config().expect("a plan that was read or drawn has good settings"),
+            groups: plan.groups().into_iter().map(str::to_owned).collect(),
+            named: plan.named,
+            quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
+        }
+    }
+
     /// The machines of all brokers, slaves among them.
     pub fn members(&self) -> Vec<NodeId> {
         let slaves = self.slaves.iter().map(|slave| slave.node).filter(|slave| !self.brokers.contains(slave));
@@ -253,7 +269,7 @@ impl Cluster {
         config
     }
 
-    fn config_of(&self, index: usize) -> BrokerConfig {
+    pub(crate) fn config_of(&self, index: usize) -> BrokerConfig {
         let mut config = self.config.clone();
         config.broker_name = self.broker_name(index);
         config.namesrv_addr = self.nameserver_addresses().join(";");
@@ -447,7 +463,10 @@ fn with_changes(env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSetting
 }
 
 /// Why a broker failed; `None` once it is asked to stop.
-async fn failure_before_stop(running: &BrokerHandle, asked_to_stop: oneshot::Receiver<()>) -> Option<String> {
+pub(crate) async fn failure_before_stop(
+    running: &BrokerHandle,
+    asked_to_stop: oneshot::Receiver<()>,
+) -> Option<String> {
     match select(asked_to_stop, Box::pin(running.failed())).await {
         Either::Left(_) => None,
         Either::Right((reason, _)) => Some(reason),
@@ -456,7 +475,7 @@ async fn failure_before_stop(running: &BrokerHandle, asked_to_stop: oneshot::Rec
 
 /// A process has ended by itself: a broken promise, unless its disk is to blame. A disk that may have lost anything is
 /// replaced then.
-fn ended(world: &World, node: NodeId, violation: Violation) {
+pub(crate) fn ended(world: &World, node: NodeId, violation: Violation) {
     let doubted = world.disk(node).has_lied();
     if !doubted && !world.is_excused(node) {
         return world.violated(violation);

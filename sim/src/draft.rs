@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use metaq::config::broker::FlushDiskType;
 
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
-use crate::plan::{Client, Expect, Manner, Plan, Quality, Send, Timed};
+use crate::plan::{Client, Expect, Layout, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
 use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
@@ -53,6 +53,7 @@ impl Draft {
             nameservers: 1,
             brokers: 1,
             slaves: 0,
+            failover: None,
             network: *random.pick(&[Quality::Lan, Quality::Mixed]),
             quirks: random.below(2) == 0,
             named: Stream::new(seed, "names").below(2) == 0,
@@ -84,7 +85,7 @@ impl Draft {
         if bursts && !self.is_usual {
             self.bursts(self.random("bursts"));
         }
-        if seeks && !self.is_usual && self.plan.operations() > 0 {
+        if seeks && !self.is_usual && self.plan.failover.is_none() && self.plan.operations() > 0 {
             // Some hundred looks.
             let pause_ms = (self.plan.workload_us() / 100_000).max(10);
             self.plan.clients.push(Client::Seeker { name: "seeker".to_owned(), pause_ms });
@@ -137,6 +138,20 @@ impl Draft {
     /// How many slaves each broker has.
     pub fn slaves(&mut self, count: RangeInclusive<u64>) -> &mut Draft {
         self.plan.slaves = self.between("slaves", count) as usize;
+        self
+    }
+
+    /// Three controllers elect the master among three members of each broker. Returns the layout, to be changed.
+    pub fn failover(&mut self) -> &mut Layout {
+        if self.plan.failover.is_none() {
+            (self.plan.nameservers, self.plan.slaves) = (3, 2);
+        }
+        self.plan.failover.get_or_insert_default()
+    }
+
+    /// Keeps only the faults that `keep` accepts.
+    pub(crate) fn retain_faults(&mut self, keep: impl Fn(&Fault) -> bool) -> &mut Draft {
+        self.plan.faults.retain(|timed| keep(&timed.fault));
         self
     }
 
@@ -391,7 +406,7 @@ impl Draft {
         // Many early ones, at every scale, since beginnings are where little is settled yet.
         let within = *random.pick(&[window, window, window / 10, window / 100]);
         let at_us = random.below(within.max(1));
-        let mut roster = self.plan.roster();
+        let mut roster = self.plan.targets();
         roster.clients.extend_from_slice(&self.own_clients.0);
         let fault = draw(&mut Draw::new(random, &roster));
         self.plan.faults.push(Timed { at_us, after: None, fault });

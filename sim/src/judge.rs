@@ -35,9 +35,13 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     if plan.canaries.contains(&Canary::FailOnPurpose) && Stream::new(plan.seed, "on purpose").chance(100) {
         return Err(Violation::new("the pipeline canary", "this run fails on purpose"));
     }
-    let (all, timed) = (world.history().events(), promised(plan, world));
+    judge_promised(plan, &world.history().events(), promised(plan, world), acknowledged)
+}
+
+/// `timed` is the history without what may be lost. Consumers are judged by `all`.
+pub(crate) fn judge_promised(plan: &Plan, all: &[Event], timed: Vec<Timed>, acknowledged: u64) -> Verdict {
     let events: Vec<Event> = timed.iter().map(|(_, event)| event.clone()).collect();
-    messages_intact(&all)?;
+    messages_intact(all)?;
     timed_kept(&timed, Duration::ZERO)?;
     delayed_kept(&timed)?;
     if !plan.moves_clocks() {
@@ -50,8 +54,8 @@ pub fn judge(plan: &Plan, world: &World, acknowledged: u64) -> Verdict {
     stored_once(&as_sent(&events, plan))?;
     nothing_read_early(&events)?;
     stored_in_order(&events)?;
-    nothing_skipped(&all)?;
-    all_delivered(&all, &plan.groups())?;
+    nothing_skipped(all)?;
+    all_delivered(all, &plan.groups())?;
     plan.expect.iter().try_for_each(|expect| expected(*expect, plan, &timed, &events, acknowledged))
 }
 
@@ -125,6 +129,6 @@ fn expected(expect: Expect, plan: &Plan, timed: &[Timed], events: &[Event], ackn
         Expect::AcknowledgedPerMille(share) if acknowledged * 1_000 < sends * share => {
             Err(Violation::new("clients go on", format!("only {acknowledged} of {sends} sends were acknowledged")))
         }
-        Expect::NoFailures | Expect::AcknowledgedPerMille(_) => Ok(()),
+        Expect::NoFailures | Expect::AcknowledgedPerMille(_) | Expect::NoElection => Ok(()),
     }
 }

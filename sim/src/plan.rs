@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::draft::usual_settings;
-use crate::faults::{Fault, Harm, ProcessFault, Roster};
+use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
 use crate::scenarios::{self, Scenario};
 use crate::triggers::Trigger;
 
@@ -45,6 +45,9 @@ pub struct Plan {
     /// Number of slaves of each broker: `broker-0-slave-1` and so on.
     #[serde(default, skip_serializing_if = "is_default")]
     pub slaves: usize,
+    /// Controllers elect the masters. Each broker then has `1 + slaves` equal members: `broker-0-a` and so on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Layout>,
     /// How links are.
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
@@ -70,6 +73,27 @@ pub struct Plan {
     /// What must hold besides the promises of every run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expect: Vec<Expect>,
+}
+
+/// A cluster with automatic failover.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Layout {
+    /// NameServers have machines of their own. Otherwise they run in the processes of the first members.
+    #[serde(skip_serializing_if = "is_default")]
+    pub apart: bool,
+    /// The last member of the first broker is an `asyncLearner`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub learner: bool,
+    /// Everything starts without the flags for failover, and the first member is a SYNC_MASTER.
+    #[serde(skip_serializing_if = "is_default")]
+    pub by_hand: bool,
+    /// Further settings of all members.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub members: BTreeMap<String, String>,
+    /// Settings of all controllers.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub controllers: BTreeMap<String, String>,
 }
 
 /// How links are.
@@ -181,6 +205,8 @@ pub enum Expect {
     TimedWithin(u64),
     /// Of 1,000 sends, at least so many are acknowledged.
     AcknowledgedPerMille(u64),
+    /// The first master stays.
+    NoElection,
 }
 
 /// A broker's name, which is also its master's machine.
@@ -263,6 +289,38 @@ impl Plan {
 
     /// Its machines by role.
     pub fn roster(&self) -> Roster {
+        let mut roster = self.roster_by_hand();
+        if let Some(layout) = &self.failover {
+            roster.brokers = (0..self.brokers).flat_map(|broker| self.members_of(broker)).collect();
+            roster.slaves.clear();
+            if !layout.apart {
+                roster.nameservers = roster.brokers.iter().take(self.nameservers).cloned().collect();
+            }
+        }
+        roster
+    }
+
+    /// The machines of one broker with failover.
+    pub fn members_of(&self, broker: usize) -> Vec<String> {
+        let learners = usize::from(broker == 0 && self.failover.as_ref().is_some_and(|layout| layout.learner));
+        ('a'..='z').take(1 + self.slaves + learners).map(|letter| format!("{}-{letter}", broker_name(broker))).collect()
+    }
+
+    /// What faults are drawn for: machines, or with failover the roles that they have when the fault strikes.
+    pub fn targets(&self) -> Roster {
+        let roster = self.roster_by_hand();
+        if self.failover.is_none() {
+            return roster;
+        }
+        let of_each = |roles: &[&str]| {
+            (0..self.brokers).flat_map(|broker| roles.iter().map(move |role| role::of(role, broker))).collect()
+        };
+        let nameservers = vec![role::LEADER.to_owned(), role::FOLLOWER.to_owned()];
+        let (brokers, slaves) = (of_each(&[role::MASTER]), of_each(&[role::SLAVE, role::LAST_SLAVE]));
+        Roster { nameservers, brokers, slaves, ..roster }
+    }
+
+    fn roster_by_hand(&self) -> Roster {
         Roster {
             nameservers: (0..self.nameservers).map(|index| format!("ns-{index}")).collect(),
             brokers: (0..self.brokers).map(broker_name).collect(),
@@ -312,7 +370,7 @@ impl Plan {
         let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
             Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) => false,
-            Fault::Disk(_) | Fault::Data(_) => true,
+            Fault::Disk(_) | Fault::Data(_) | Fault::Group(_) => true,
         };
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }

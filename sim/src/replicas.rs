@@ -83,7 +83,7 @@ fn compare(cluster: &Cluster, slave: &Slave) -> Result<(), String> {
         .map_err(|place| format!("{} differs from its master at {place}", world.name(slave.node)))
 }
 
-fn files(world: &World, node: NodeId) -> Result<Segments, String> {
+pub(crate) fn files(world: &World, node: NodeId) -> Result<Segments, String> {
     files_on(&*world.env(node).disk).map_err(|error| format!("{} cannot be read: {error}", world.name(node)))
 }
 

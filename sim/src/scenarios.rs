@@ -21,6 +21,8 @@ mod half_message_back_check;
 
 #[path = "../scenarios/access/mod.rs"]
 mod access;
+#[path = "../scenarios/failover/mod.rs"]
+pub(crate) mod failover;
 #[path = "../scenarios/groups/mod.rs"]
 mod groups;
 #[path = "../scenarios/library/mod.rs"]
@@ -115,6 +117,7 @@ pub const SUBJECTS: &[Subject] = &[
     nameserver::SUBJECT,
     replication::SUBJECT,
     promotion::SUBJECT,
+    failover::SUBJECT,
     timers::SUBJECT,
     transactions::SUBJECT,
     groups::SUBJECT,
@@ -127,6 +130,7 @@ pub const SUBJECTS: &[Subject] = &[
 /// The marks of each subject.
 pub(crate) const MARKS: &[&[&str]] = &[
     access::MARKS,
+    failover::MARKS,
     groups::MARKS,
     library::MARKS,
     nameserver::MARKS,

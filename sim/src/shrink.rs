@@ -218,7 +218,7 @@ impl Shrinker<'_> {
 
     fn fewer_machines(&mut self) {
         while self.best.brokers > 1 && self.change(|plan| plan.brokers -= 1) {}
-        while self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
+        while self.best.failover.is_none() && self.best.nameservers > 1 && self.change(|plan| plan.nameservers -= 1) {}
     }
 
     /// What a scenario always sets stays: its waits count on it, and without it the same checker may object for another reason.

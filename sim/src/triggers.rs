@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::faults::Fault;
+use crate::faults::{role, Fault};
 use crate::trace::Noted;
 use crate::world::{NodeId, World};
 
@@ -157,10 +157,11 @@ impl Triggers {
             }
             let (delay, fault) = (Duration::from_micros(armed.trigger.delay_us), armed.fault.clone());
             *over_at = (*over_at).max(event.at + delay + fault.lasts());
+            let here = event.node;
             world.later(delay, move |world| {
                 if !world.has_branched() {
                     crate::sometimes!("a fault struck at the event that it was aimed at");
-                    fault.apply(world);
+                    fault.apply_at(world, here);
                 }
             });
             false
@@ -170,7 +171,7 @@ impl Triggers {
 
 /// Applies `fault` when `trigger` fires, counting from now. A trigger on a machine that the run lacks never fires.
 pub fn arm(world: &World, trigger: Trigger, fault: Fault) {
-    let on = match trigger.on.as_deref().map(|name| world.find(name)) {
+    let on = match trigger.on.as_deref().map(|name| role::find(world, name)) {
         Some(None) => return,
         on => on.flatten(),
     };

@@ -63,11 +63,15 @@ impl Workload {
 
     /// Waits until all producers are through.
     pub async fn finished(&self) {
-        // Only when a producer looks for one more is it through with the last.
-        let busy = |progress: &Arc<Progress>| progress.next.load(Ordering::Relaxed) <= progress.total;
-        while self.producers.iter().any(busy) {
+        while !self.is_finished() {
             self.world.sleep(Duration::from_millis(100)).await;
         }
+    }
+
+    /// True once all producers are through.
+    pub fn is_finished(&self) -> bool {
+        // Only when a producer looks for one more is it through with the last.
+        self.producers.iter().all(|progress| progress.next.load(Ordering::Relaxed) > progress.total)
     }
 
     /// Number of sends that were acknowledged.

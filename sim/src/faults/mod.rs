@@ -11,9 +11,11 @@ mod client;
 mod clock;
 mod data;
 mod disk;
+mod group;
 mod inside;
 mod net;
 mod process;
+pub mod role;
 mod roster;
 mod torn_log;
 mod wire;
@@ -26,12 +28,13 @@ pub use client::ClientFault;
 pub use clock::ClockFault;
 pub use data::DataFault;
 pub use disk::{Calls, DiskFault, Limit};
+pub use group::{GroupFault, Operator};
 pub use inside::SimFaults;
 pub use net::NetFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
-pub(crate) use wire::FramesOf;
 pub use wire::WireFault;
+pub(crate) use wire::{FramesOf, Way};
 
 use crate::marks;
 use crate::world::{NodeId, World};
@@ -54,6 +57,8 @@ pub enum Fault {
     Client(ClientFault),
     /// To what is on a disk.
     Data(DataFault),
+    /// To a group with automatic failover.
+    Group(GroupFault),
 }
 
 /// Longer than any run.
@@ -74,6 +79,8 @@ pub enum Harm {
     Time,
     /// Synced data of one machine.
     Data,
+    /// Whatever an operator of a group with automatic failover risks. Other clusters have no such faults.
+    Group,
 }
 
 impl Harm {
@@ -95,7 +102,7 @@ pub struct Kind {
 
 /// All kinds, by family.
 pub const KINDS: &[&[Kind]] =
-    &[process::KINDS, net::KINDS, wire::KINDS, disk::KINDS, clock::KINDS, client::KINDS, data::KINDS];
+    &[process::KINDS, net::KINDS, wire::KINDS, disk::KINDS, clock::KINDS, client::KINDS, data::KINDS, group::KINDS];
 
 /// All kinds in one row.
 pub fn kinds() -> impl Iterator<Item = &'static Kind> {
@@ -128,6 +135,18 @@ impl Fault {
 
     /// Lets it happen, now. Its end is arranged too.
     pub fn apply(&self, world: &World) {
+        self.apply_at(world, NodeId::WORLD);
+    }
+
+    /// The same for a fault whose trigger has fired on the machine `here`.
+    pub(crate) fn apply_at(&self, world: &World, here: NodeId) {
+        match world.operator() {
+            Some(operator) => role::cast(self, world, &*operator, here).strike(world),
+            None => self.strike(world),
+        }
+    }
+
+    fn strike(&self, world: &World) {
         world.note(NodeId::WORLD, "fault", &[], &serde_json::to_string(self).expect("faults are plain data"));
         let happened = match self {
             Fault::Process(fault) => fault.apply(world),
@@ -137,6 +156,7 @@ impl Fault {
             Fault::Clock(fault) => fault.apply(world),
             Fault::Client(fault) => fault.apply(world),
             Fault::Data(fault) => fault.apply(world),
+            Fault::Group(fault) => fault.apply(world),
         };
         if happened {
             marks::fired(self.kind().name);
@@ -153,6 +173,7 @@ impl Fault {
             Fault::Clock(fault) => fault.lasts_us(),
             Fault::Client(fault) => fault.lasts_us(),
             Fault::Data(fault) => fault.lasts_us(),
+            Fault::Group(fault) => fault.lasts_us(),
         })
     }
 }

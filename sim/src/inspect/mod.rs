@@ -91,7 +91,11 @@ fn as_promised(world: &World, plan: &Plan, brokers: &[NodeId], spoiled: bool) ->
 
 /// Asserts that a checker rejects each of the first sights and accepts each of the second; there are five of each at least.
 #[cfg(test)]
-fn judges<T: std::fmt::Debug, E>(check: impl Fn(&T) -> Result<(), E>, bad: &[(T, &str)], good: &[(T, &str)]) {
+pub(crate) fn judges<T: std::fmt::Debug, E>(
+    check: impl Fn(&T) -> Result<(), E>,
+    bad: &[(T, &str)],
+    good: &[(T, &str)],
+) {
     assert!(bad.len() >= 5 && good.len() >= 5, "a checker is tested with five bad and five good sights at least");
     bad.iter().for_each(|(sight, why)| assert!(check(sight).is_err(), "accepted although {why}: {sight:?}"));
     good.iter().for_each(|(sight, why)| assert!(check(sight).is_ok(), "rejected although {why}: {sight:?}"));

@@ -75,16 +75,16 @@ impl Record {
         self.topic == SCHEDULE_TOPIC || self.topic == TIMER_TOPIC
     }
 
-    fn end(&self) -> u64 {
+    pub fn end(&self) -> u64 {
         self.position + self.bytes.len() as u64
     }
 
-    fn is_cached(&self, drive: &Drive) -> bool {
+    pub fn is_cached(&self, drive: &Drive) -> bool {
         let read = |(path, base): &(Arc<Path>, u64)| drive.peek_cached(path, self.position - base, self.bytes.len());
         self.segment.as_ref().and_then(read).is_some_and(|bytes| bytes == self.bytes)
     }
 
-    fn is_on_device(&self, drive: &Drive) -> bool {
+    pub fn is_on_device(&self, drive: &Drive) -> bool {
         self.segment.as_ref().is_some_and(|(path, base)| drive.holds(path, self.position - base, &self.bytes))
     }
 }
@@ -128,6 +128,12 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
+    /// The last record that the files hold and that ends at or before `position`.
+    pub fn last_up_to(&self, position: u64) -> Option<&Record> {
+        let before = self.present.range(..position).rev().map(|(_, index)| &self.records[*index]);
+        before.take(2).find(|record| record.end() <= position)
+    }
+
     fn unsynced(&self) -> impl Iterator<Item = &Record> {
         self.unsynced.iter().map(|position| &self.records[self.present[position]])
     }

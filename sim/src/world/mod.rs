@@ -11,7 +11,7 @@ use std::future::Future;
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::channel::oneshot;
@@ -24,7 +24,7 @@ pub(crate) use current::current_machine;
 use crate::agenda::{Agenda, Sleep};
 use crate::clock::{pace_timers, Oscillator, SimClock};
 use crate::disk::{Atlas, Drive, DriveSettings, SimDisk};
-use crate::faults::SimFaults;
+use crate::faults::{Operator, SimFaults};
 use crate::history::History;
 use crate::inspect::Holdings;
 use crate::net::{LinkSettings, Network, SimNet};
@@ -138,6 +138,7 @@ struct Shared {
     begun: Mutex<Duration>,
     triggers: Triggers,
     branched: AtomicBool,
+    operator: OnceLock<Arc<dyn Operator>>,
 }
 
 /// The simulated world, cheap to clone.
@@ -180,6 +181,7 @@ impl World {
             begun: Mutex::default(),
             triggers: Triggers::default(),
             branched: AtomicBool::new(false),
+            operator: OnceLock::new(),
         }));
         if let Some((at, number)) = options.branch {
             world.later(at, move |world| world.branch(number));
@@ -203,6 +205,15 @@ impl World {
     /// True once the run has left its path. No further fault of the plan strikes then.
     pub(crate) fn has_branched(&self) -> bool {
         self.0.branched.load(Ordering::Relaxed)
+    }
+
+    /// From now on faults may name roles, and befall groups with automatic failover. The first call counts.
+    pub(crate) fn set_operator(&self, operator: Arc<dyn Operator>) {
+        let _ = self.0.operator.set(operator);
+    }
+
+    pub(crate) fn operator(&self) -> Option<Arc<dyn Operator>> {
+        self.0.operator.get().cloned()
     }
 
     pub(crate) fn triggers(&self) -> &Triggers {

@@ -79,6 +79,15 @@ const SENTENCES: &[(&str, &str)] = &[
     ("bit_rot", "bits rot in the commit log of {machine} while it is down for {down_us}"),
     ("derived_lost", "{machine} loses a queue or index file while it is down for {down_us}"),
     ("derived_cut", "{machine} loses half a queue or index file while it is down for {down_us}"),
+    ("restart", "{machine} gets SIGTERM, stops, and loses power for {down_us}"),
+    ("rolling_restart", "each server in turn gets SIGTERM and is down for {down_us}"),
+    ("promote", "an operator promotes {machine}; force: {force}"),
+    ("disk_emptied", "{machine} is killed, and returns with an empty disk after {down_us}"),
+    ("first_record_rots", "the first record of {machine} rots while it is down for {down_us}"),
+    ("oldest_segment_lost", "{machine} loses its oldest segment while it is down for {down_us}"),
+    ("move_in", "each server in turn is down for {down_us}, and gets its flag for failover"),
+    ("controllers_wiped", "all controllers lose their files and are down for {down_us}"),
+    ("move_out", "back to promotion by hand; each member in turn is down for {down_us}"),
 ];
 
 /// The kind and the fields of a fault in its JSON form.

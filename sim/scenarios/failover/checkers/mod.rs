@@ -1,0 +1,272 @@
+//! The checkers of INV-FO-1 to 10. They run at each change that a controller applies, at each response that a client gets,
+//! and every 50 ms.
+//!
+//! [`rules`] judges the versions of a group, [`copies`] compares them with the disks, and [`voters`] judges the controllers.
+//! INV-FO-10 is checked at the end of a run, and INV-FO-8 by the scenarios that change tables.
+
+mod copies;
+mod rules;
+mod voters;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use metaq::actors::controller::Observation;
+use metaq::actors::failover::{FailoverStatus, Phase};
+use metaq::proto::controller::Group;
+
+use self::copies::Copies;
+use self::voters::Voters;
+use super::bench::{Bench, LOOK_EVERY};
+use super::steps;
+use crate::checkers::Violation;
+use crate::history::{Event, Message};
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::world::NodeId;
+
+/// INV-FO-1.
+pub const ONE_MASTER: &str = "an epoch has one master";
+/// INV-FO-2.
+pub const TRUSTED: &str = "a trusted member has all that was confirmed";
+/// INV-FO-3. The checkers of histories judge it too.
+pub const INHERITED: &str = "a new master has all that was confirmed";
+/// INV-FO-4.
+pub const FENCED: &str = "an old master confirms nothing that its successor lacks";
+/// INV-FO-5.
+pub const COUNTED: &str = "a master counts the whole in-sync set";
+/// INV-FO-6.
+pub const MINIMUM: &str = "no shrink goes below minInSyncReplicas";
+/// INV-FO-7.
+pub const ELECTED: &str = "only force elects outside the rules";
+/// INV-FO-7.
+pub const PARKED: &str = "what a forced election cuts is quarantined";
+/// INV-FO-8.
+pub const TABLES: &str = "an acknowledged change of a table survives";
+/// INV-FO-9.
+pub const VOTERS: &str = "a voter remembers what it has answered";
+/// INV-FO-10.
+pub const LIVELY: &str = "a group recovers by itself";
+/// Decision 5: the loss of a slave is no reason to elect.
+pub const STAYS: &str = "a healthy master stays";
+/// NameServers follow the elections.
+pub const ONE_ROUTE: &str = "routes name the elected master";
+
+/// What the checkers have seen of one broker.
+#[derive(Default)]
+pub struct Watched {
+    pub newest: Option<Arc<Group>>,
+    /// The machine of the master before the present one.
+    pub former: Option<NodeId>,
+    /// Members whose election an operator has forced.
+    pub forced: BTreeSet<u64>,
+    /// The controllers have lost their files, so the next version is an adoption.
+    pub is_forgotten: bool,
+    /// Since the last adoption.
+    versions: BTreeMap<u64, Arc<Group>>,
+    /// The machine and start that acted as the master of each epoch.
+    masters: BTreeMap<i32, (NodeId, u64)>,
+    /// When the last master was last seen at work.
+    served_at: Duration,
+    copies: Copies,
+}
+
+/// What the checkers have seen.
+#[derive(Default)]
+pub struct Watch {
+    pub groups: Vec<Watched>,
+    pub voters: Voters,
+    pub elections: u64,
+    pub last_election: Duration,
+    /// The one machine that may lose synced data.
+    pub damaged: Option<NodeId>,
+    /// The messages that consumers have to get, and those that each group has got.
+    pub stored: BTreeSet<Message>,
+    pub consumed: BTreeMap<Arc<str>, BTreeSet<Message>>,
+}
+
+impl Watch {
+    pub fn new(brokers: usize) -> Watch {
+        Watch { groups: (0..brokers).map(|_| Watched::default()).collect(), ..Watch::default() }
+    }
+
+    /// Whether the promise allows the loss of a record of this message.
+    pub fn is_void(&self, message: Message) -> bool {
+        self.groups.iter().any(|group| group.copies.is_void(message))
+    }
+
+    pub fn has_confirmed(&self) -> bool {
+        self.groups.iter().all(|group| !group.copies.is_empty())
+    }
+}
+
+impl Bench {
+    pub(super) fn start_watching(&self) {
+        let bench = self.clone();
+        self.world.history().watch(move |event| bench.report(bench.on_event(event)));
+        let bench = self.clone();
+        self.world.spawn_here(async move {
+            loop {
+                bench.world.sleep(LOOK_EVERY).await;
+                (0..bench.members.len()).for_each(|broker| bench.report(bench.look(broker)));
+            }
+        });
+    }
+
+    /// What the controller on `node` tells of its work.
+    pub(super) fn observe(&self, node: NodeId, observation: Observation) {
+        let verdict = self.watch().voters.see(node, &observation);
+        match verdict {
+            Ok(Some(step)) => self.world.note(node, "step", &[], step),
+            Ok(None) => {}
+            Err(finding) => {
+                self.world.violated(Violation::new(VOTERS, format!("{}: {finding}", self.world.name(node))))
+            }
+        }
+        if let Observation::Applied { groups, .. } = observation {
+            groups.into_iter().for_each(|group| self.report(self.on_applied(node, Arc::new(group))));
+        }
+    }
+
+    fn report(&self, verdict: Verdict) {
+        if let Err(violation) = verdict {
+            self.world.violated(violation);
+        }
+    }
+
+    fn on_event(&self, event: &Event) -> Verdict {
+        let mut watch = self.watch();
+        match event {
+            Event::Acknowledged(message, _)
+            | Event::Scheduled(message, _)
+            | Event::TimedFor(message, _)
+            | Event::Found(message, _) => drop(watch.stored.insert(*message)),
+            Event::Recalling(message) => drop(watch.stored.remove(message)),
+            Event::Consumed(group, message, _) => {
+                drop(watch.consumed.entry(group.clone()).or_default().insert(*message))
+            }
+            _ => {}
+        }
+        drop(watch);
+        match event {
+            Event::Acknowledged(message, place) | Event::Consumed(_, message, place) => self.on_told(*message, place),
+            _ => Ok(()),
+        }
+    }
+
+    fn on_applied(&self, node: NodeId, group: Arc<Group>) -> Verdict {
+        let machine = group.members.keys().find_map(|id| self.machine_of(&group, *id));
+        let Some(broker) = machine.and_then(|machine| self.broker_of(machine)) else { return Ok(()) };
+        let (before, is_adoption) = {
+            let watched = &mut self.watch().groups[broker];
+            let before = watched.newest.clone();
+            let is_adoption = std::mem::take(&mut watched.is_forgotten)
+                || before.as_ref().is_none_or(|before| before.manual && group.version > before.version);
+            if is_adoption {
+                watched.versions.clear();
+            }
+            if let Some(known) = watched.versions.insert(group.version, group.clone()) {
+                return rules::same(&known, &group);
+            }
+            watched.newest = Some(group.clone());
+            (before.unwrap_or_default(), is_adoption)
+        };
+        self.world.note(node, "group:", &[], &self.describe(&group));
+        let is_election = group.master.is_some() && group.epoch != before.epoch;
+        if !is_adoption {
+            self.judge_change(broker, &before, &group)?;
+            self.note_steps(&before, &group);
+        }
+        if is_election {
+            let former = self.machine_of(&before, before.elected);
+            let mut watch = self.watch();
+            (watch.elections, watch.last_election) = (watch.elections + 1, self.world.now());
+            watch.groups[broker].former = former;
+        }
+        self.look(broker)?;
+        let newly_trusted = group.trusted().filter(|id| is_adoption || !before.trusts(*id));
+        newly_trusted.into_iter().try_for_each(|id| self.has_everything(broker, &group, id, TRUSTED))?;
+        self.joiners_have_the_epoch(broker, &before, &group)
+    }
+
+    fn judge_change(&self, broker: usize, before: &Group, group: &Group) -> Verdict {
+        let elected = group.master.filter(|_| group.epoch != before.epoch);
+        let is_forced = elected.is_some_and(|id| self.watch().groups[broker].forced.contains(&id));
+        let since = self.watch().groups[broker].served_at;
+        let is_back = |id: u64| self.machine_of(before, id).is_some_and(|node| self.has_run_since(node, since));
+        let facts = rules::Facts { is_forced, is_sync_flush: self.plan.is_sync_flush(), is_back: &is_back };
+        rules::change(before, group, &facts).map_err(|mut violation| {
+            violation.finding += &format!("; {}, and {}", self.describe(before), self.describe(group));
+            violation
+        })?;
+        if let Some(id) = elected.filter(|id| !before.trusts(*id)) {
+            sometimes!(!is_forced, "a doubted member was elected");
+            self.watch().groups[broker].forced.remove(&id);
+            self.excuse_losses(broker, before, id, is_forced);
+        }
+        Ok(())
+    }
+
+    fn has_run_since(&self, node: NodeId, since: Duration) -> bool {
+        let starts = || self.world.noted(node, |it| (it.what == "broker serves" && it.at >= since).then_some(()));
+        self.world.is_alive(node) || !starts().is_empty()
+    }
+
+    fn note_steps(&self, before: &Group, group: &Group) {
+        let is_new = |id: &u64| before.members.get(id).map(|it| it.start) != group.members.get(id).map(|it| it.start);
+        if group.epoch != before.epoch {
+            sometimes!("another master was elected");
+            self.world.step(steps::ELECTED);
+        } else if !before.set.is_subset(&group.set) {
+            sometimes!("the in-sync set shrank");
+            self.world.step(steps::SHRUNK);
+        } else if group.trusted().any(|id| !before.trusts(id)) {
+            sometimes!(self.world.began() > Duration::ZERO, "a member returned to the in-sync set");
+            self.world.step(steps::EXPANDED);
+        } else if group.members.keys().any(is_new) {
+            self.world.step(steps::STARTED);
+        }
+    }
+
+    /// Compares what the running members say of themselves with the group and the disks.
+    fn look(&self, broker: usize) -> Verdict {
+        let Some(group) = self.group(broker).filter(|group| !group.manual) else { return Ok(()) };
+        for node in self.members[broker].iter().copied() {
+            let Some(status) = self.status(node) else { continue };
+            self.on_start_seen(broker, &group, node, status.standing.start)?;
+            if matches!(status.standing.phase, Phase::Master | Phase::HandingOver) {
+                self.look_at_master(broker, &group, node, &status)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn look_at_master(&self, broker: usize, group: &Group, node: NodeId, status: &FailoverStatus) -> Verdict {
+        let Some((epoch, counted)) = &status.counted else { return Ok(()) };
+        let (name, start) = (|| self.world.name(node), status.standing.start);
+        let known = self.watch().groups[broker].masters.insert(*epoch, (node, start));
+        let is_elected = |version: &Arc<Group>| {
+            version.epoch == *epoch && version.master_member().is_some_and(|master| master.start == start)
+        };
+        let is_rightful = match known {
+            Some(known) => known == (node, start),
+            None => self.watch().groups[broker].versions.values().any(is_elected),
+        };
+        if !is_rightful {
+            return Err(Violation::new(ONE_MASTER, format!("{} acts as the master of epoch {epoch}", name())));
+        }
+        if *epoch == group.epoch && group.master.is_some() {
+            self.watch().groups[broker].served_at = self.world.now();
+            if !group.set.is_subset(counted) {
+                let finding = format!("{} counts {counted:?}, but {}", name(), self.describe(group));
+                return Err(Violation::new(COUNTED, finding));
+            }
+            if known.is_none() {
+                self.has_everything(broker, group, group.elected, INHERITED)?;
+            }
+        }
+        sometimes!(*epoch < group.epoch, "an old master had not heard of its successor");
+        self.on_confirmed(broker, node, *epoch, status.confirmed)
+    }
+}

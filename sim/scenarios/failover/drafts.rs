@@ -1,0 +1,71 @@
+//! Words for the drafts of this subject. Times are in ms.
+
+use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+
+use crate::cluster::GROUP;
+use crate::draft::Draft;
+use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::triggers::{Moment, Trigger};
+
+/// Three members, in a quarter of the plans apart from their controllers, with either flush mode. Nobody sends yet.
+pub fn cluster(draft: &mut Draft) -> &mut Draft {
+    draft.failover().apart = draft.random("apart").chance(250);
+    draft.lan().flush(&[AsyncFlush, SyncFlush]).in_memory()
+}
+
+/// Two producers that send for about so many seconds, and a consumer.
+pub fn load(draft: &mut Draft, seconds: u64) -> &mut Draft {
+    draft.producers(2..=2, seconds * 16..=seconds * 16, &[250]).consumer(GROUP, 0)
+}
+
+/// A fault at a fixed time.
+pub fn at(draft: &mut Draft, ms: u64, fault: Fault) {
+    draft.push(ms * 1_000, None, fault);
+}
+
+/// A fault `delay_us` after the `nth` such event from `from_ms` on. The run waits for the event for `within_ms`.
+pub fn after(
+    draft: &mut Draft,
+    (from_ms, within_ms): (u64, u64),
+    event: Moment,
+    nth: u32,
+    delay_us: u64,
+    fault: Fault,
+) {
+    let trigger = Trigger { event, on: None, nth, delay_us, within_us: within_ms * 1_000 };
+    draft.push(from_ms * 1_000, Some(trigger), fault);
+}
+
+pub fn kill(machine: &str, down_ms: u64) -> Fault {
+    Fault::Process(ProcessFault::Kill { machine: machine.to_owned(), down_us: down_ms * 1_000 })
+}
+
+pub fn power_cut(machine: &str, down_ms: u64) -> Fault {
+    Fault::Process(ProcessFault::PowerCut { machine: machine.to_owned(), down_us: down_ms * 1_000 })
+}
+
+pub fn pause(machine: &str, for_ms: u64) -> Fault {
+    Fault::Process(ProcessFault::Pause { machine: machine.to_owned(), for_us: for_ms * 1_000 })
+}
+
+pub fn cut(a: &str, b: &str, for_ms: u64) -> Fault {
+    Fault::Net(NetFault::Cut { a: a.to_owned(), b: b.to_owned(), for_us: for_ms * 1_000 })
+}
+
+pub fn isolate(machine: &str, for_ms: u64) -> Fault {
+    Fault::Net(NetFault::Isolate { machine: machine.to_owned(), for_us: for_ms * 1_000 })
+}
+
+/// Folds the durations of all faults so far into `most_ms`, which keeps runs short.
+pub fn shorten(draft: &mut Draft, most_ms: u64) -> &mut Draft {
+    draft.each_fault(|timed| {
+        timed.fault = timed.fault.with_values(&mut |field, value| {
+            let most = match field {
+                "for_us" | "down_us" | "later_us" => most_ms * 1_000,
+                "step_us" => most_ms * 25,
+                _ => return,
+            };
+            *value = value.as_u64().map_or(0, |us| if us > most { us % most + 1 } else { us }).into();
+        });
+    })
+}

@@ -1,0 +1,183 @@
+//! The end of a run: faults end, the groups must recover in time, and the history is judged.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use metaq::proto::controller::Group;
+
+use super::bench::{Bench, LOOK_EVERY, WHOLE_WITHIN};
+use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
+use crate::checkers::{one_lock_holder, Violation};
+use crate::client::{Producer, Routes};
+use crate::cluster::TOPIC;
+use crate::history::Event;
+use crate::inspect::same_log;
+use crate::judge::judge_promised;
+use crate::plan::{broker_name, Expect, Send};
+use crate::replicas::files;
+use crate::scenarios::Verdict;
+use crate::workload::Workload;
+use crate::world::NodeId;
+use crate::{faults, sometimes, triggers};
+
+/// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
+const RECOVERY: Duration = Duration::from_secs(15);
+/// A group that is whole is watched this long for another election. It is longer than a time-out.
+const QUIET: Duration = Duration::from_millis(2_500);
+/// An operator looks for this long at a group that awaits a lost member, and then forces an election.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// A consumer's pull at a lost master takes 8 s to fail, and a delayed message waits up to 30 s.
+const DELIVERY: Duration = Duration::from_secs(60);
+
+impl Bench {
+    /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
+    pub async fn heal(&self, workload: &Workload) -> Verdict {
+        let (world, plan) = (&self.world, &self.plan);
+        let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
+        world.sleep(faults_end.saturating_sub(world.now())).await;
+        triggers::end(world).await;
+        while self.procedures.load(Ordering::Relaxed) > 0 {
+            world.sleep(LOOK_EVERY).await;
+        }
+        if !plan.lasting.is_empty() {
+            plan.lasting.iter().for_each(|fault| fault.apply(world));
+            self.recover().await?;
+        }
+        world.note(NodeId::WORLD, "healing", &[], "");
+        faults::heal(world);
+        self.recover().await?;
+        world.history().add(NodeId::WORLD, Event::Healed);
+        workload.finished().await;
+        Ok(())
+    }
+
+    /// INV-FO-10, counted from now.
+    async fn recover(&self) -> Verdict {
+        let world = &self.world;
+        let mut deadline = world.now() + RECOVERY;
+        for broker in 0..self.members.len() {
+            deadline = self.takes_sends(broker, deadline).await?;
+        }
+        loop {
+            let elections = self.elections();
+            self.become_whole().await?;
+            let quiet_until = self.watch().last_election + QUIET;
+            world.sleep(quiet_until.saturating_sub(world.now())).await;
+            if self.watch().last_election > deadline {
+                return Err(Violation::new(LIVELY, "there is an election more than 15 s after the last fault"));
+            }
+            if self.elections() == elections {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns the deadline, which begins anew if an operator had to step in.
+    async fn takes_sends(&self, broker: usize, mut deadline: Duration) -> Result<Duration, Violation> {
+        let (world, name) = (&self.world, broker_name(broker));
+        let mut producer = Producer::new(world.clone(), self.clients.admin, &self.nameservers(), TOPIC).only_to(&name);
+        loop {
+            let message = world.next_message();
+            let began = world.now();
+            if producer.send(&Send { message, bytes: 20, queue: message as u32, ..Send::default() }).await {
+                return Ok(deadline);
+            }
+            let group = self.group(broker);
+            if world.now() + RECOVERY > deadline + PATIENCE && group.as_ref().is_some_and(|it| self.needs_force(it)) {
+                sometimes!("an operator forced an election for want of a lost member");
+                self.force_best(broker).await;
+                deadline = world.now() + RECOVERY;
+            } else if began > deadline {
+                let state = group.map_or("it has no group".to_owned(), |group| self.describe(&group));
+                return Err(Violation::new(LIVELY, format!("{name} takes no send 15 s after the last fault; {state}")));
+            }
+            world.sleep(Duration::from_millis(200)).await;
+        }
+    }
+
+    /// No trusted member is left, and the election would wait for one that is gone for good.
+    fn needs_force(&self, group: &Group) -> bool {
+        let there: Vec<u64> = group.set.iter().copied().filter(|id| !self.is_gone(group, *id)).collect();
+        let is_enough = there.len() == group.set.len() || self.plan.is_sync_flush() && there.len() >= 2;
+        !is_enough && !there.iter().any(|id| group.trusts(*id))
+    }
+
+    /// Lets consumers catch up, reads all queues, and runs the checkers of histories and logs.
+    pub async fn judge(&self, workload: &Workload) -> Verdict {
+        let (world, plan) = (&self.world, &self.plan);
+        self.routes_name_masters().await?;
+        // What is missing after that is for the checkers to name.
+        let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
+        let logs = || (0..self.members.len()).try_for_each(|broker| self.logs_are_equal(broker));
+        self.wait(WHOLE_WITHIN, "slaves get their master's log", logs).await?;
+        self.cut_tails_are_parked()?;
+        let (_, has_losses) = self.promised();
+        if has_losses {
+            sometimes!("faults of several members took confirmed messages");
+            world.history().add(NodeId::WORLD, Event::MayLose);
+        }
+        self.cluster().find_all().await;
+        let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
+        let (mut all, mut plan) = (world.history().events(), (**plan).clone());
+        if has_losses {
+            // Offsets were given out twice, so consumers may have passed over the second message.
+            all.retain(|event| !matches!(event, Event::Began(..) | Event::Consumed(..)));
+            plan.clients.retain(|client| !client.sends().is_empty());
+        }
+        judge_promised(&plan, &all, self.promised().0, workload.acknowledged())?;
+        world.history().shown_to(one_lock_holder)?;
+        match self.elections() {
+            1.. if plan.expect.contains(&Expect::NoElection) => {
+                Err(Violation::new(STAYS, "there was an election, but no fault befell the master"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn all_is_consumed(&self) -> Result<(), String> {
+        let watch = self.watch();
+        let lacks = |group: &&str| {
+            let consumed = watch.consumed.get(*group);
+            watch.stored.iter().any(|it| !watch.is_void(*it) && !consumed.is_some_and(|all| all.contains(it)))
+        };
+        self.plan.groups().into_iter().find(lacks).map_or(Ok(()), |group| Err(format!("{group} lacks messages")))
+    }
+
+    fn logs_are_equal(&self, broker: usize) -> Result<(), String> {
+        let world = &self.world;
+        let master = self.master(broker).unwrap_or(self.members[broker][0]);
+        let theirs = files(world, master)?;
+        for node in self.members[broker].iter().copied().filter(|node| *node != master) {
+            let (own, name) = (files(world, node)?, world.name(node));
+            same_log(&theirs, &own, world.disk(node).has_lied()).map_err(|at| format!("{name} differs at {at}"))?;
+            if own.keys().next() > theirs.keys().next() {
+                return Err(format!("{name} lacks its master's oldest segment"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Every NameServer comes to name each broker's master, and no other member in its place.
+    pub(super) async fn routes_name_masters(&self) -> Verdict {
+        let (world, deadline) = (&self.world, self.world.now() + RECOVERY);
+        for address in self.nameservers() {
+            let mut routes = Routes::new(world.env(self.clients.admin), std::slice::from_ref(&address));
+            for broker in 0..self.members.len() {
+                loop {
+                    let all = routes.route(TOPIC).await.map(|route| route.broker_datas).unwrap_or_default();
+                    let data = all.into_iter().find(|data| data.broker_name == broker_name(broker));
+                    let named = data.and_then(|mut data| data.broker_addrs.remove(&0));
+                    let master = self.address(self.cluster().brokers[broker]);
+                    if named.as_ref() == Some(&master) {
+                        break;
+                    }
+                    if world.now() > deadline {
+                        return Err(Violation::new(ONE_ROUTE, format!("{address} names {named:?}, not {master}")));
+                    }
+                    world.sleep(LOOK_EVERY * 2).await;
+                }
+            }
+        }
+        Ok(())
+    }
+}

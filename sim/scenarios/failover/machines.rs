@@ -1,0 +1,156 @@
+//! The processes of a cluster with automatic failover: NameServers with controllers, members, or both in one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+
+use futures::channel::oneshot;
+use metaq::actors::broker::BrokerHandle;
+use metaq::actors::nameserver::NameServerHandle;
+use metaq::actors::settings_file::SettingsFile;
+use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
+use metaq::config::controller::ControllerConfig;
+use metaq::env::Env;
+
+use super::bench::Bench;
+use crate::checkers::Violation;
+use crate::cluster::{ended, failure_before_stop, BROKER_PORT, NAMESERVER_PORT, STOP_LIMIT};
+use crate::history::Event;
+use crate::scenarios::Verdict;
+use crate::world::NodeId;
+
+/// A NameServer's folder. Its controller's files are in `controller/` below it.
+pub const NAMESERVER_DATA: &str = "/data/nameserver";
+
+/// What each machine runs at its next start, and what runs now.
+#[derive(Default)]
+pub struct Machines {
+    /// The machines that run a NameServer, each with its `--peers`. An empty list means no controller.
+    pub peers: BTreeMap<NodeId, Vec<String>>,
+    /// The members that have `--failover`.
+    pub flagged: BTreeSet<NodeId>,
+    /// The brokers that were started, each with the life of its process.
+    pub(super) brokers: BTreeMap<NodeId, (u64, Weak<BrokerHandle>)>,
+}
+
+impl Bench {
+    /// Gives a machine its program, and runs it.
+    pub fn launch(&self, node: NodeId) {
+        let bench = self.clone();
+        self.world.set_program(node, move |_| bench.run(node));
+        self.world.run_program(node);
+    }
+
+    /// The broker that runs on a machine and was not asked to stop. Do not keep it over an `await`.
+    pub fn broker(&self, node: NodeId) -> Option<Arc<BrokerHandle>> {
+        let (life, broker) = self.machines().brokers.get(&node)?.clone();
+        broker.upgrade().filter(|_| self.world.is_alive(node) && self.world.incarnation(node) == life)
+    }
+
+    fn run(&self, node: NodeId) {
+        let (bench, world) = (self.clone(), &self.world);
+        let config = self.config_of(node);
+        let member = config.map(|config| {
+            // Any member may truncate its log, which the tap allows a slave only.
+            let mut tapped = config.clone();
+            tapped.broker_role = BrokerRole::Slave;
+            (crate::ledger::watch(world, node, &tapped), config)
+        });
+        let (stop, asked_to_stop) = oneshot::channel();
+        world.can_be_stopped(node, stop);
+        world.spawn(node, async move {
+            match bench.serve(node, member, asked_to_stop).await {
+                Ok(()) => bench.world.stopped(node),
+                Err(violation) => ended(&bench.world, node, violation),
+            }
+        });
+    }
+
+    /// As `metaq up`: the NameServer starts first and stops last.
+    async fn serve(&self, node: NodeId, member: Option<(Env, BrokerConfig)>, stop: oneshot::Receiver<()>) -> Verdict {
+        let peers = self.machines().peers.get(&node).cloned();
+        let nameserver = match peers {
+            Some(peers) => Some(self.start_nameserver(node, &peers).await.map_err(failed("a NameServer starts"))?),
+            None => None,
+        };
+        match member {
+            Some((env, config)) => self.serve_as_member(node, &env, config, stop).await?,
+            None => drop(stop.await),
+        }
+        if let Some(nameserver) = nameserver {
+            nameserver.stop().await;
+        }
+        Ok(())
+    }
+
+    async fn start_nameserver(&self, node: NodeId, peers: &[String]) -> anyhow::Result<NameServerHandle> {
+        let mut controller = ControllerConfig::default();
+        if !peers.is_empty() {
+            controller.set("controllerPeers", &peers.join(";"))?;
+            self.layout().controllers.iter().try_for_each(|(key, value)| controller.set(key, value))?;
+        }
+        // Not the member's `Env`: both would draw the same numbers.
+        let mut env = self.world.env(node);
+        let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
+        env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
+        let (settings, bench) = (self.plan.nameserver_config()?, self.clone());
+        let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
+        let observer = Arc::new(move |observation| bench.observe(node, observation));
+        let (security, data) = (Default::default(), Path::new(NAMESERVER_DATA));
+        let running =
+            NameServerHandle::start_observed(&env, settings, &security, &controller, address, data, observer).await?;
+        self.world.note(node, "nameserver serves", &[], "");
+        Ok(running)
+    }
+
+    async fn serve_as_member(
+        &self,
+        node: NodeId,
+        env: &Env,
+        config: BrokerConfig,
+        stop: oneshot::Receiver<()>,
+    ) -> Verdict {
+        let world = &self.world;
+        let settings = self.settings_of(node, env, config).map_err(failed("a broker starts"))?;
+        let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
+        let running = BrokerHandle::start_with(env, settings, address).await.map_err(failed("a broker starts"))?;
+        let running = Arc::new(running);
+        self.machines().brokers.insert(node, (world.incarnation(node), Arc::downgrade(&running)));
+        world.set_pop_probe(node, running.pop_probe());
+        world.note(node, "broker serves", &[], "");
+        world.history().add(node, Event::Up(world.name(node).as_str().into()));
+        if let Some(reason) = failure_before_stop(&running, stop).await {
+            return Err(Violation::new("a broker keeps running", reason));
+        }
+        let running = Arc::into_inner(running).expect("nobody keeps a broker over an await");
+        running.stop(STOP_LIMIT).await.map_err(failed("a broker stops cleanly"))
+    }
+
+    /// `None` for a machine that is no member.
+    fn config_of(&self, node: NodeId) -> Option<BrokerConfig> {
+        let broker = self.broker_of(node)?;
+        let mut config = self.clients.config_of(broker);
+        if self.layout().by_hand {
+            config.broker_id = self.members[broker].iter().position(|member| *member == node)? as u64;
+            config.broker_role = if config.broker_id == 0 { BrokerRole::SyncMaster } else { BrokerRole::Slave };
+        }
+        Some(config)
+    }
+
+    fn settings_of(&self, node: NodeId, env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSettings> {
+        let saved = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
+        let mut settings = BrokerSettings::from(config);
+        settings.apply(&saved)?;
+        let is_flagged = self.machines().flagged.contains(&node);
+        settings.apply(&format!("enableFailover={is_flagged}\nasyncLearner={}", self.is_learner(node)))?;
+        for (key, value) in &self.layout().members {
+            settings.apply(&format!("{key}={value}"))?;
+        }
+        Ok(settings)
+    }
+}
+
+fn failed(checker: &'static str) -> impl Fn(anyhow::Error) -> Violation {
+    move |error| Violation::new(checker, format!("{error:#}"))
+}

@@ -1,0 +1,60 @@
+//! Controllers elect the master.
+//!
+//! Most scenarios are only a draft, which [`bench::play`] plays. Their faults name [roles](crate::faults::role), and may
+//! wait for one of the [`steps`]. One with clients of its own calls the four methods of [`bench::Bench`] itself.
+
+pub(crate) mod bench;
+pub(crate) mod checkers;
+mod drafts;
+mod ending;
+mod machines;
+mod operator;
+
+mod lost_masters;
+
+use futures::FutureExt;
+
+use super::{Scenario, Subject};
+use crate::draft::Draft;
+
+pub const SUBJECT: Subject =
+    Subject { name: "failover", about: "Controllers elect the master", scenarios: &[(lost_masters::KILL, 4)] };
+
+/// The marks that only these scenarios reach.
+pub const MARKS: &[&str] = &[
+    "another master was elected",
+    "a doubted member was elected",
+    "the in-sync set shrank",
+    "a member returned to the in-sync set",
+    "an old master had not heard of its successor",
+    "an operator switched the master",
+    "an operator forced an election for want of a lost member",
+    "a forced election cut confirmed messages",
+    "faults of several members took confirmed messages",
+    "a member lost synced data",
+    "all members were restarted in turn",
+    "a running group was moved in",
+    "a running group was moved out",
+    "a group was adopted after the loss of all controllers",
+];
+
+/// What faults can wait for with [`crate::triggers::Moment::Step`].
+pub mod steps {
+    /// The first controller applies an election.
+    pub const ELECTED: &str = "a master is elected";
+    /// It applies a smaller in-sync set.
+    pub const SHRUNK: &str = "the set shrinks";
+    /// It applies a set with another trusted member.
+    pub const EXPANDED: &str = "the set expands";
+    /// It applies a member's start.
+    pub const STARTED: &str = "a start is committed";
+    /// A controller grants a vote. `@here` is its machine.
+    pub const VOTED: &str = "a controller votes";
+    /// A controller confirms new entries to the leader. `@here` is its machine.
+    pub const STORED: &str = "a controller stores entries";
+}
+
+/// A scenario that [`bench::play`] plays.
+const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {
+    Scenario { play: |world, plan| bench::play(world, plan).boxed_local(), ..Scenario::new(name, story, draft) }
+}

@@ -1,0 +1,266 @@
+//! Who has which role, and the faults that only a group with automatic failover knows.
+
+use std::future::Future;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use metaq::env::Disk;
+use metaq::proto::body::to_vec;
+use metaq::proto::controller::Order;
+use metaq::proto::message::record::BODY_CRC_AT;
+use metaq::proto::remoting::{request, response, Command};
+use metaq::store::epoch::Lineage;
+
+use super::bench::{Bench, LOOK_EVERY, WHOLE_WITHIN};
+use super::checkers::LIVELY;
+use super::machines::NAMESERVER_DATA;
+use crate::checkers::Violation;
+use crate::client::Remote;
+use crate::cluster::STOP_LIMIT;
+use crate::faults::{role, GroupFault, Operator};
+use crate::plan::broker_name;
+use crate::replicas::{disk_of, log_length, LOG};
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::world::NodeId;
+
+impl Operator for Bench {
+    fn holder(&self, name: &str, broker: usize) -> Option<NodeId> {
+        let leader = || self.watch().voters.leader().or(self.controllers.first().copied());
+        match name {
+            role::MASTER => self.master(broker).or(self.members.get(broker)?.first().copied()),
+            role::FORMER => self.watch().groups.get(broker)?.former,
+            role::SLAVE => self.slaves(broker)?.first().copied(),
+            role::LAST_SLAVE => self.slaves(broker)?.last().copied(),
+            role::LEADER => leader(),
+            role::FOLLOWER => {
+                let leader = leader();
+                self.controllers.iter().copied().find(|node| Some(*node) != leader)
+            }
+            _ => None,
+        }
+    }
+
+    fn begin(&self, fault: &GroupFault) -> bool {
+        let (bench, us) = (self.clone(), Duration::from_micros);
+        let find = |machine: &str| self.world.find(machine).filter(|node| self.world.is_alive(*node));
+        match *fault {
+            GroupFault::Restart { ref machine, down_us } => {
+                let Some(node) = find(machine) else { return false };
+                self.proceed(async move { bench.restart(node, us(down_us)).await })
+            }
+            GroupFault::Promote { ref machine, force } => {
+                let Some(node) = find(machine) else { return false };
+                self.proceed(async move {
+                    bench.promote(node, force).await;
+                    Ok(())
+                })
+            }
+            GroupFault::RollingRestart { down_us } => self.proceed(async move { bench.roll(us(down_us)).await }),
+            GroupFault::MoveIn { down_us } => self.proceed(async move { bench.move_in(us(down_us)).await }),
+            GroupFault::MoveOut { down_us } => self.proceed(async move { bench.move_out(us(down_us)).await }),
+            GroupFault::ControllersWiped { down_us } => {
+                self.proceed(async move { bench.wipe_controllers(us(down_us)).await })
+            }
+            GroupFault::DiskEmptied { ref machine, down_us }
+            | GroupFault::FirstRecordRots { ref machine, down_us }
+            | GroupFault::OldestSegmentLost { ref machine, down_us } => {
+                self.world.find(machine).is_some_and(|node| self.damage(node, fault, us(down_us)))
+            }
+        }
+    }
+}
+
+impl Bench {
+    /// Sends an order to one controller after the other until one carries it out, for `limit` at most.
+    pub async fn order(&self, order: &Order, limit: Duration) -> bool {
+        let (world, deadline) = (&self.world, self.world.now() + limit);
+        loop {
+            for address in self.nameservers() {
+                let request = Command::request(request::ORDER_GROUP).with_body(to_vec(order));
+                let answer = Remote::new(world.env(self.clients.admin), address).call(request, limit).await;
+                if answer.is_ok_and(|answer| answer.code == response::SUCCESS) {
+                    return true;
+                }
+                if world.now() > deadline {
+                    return false;
+                }
+            }
+            world.sleep(Duration::from_millis(300)).await;
+        }
+    }
+
+    /// SIGTERM, a power cut once the process has ended, and a start after `down`. Another fault may overtake it.
+    pub async fn restart(&self, node: NodeId, down: Duration) -> Verdict {
+        let (world, life) = (&self.world, self.world.incarnation(node));
+        if !world.ask_to_stop(node) {
+            return Ok(());
+        }
+        let is_same = || world.is_alive(node) && world.incarnation(node) == life;
+        let has_ended = || match is_same() && !world.has_stopped(node) {
+            true => Err(format!("{} does not end", world.name(node))),
+            false => Ok(()),
+        };
+        self.wait(STOP_LIMIT * 2, "a broker stops cleanly", has_ended).await?;
+        if is_same() {
+            world.power_cut(node);
+            world.sleep(down).await;
+            world.boot(node);
+        }
+        Ok(())
+    }
+
+    /// Forces the election of the running member with the best log.
+    pub(super) async fn force_best(&self, broker: usize) {
+        let log = |node: &NodeId| {
+            let status = self.status(*node).filter(|_| !self.is_learner(*node))?;
+            Some((*node, status.epochs.up_to(metaq::proto::PhysicalOffset(status.end))))
+        };
+        let logs: Vec<(NodeId, Lineage)> = self.members[broker].iter().filter_map(log).collect();
+        if let Some((node, _)) = logs.iter().max_by(|a, b| a.1.compare(&b.1)) {
+            self.promote(*node, true).await;
+        }
+    }
+
+    async fn promote(&self, node: NodeId, force: bool) {
+        let id = self.status(node).and_then(|status| status.standing.id);
+        let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
+        // The order may be carried out after its sender has given up, so the licence lasts until it is used.
+        if force {
+            self.watch().groups[broker].forced.insert(id);
+        }
+        let order = Order::Promote { name: broker_name(broker), id: Some(id), force };
+        let is_done = self.order(&order, Duration::from_secs(3)).await;
+        sometimes!(is_done && !force, "an operator switched the master");
+    }
+
+    /// The other members: trusted ones, the rest of the set, those outside of it.
+    fn slaves(&self, broker: usize) -> Option<Vec<NodeId>> {
+        let master = self.holder(role::MASTER, broker);
+        let others = self.members.get(broker)?.iter().filter(|node| Some(**node) != master && !self.is_learner(**node));
+        let (mut slaves, group) = (others.copied().collect::<Vec<_>>(), self.group(broker).unwrap_or_default());
+        slaves.sort_by_key(|node| {
+            let id = group.set.iter().find(|id| self.machine_of(&group, **id) == Some(*node));
+            id.map_or(2, |id| u8::from(!group.trusts(*id)))
+        });
+        Some(slaves)
+    }
+
+    fn proceed(&self, procedure: impl Future<Output = Verdict> + Send + 'static) -> bool {
+        let bench = self.clone();
+        self.procedures.fetch_add(1, Ordering::Relaxed);
+        self.world.spawn_here(async move {
+            if let Err(violation) = procedure.await {
+                bench.world.violated(violation);
+            }
+            bench.procedures.fetch_sub(1, Ordering::Relaxed);
+        });
+        true
+    }
+
+    fn damage(&self, node: NodeId, fault: &GroupFault, down: Duration) -> bool {
+        let (world, disk) = (&self.world, self.world.disk(node));
+        let oldest = disk.peek_names(Path::new(LOG)).first().map(|name| Path::new(LOG).join(name));
+        let is_possible = match fault {
+            GroupFault::FirstRecordRots { .. } => self.watch().has_confirmed(),
+            GroupFault::OldestSegmentLost { .. } => {
+                log_length(world, node) > self.clients.config.mapped_file_size_commit_log
+            }
+            _ => true,
+        };
+        if !is_possible || *self.watch().damaged.get_or_insert(node) != node {
+            return false;
+        }
+        if world.is_alive(node) {
+            world.kill(node);
+        }
+        match (fault, oldest) {
+            (GroupFault::FirstRecordRots { .. }, Some(path)) => drop(disk.flip_bit(&path, BODY_CRC_AT as u64, 0)),
+            (GroupFault::OldestSegmentLost { .. }, Some(path)) => drop(disk.lose_file(&path)),
+            _ => disk.wipe(),
+        }
+        sometimes!("a member lost synced data");
+        world.later(down, move |world| world.boot(node));
+        true
+    }
+
+    async fn roll(&self, down: Duration) -> Verdict {
+        let _turn = self.turn.lock().await;
+        for node in self.servers() {
+            self.become_whole().await?;
+            self.restart(node, down).await?;
+            self.world.sleep(LOOK_EVERY).await;
+        }
+        sometimes!("all members were restarted in turn");
+        Ok(())
+    }
+
+    async fn move_in(&self, down: Duration) -> Verdict {
+        let _turn = self.turn.lock().await;
+        for node in &self.controllers {
+            self.machines().peers.insert(*node, self.nameservers());
+            self.restart(*node, down).await?;
+        }
+        for node in self.members.iter().flat_map(|members| members.iter().rev()) {
+            self.machines().flagged.insert(*node);
+            self.restart_and_serve(*node, down).await?;
+        }
+        self.become_whole().await?;
+        sometimes!("a running group was moved in");
+        Ok(())
+    }
+
+    async fn wipe_controllers(&self, down: Duration) -> Verdict {
+        let (_turn, world) = (self.turn.lock().await, &self.world);
+        self.become_whole().await?;
+        for node in &self.controllers {
+            world.kill(*node);
+            let _ = disk_of(world, *node).remove_dir_all(&Path::new(NAMESERVER_DATA).join("controller"));
+            world.disk(*node).settle();
+        }
+        let wiped = world.now();
+        self.watch().groups.iter_mut().for_each(|group| group.is_forgotten = true);
+        world.sleep(down).await;
+        self.controllers.iter().for_each(|node| world.boot(*node));
+        let is_adopted = || match self.watch().groups.iter().any(|group| group.is_forgotten) {
+            true => Err(format!("a group that the controllers lost at {wiped:.3?} is not adopted")),
+            false => Ok(()),
+        };
+        self.wait(WHOLE_WITHIN, LIVELY, is_adopted).await?;
+        sometimes!("a group was adopted after the loss of all controllers");
+        Ok(())
+    }
+
+    async fn move_out(&self, down: Duration) -> Verdict {
+        let _turn = self.turn.lock().await;
+        self.become_whole().await?;
+        for (broker, members) in self.members.iter().enumerate() {
+            if self.group(broker).is_none_or(|group| group.manual) {
+                continue;
+            }
+            if !self.order(&Order::Manual { name: broker_name(broker) }, WHOLE_WITHIN).await {
+                return Err(Violation::new("an administrator's request is carried out", "broker manual is refused"));
+            }
+            let is_manual = |node: &NodeId| {
+                self.status(*node).is_some_and(|it| it.standing.phase == metaq::actors::failover::Phase::Manual)
+            };
+            let all_are = || members.iter().all(is_manual).then_some(()).ok_or("a member is not back by hand".into());
+            self.wait(WHOLE_WITHIN, LIVELY, all_are).await?;
+            for node in members {
+                self.machines().flagged.remove(node);
+                self.restart_and_serve(*node, down).await?;
+            }
+            sometimes!("a running group was moved out");
+        }
+        Ok(())
+    }
+
+    async fn restart_and_serve(&self, node: NodeId, down: Duration) -> Verdict {
+        self.restart(node, down).await?;
+        let serves = || self.broker(node).map(drop).ok_or_else(|| format!("{} has not started", self.world.name(node)));
+        self.wait(WHOLE_WITHIN, "a broker starts", serves).await?;
+        self.world.sleep(Duration::from_millis(500)).await;
+        Ok(())
+    }
+}

@@ -1,0 +1,82 @@
+//! What an operator does to a group with automatic failover, and damage that only such a group has to survive.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Draw, Fault, Harm, Kind};
+use crate::marks;
+use crate::world::{NodeId, World};
+
+/// Knows who has which role, and carries out [`GroupFault`]s.
+pub trait Operator: Send + Sync {
+    /// The machine that has one of the [roles](super::role) in the broker of this index.
+    fn holder(&self, role: &str, broker: usize) -> Option<NodeId>;
+
+    /// Begins the fault; false if it cannot happen now.
+    fn begin(&self, fault: &GroupFault) -> bool;
+}
+
+/// Faults of groups with automatic failover. `down_us` is the time until a machine is started again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[allow(missing_docs, reason = "the fields are the same in all variants")]
+pub enum GroupFault {
+    /// SIGTERM, and a power cut once the process has ended.
+    Restart { machine: String, down_us: u64 },
+    /// Each server in turn is restarted, as soon as all groups are whole.
+    RollingRestart { down_us: u64 },
+    /// `metaq broker promote --id`, perhaps with `--force`.
+    Promote { machine: String, force: bool },
+    /// The machine returns with an empty disk. Only one machine of a run can lose synced data.
+    DiskEmptied { machine: String, down_us: u64 },
+    /// The process is killed, and a bit of the first record of its log flips.
+    FirstRecordRots { machine: String, down_us: u64 },
+    /// The process is killed, and the oldest of several segments is gone.
+    OldestSegmentLost { machine: String, down_us: u64 },
+    /// NameServers are restarted with `--peers`, then slaves and masters with `--failover`.
+    MoveIn { down_us: u64 },
+    /// All controllers are killed and lose their files.
+    ControllersWiped { down_us: u64 },
+    /// `metaq broker manual`, and each member is restarted without its flag.
+    MoveOut { down_us: u64 },
+}
+
+const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
+    Kind { name, harm: Harm::Group, draw }
+}
+
+/// The kinds.
+pub(super) const KINDS: &[Kind] = &[
+    kind("restart", |d| Fault::Group(GroupFault::Restart { machine: d.server(), down_us: d.us_up_to(3_000) })),
+    kind("rolling_restart", |d| Fault::Group(GroupFault::RollingRestart { down_us: d.us_up_to(1_000) })),
+    kind("promote", |d| Fault::Group(GroupFault::Promote { machine: d.member(), force: false })),
+    kind("disk_emptied", |d| Fault::Group(GroupFault::DiskEmptied { machine: d.member(), down_us: d.us_up_to(3_000) })),
+    kind("first_record_rots", |d| {
+        Fault::Group(GroupFault::FirstRecordRots { machine: d.broker(), down_us: d.us_up_to(3_000) })
+    }),
+    kind("oldest_segment_lost", |d| {
+        Fault::Group(GroupFault::OldestSegmentLost { machine: d.member(), down_us: d.us_up_to(3_000) })
+    }),
+    kind("move_in", |d| Fault::Group(GroupFault::MoveIn { down_us: d.us_up_to(500) })),
+    kind("controllers_wiped", |d| Fault::Group(GroupFault::ControllersWiped { down_us: d.us_up_to(2_000) })),
+    kind("move_out", |d| Fault::Group(GroupFault::MoveOut { down_us: d.us_up_to(500) })),
+];
+
+impl GroupFault {
+    /// Work of many steps counts as 0: the run waits until its operator is through.
+    pub(super) fn lasts_us(&self) -> u64 {
+        match self {
+            GroupFault::DiskEmptied { down_us, .. }
+            | GroupFault::FirstRecordRots { down_us, .. }
+            | GroupFault::OldestSegmentLost { down_us, .. } => *down_us,
+            _ => 0,
+        }
+    }
+
+    pub(super) fn apply(&self, world: &World) -> bool {
+        let happened = world.operator().is_some_and(|operator| operator.begin(self));
+        if happened {
+            marks::mattered(Fault::Group(self.clone()).kind().name);
+        }
+        happened
+    }
+}

@@ -1,0 +1,69 @@
+//! Roles that a fault can name in place of a machine, where controllers elect the masters.
+//!
+//! A role is cast when the fault strikes. A fault on a role that nobody has does nothing.
+
+use serde_json::Value;
+
+use super::{Fault, Operator};
+use crate::world::{NodeId, World};
+
+/// The member that won the last election, also if it has died since.
+pub const MASTER: &str = "@master";
+/// The member that won the election before that.
+pub const FORMER: &str = "@former";
+/// The first of the other members. Trusted ones come first, then the rest of the in-sync set.
+pub const SLAVE: &str = "@slave";
+/// The last of them, a learner excepted.
+pub const LAST_SLAVE: &str = "@last-slave";
+/// The controller that was last voted the leader.
+pub const LEADER: &str = "@leader";
+/// Another controller.
+pub const FOLLOWER: &str = "@follower";
+/// The machine on which the fault's trigger has fired.
+pub const HERE: &str = "@here";
+
+/// A member's role in the broker of this index: `@master` for the first, `@master/1` for the second.
+pub fn of(role: &str, broker: usize) -> String {
+    match broker {
+        0 => role.to_owned(),
+        _ => format!("{role}/{broker}"),
+    }
+}
+
+/// The machine of a name or a role.
+pub fn find(world: &World, name: &str) -> Option<NodeId> {
+    world.find(name).or_else(|| holder(&*world.operator()?, name))
+}
+
+fn holder(operator: &dyn Operator, name: &str) -> Option<NodeId> {
+    let (role, broker) = name.split_once('/').unwrap_or((name, "0"));
+    operator.holder(role, broker.parse().ok()?)
+}
+
+/// The fault with machines in place of its roles.
+pub(super) fn cast(fault: &Fault, world: &World, operator: &dyn Operator, here: NodeId) -> Fault {
+    fault.with_values(&mut |_, value| {
+        let Some(name) = value.as_str().filter(|name| name.starts_with('@')) else { return };
+        let node = if name == HERE { Some(here).filter(|_| here != NodeId::WORLD) } else { holder(operator, name) };
+        if let Some(node) = node {
+            *value = world.name(node).into();
+        }
+    })
+}
+
+impl Fault {
+    /// A copy in which `change` has seen each number and text, with the name of its field.
+    pub(crate) fn with_values(&self, change: &mut dyn FnMut(&str, &mut Value)) -> Fault {
+        let mut value = serde_json::to_value(self).expect("faults are plain data");
+        visit("", &mut value, change);
+        serde_json::from_value(value).expect("a change keeps the types")
+    }
+}
+
+fn visit(field: &str, value: &mut Value, change: &mut dyn FnMut(&str, &mut Value)) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| visit(field, item, change)),
+        Value::Object(fields) => fields.iter_mut().for_each(|(field, item)| visit(field, item, change)),
+        plain => change(field, plain),
+    }
+}
