@@ -14,6 +14,7 @@ use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
+use crate::scenarios::failover::checkers as failover;
 use crate::scenarios::pop::{checkers as pop, inside, renewal};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
@@ -242,6 +243,15 @@ pub const ALL: &[Planted] = &[
     ),
     row(Canary::ClientSeeksAlone, "client_seek", &["a group is where it was told to be"]),
     row(Canary::StaleRouteKept, "promotion_clients", &["a healed cluster works"]),
+    row(Canary::AnySlaveConfirms, "failover_kill", &[failover::TRUSTED]),
+    row(Canary::JoinerNotCounted, "failover_expand", &[failover::COUNTED]),
+    row(Canary::ShrinkAtOnce, "failover_split", &[failover::COUNTED]),
+    row(Canary::ShrinkBelowMin, "failover_last", &[failover::MINIMUM]),
+    row(Canary::CrashedTrusted, "failover_last", &[failover::TRUSTED]),
+    row(Canary::FirstBackWins, "failover_all_down", &[failover::ELECTED]),
+    row(Canary::StaleAlterTaken, "failover_disk", &[failover::COUNTED, failover::TRUSTED]),
+    row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
+    row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
     row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopLeaseEarly, "pop_power_cut", &[pop::INVISIBLE]),

@@ -37,7 +37,7 @@ fn assert_passed(runs: &[ChildRun]) {
 
 #[test]
 fn every_seed_replays() {
-    for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 3)] {
+    for (scenario, seeds) in [("ping", 10), ("store_power_cut", 10), ("broker_power_cut", 3), ("failover_leader", 1)] {
         let (first, second) = (runs(scenario, seeds), runs(scenario, seeds));
         assert_passed(&first);
         for (a, b) in first.iter().zip(&second) {

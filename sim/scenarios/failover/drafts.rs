@@ -4,7 +4,7 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::cluster::GROUP;
 use crate::draft::Draft;
-use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::faults::{Fault, FramesOf, NetFault, ProcessFault};
 use crate::triggers::{Moment, Trigger};
 
 /// Three members, in a quarter of the plans apart from their controllers, with either flush mode. Nobody sends yet.
@@ -54,6 +54,11 @@ pub fn cut(a: &str, b: &str, for_ms: u64) -> Fault {
 
 pub fn isolate(machine: &str, for_ms: u64) -> Fault {
     Fault::Net(NetFault::Isolate { machine: machine.to_owned(), for_us: for_ms * 1_000 })
+}
+
+/// The next `count` requests of one code, or their responses.
+pub fn frames(code: i32, count: u32, later_ms: u64, for_ms: u64) -> FramesOf {
+    FramesOf { codes: vec![code], per_mille: 1_000, count, later_us: later_ms * 1_000, for_us: for_ms * 1_000 }
 }
 
 /// Folds the durations of all faults so far into `most_ms`, which keeps runs short.

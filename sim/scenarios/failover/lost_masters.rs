@@ -1,13 +1,133 @@
 //! The master dies, hangs or is cut off.
 
-use super::drafts::{at, cluster, kill, load};
-use super::scenario;
-use crate::faults::role::MASTER;
+use metaq::proto::remoting::request;
+
+use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause, power_cut, shorten};
+use super::{scenario, steps};
+use crate::draft::Draft;
+use crate::faults::role::{FOLLOWER, HERE, LAST_SLAVE, LEADER, MASTER, SLAVE};
+use crate::faults::{Calls, DiskFault, Fault, NetFault, Way, WireFault};
 use crate::scenarios::Scenario;
+use crate::triggers::Moment;
+
+const ELECTED: &str = "another master was elected";
 
 pub const KILL: Scenario =
-    scenario("failover_kill", "the master is killed under load, and rejoins as a slave", |draft| {
-        load(cluster(draft), 4);
-        at(draft, 1_000, kill(MASTER, 2_000));
-    })
-    .reaches("another master was elected");
+    scenario("failover_kill", "the master is killed under load, and rejoins as a slave", killed).reaches(ELECTED);
+
+fn killed(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 3).random("story");
+    let from = random.between(500, 1_500);
+    // One slave is behind when the master dies.
+    at(
+        draft,
+        from - random.between(100, 400),
+        clog(MASTER, *random.pick(&[SLAVE, LAST_SLAVE]), random.between(50, 600)),
+    );
+    let moment = random.pick(&[Moment::Acknowledged, Moment::LogWrite, Moment::Consumed]).clone();
+    after(draft, (from, 1_500), moment, 1, random.below(2_000), kill(MASTER, random.between(10, 3_000)));
+    if random.chance(300) {
+        // The dead master's last registration arrives after its successor's.
+        let late = frames(request::REGISTER_BROKER, 3, random.between(500, 2_500), 2_000);
+        at(draft, 0, Fault::Wire(WireFault::DelayRequests(late)));
+    }
+}
+
+pub const LEADERS: Scenario =
+    scenario("failover_leader", "the master and the leading controller lose power together", leaders).reaches(ELECTED);
+
+fn leaders(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 4).random("story");
+    draft.failover().apart = random.chance(500);
+    let when = random.between(200, 1_500);
+    at(draft, when, power_cut(MASTER, random.between(10, 4_000)));
+    at(draft, when + random.below(2) * random.below(2_500), power_cut(LEADER, random.between(10, 4_000)));
+    if random.chance(500) {
+        let step = Moment::Step((*random.pick(&[steps::VOTED, steps::STORED])).to_owned());
+        after(draft, (when, 3_000), step, 1, 0, power_cut(HERE, random.between(10, 500)));
+    }
+}
+
+pub const PAUSE: Scenario = scenario("failover_pause", "a paused master wakes with sends waiting", paused)
+    .reaches("an old master had not heard of its successor");
+
+fn paused(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 4).random("story");
+    let (when, lasts) = (random.between(200, 1_000), random.between(1_800, 6_000));
+    after(draft, (when, 500), Moment::LogWrite, 1, random.below(300), pause(MASTER, lasts));
+    if random.chance(400) {
+        // It wakes, and hears nothing from the controllers.
+        at(draft, when, clog(LEADER, MASTER, lasts + random.below(2_000)));
+        at(draft, when, clog(FOLLOWER, MASTER, lasts + random.below(2_000)));
+    }
+}
+
+pub const SPLIT: Scenario =
+    scenario("failover_split", "partitions of every shape, also one-way, with clients on both sides", split)
+        .reaches("the in-sync set shrank");
+
+fn split(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 4).random("story");
+    let shapes = ["halves", "bridge", "majorities_ring", "one_way_uniform", "deaf", "mute", "flapping", "cut_one_way"];
+    shorten(draft.faults(0..=2, &shapes), 6_000);
+    let (when, lasts) = (random.between(200, 2_000), random.between(2_500, 6_000));
+    let mut part = vec![MASTER.to_owned(), "producer-0".to_owned()];
+    part.extend([SLAVE, LEADER, "consumer-billing"].into_iter().filter(|_| random.chance(400)).map(str::to_owned));
+    at(draft, when, Fault::Net(NetFault::Partition { part, for_us: lasts * 1_000 }));
+}
+
+pub const STUCK: Scenario =
+    scenario("failover_stuck", "the master reaches the controllers, but no slave or not its disk", stuck)
+        .reaches(ELECTED);
+
+fn stuck(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 7).random("story");
+    draft.failover().apart = true;
+    let (when, lasts) = (random.between(200, 1_000), random.between(5_000, 8_000));
+    match random.below(3) {
+        0 => [SLAVE, LAST_SLAVE].into_iter().for_each(|slave| at(draft, when, cut(MASTER, slave, lasts))),
+        1 => at(draft, when, WireFault::ha_port_refuses(MASTER.to_owned(), lasts * 1_000)),
+        _ => {
+            draft.set("flushDiskType", "SYNC_FLUSH");
+            at(draft, when, Fault::Disk(DiskFault::Stall { machine: MASTER.to_owned(), for_us: lasts * 1_000 }));
+        }
+    }
+}
+
+pub const CHAIN: Scenario =
+    scenario("failover_chain", "each new master fails at some step of its promotion; one is elected twice", chain)
+        .reaches(ELECTED);
+
+fn chain(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 5).random("story");
+    let when = random.between(1_200, 1_800);
+    let is_slow = random.chance(400);
+    if is_slow {
+        // The successor has a tail that is not confirmed, and the third member gets it slowly.
+        draft.set("haTransferBatchSize", 700).sizes(300..=600).failover().apart = true;
+        let way = Way { from: SLAVE.to_owned(), to: LAST_SLAVE.to_owned(), for_us: 5_000_000 };
+        at(draft, when - 600, Fault::Wire(WireFault::Narrow(way, 3_000)));
+        at(draft, when - 600, cut(MASTER, LAST_SLAVE, 1_000));
+        at(draft, when - 600, WireFault::reset_connections(MASTER.to_owned(), LAST_SLAVE.to_owned()));
+        at(draft, when - 450, clog(SLAVE, MASTER, 1_000));
+    }
+    at(draft, when, kill(MASTER, if is_slow { 4_000 } else { random.between(10, 1_500) }));
+    let mut steps_taken = 0;
+    for _ in 0..random.between(u64::from(!is_slow), 3) {
+        steps_taken += random.between(1, 9) as u32 + if is_slow { 8 } else { 0 };
+        let down = random.between(10, 1_000);
+        let calls = Calls { machine: HERE.to_owned(), count: random.between(1, 3) as u32, for_us: down * 2_000 };
+        let fault = match random.below(6) {
+            0 => power_cut(HERE, down),
+            1 => isolate(HERE, 2_000 + down),
+            2 => Fault::Disk(DiskFault::RenameErrors(calls)),
+            3 => Fault::Disk(DiskFault::WriteErrors(calls)),
+            _ => kill(HERE, down),
+        };
+        after(draft, (when, 4_000), Moment::RoleChange, steps_taken, random.below(2) * random.below(3_000), fault);
+    }
+}
+
+fn clog(from: &str, to: &str, for_ms: u64) -> Fault {
+    Fault::Net(NetFault::Clog { from: from.to_owned(), to: to.to_owned(), for_us: for_ms * 1_000 })
+}

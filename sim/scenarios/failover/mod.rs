@@ -10,7 +10,11 @@ mod ending;
 mod machines;
 mod operator;
 
+mod lost_data;
 mod lost_masters;
+mod new_topics;
+mod operations;
+mod sets;
 
 use futures::FutureExt;
 
@@ -32,6 +36,7 @@ pub const MARKS: &[&str] = &[
     "a forced election cut confirmed messages",
     "faults of several members took confirmed messages",
     "a member lost synced data",
+    "a master was lost right after a send had made its topic",
     "all members were restarted in turn",
     "a running group was moved in",
     "a running group was moved out",

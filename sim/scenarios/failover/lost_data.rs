@@ -1,0 +1,84 @@
+//! Members lose what they had.
+
+use metaq::proto::remoting::request;
+
+use super::drafts::{after, at, cluster, frames, kill, load, power_cut};
+use super::{scenario, steps};
+use crate::draft::Draft;
+use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
+use crate::faults::{Fault, GroupFault, WireFault};
+use crate::scenarios::Scenario;
+use crate::triggers::Moment;
+
+const LOST: &str = "a member lost synced data";
+
+pub const ALL_DOWN: Scenario =
+    scenario("failover_all_down", "all members crash and return in any order; in some runs one never does", all_down)
+        .reaches("a doubted member was elected");
+
+fn all_down(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 3).random("story");
+    draft.failover().apart = random.chance(600);
+    let (when, members) = (random.between(500, 2_000), draft.plan().members_of(0));
+    let never = random.chance(250).then(|| random.pick(&members).clone());
+    for member in &members {
+        // The last one returns when the faults end, and is then lost for good.
+        let down = if never.as_ref() == Some(member) { 4_100 } else { random.between(10, 4_000) };
+        let fault = if random.chance(600) { power_cut(member, down) } else { kill(member, down) };
+        at(draft, when + random.below(2) * random.below(50), fault);
+    }
+    if let Some(member) = never {
+        draft.lasting(Fault::lost_for_good(member));
+    }
+}
+
+pub const DISK: Scenario =
+    scenario("failover_disk", "a member's disk is emptied, or loses power, while the member joins", disk).reaches(LOST);
+
+fn disk(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 4).random("story");
+    let when = random.between(200, 1_000);
+    at(draft, when, kill(LAST_SLAVE, random.between(300, 1_000)));
+    // The master's request to add it is still under way when the member starts again.
+    let started = || Moment::Step(steps::STARTED.to_owned());
+    let late = frames(request::CHANGE_GROUP, 4, random.between(300, 1_200), 1_500);
+    after(draft, (when, 3_000), started(), 1, 0, Fault::Wire(WireFault::DelayRequests(late)));
+    let down = random.between(1, 100);
+    let emptied = Fault::Group(GroupFault::DiskEmptied { machine: LAST_SLAVE.to_owned(), down_us: down * 1_000 });
+    let fault = if random.chance(750) { emptied } else { power_cut(LAST_SLAVE, down) };
+    after(draft, (when, 3_000), started(), 1, random.between(20_000, 400_000), fault);
+    if random.chance(500) {
+        at(draft, when + random.between(1_500, 3_000), kill(MASTER, random.between(10, 1_000)));
+    }
+}
+
+pub const DAMAGED: Scenario = scenario(
+    "failover_damaged",
+    "the master's first record rots, a member loses its oldest segment, or the master its disk",
+    damaged,
+)
+.reaches(LOST);
+
+fn damaged(draft: &mut Draft) {
+    let mut random = load(cluster(draft), 4).random("story");
+    let (down_us, master) = (random.between(10_000, 1_000_000), MASTER.to_owned());
+    match random.below(3) {
+        0 => {
+            // No checkpoint covers the record yet.
+            let rots = Fault::Group(GroupFault::FirstRecordRots { machine: master, down_us });
+            after(draft, (0, 1_000), Moment::Acknowledged, random.between(1, 4) as u32, 1_000, rots);
+        }
+        1 => {
+            draft.set("mappedFileSizeCommitLog", 16_384).sizes(700..=1_500);
+            let machine = (*random.pick(&[MASTER, SLAVE])).to_owned();
+            at(draft, 2_000, Fault::Group(GroupFault::OldestSegmentLost { machine, down_us }));
+            at(draft, random.between(3_000, 4_000), kill(MASTER, random.between(10, 1_000)));
+        }
+        _ => {
+            // A slave that has just crashed knows an old confirmed position.
+            let when = random.between(1_000, 2_000);
+            at(draft, when - random.below(200), kill(SLAVE, random.between(10, 500)));
+            at(draft, when, Fault::Group(GroupFault::DiskEmptied { machine: master, down_us }));
+        }
+    }
+}
