@@ -10,7 +10,7 @@ use metaq::proto::controller::Group;
 use super::checkers::{Watch, LIVELY};
 use super::machines::Machines;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT};
+use crate::cluster::{Cluster, BROKER_PORT, HA_PORT};
 use crate::plan::{Layout, Plan};
 use crate::scenarios::Verdict;
 use crate::stage::begin_faults;
@@ -83,6 +83,7 @@ impl Bench {
         bench.machines().peers = bench.controllers.iter().map(|node| (*node, peers.clone())).collect();
         bench.machines().flagged = bench.members.concat().into_iter().filter(|_| !by_hand).collect();
         world.set_operator(Arc::new(bench.clone()));
+        world.network().exempt_from_frame_rules(HA_PORT);
         bench.start_watching();
         bench.servers().into_iter().for_each(|node| bench.launch(node));
         bench.become_whole().await?;

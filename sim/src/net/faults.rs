@@ -94,6 +94,11 @@ impl Network {
         self.lock().rules.add(rule);
     }
 
+    /// Keeps rules from holding up connections to this port, whose bytes are no remoting frames.
+    pub(crate) fn exempt_from_frame_rules(&self, port: u16) {
+        self.lock().unframed_port = Some(port);
+    }
+
     /// Takes back what [`Network::add_frame_rule`] added.
     pub fn remove_frame_rule(&self, rule: &FrameRule) {
         self.lock().rules.remove(rule);
@@ -211,7 +216,8 @@ impl Network {
     pub(super) fn written(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
         let hold = !inner.rules.is_empty();
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
-        if !hold && connection.ways[id.1].cutter.passes(bytes) {
+        let is_unframed = connection.ends.iter().any(|end| Some(end.address.port()) == inner.unframed_port);
+        if is_unframed || !hold && connection.ways[id.1].cutter.passes(bytes) {
             return self.send(inner, id, bytes);
         }
         let nodes = (connection.ends[id.1].node, connection.ends[1 - id.1].node);

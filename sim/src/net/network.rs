@@ -41,6 +41,8 @@ pub(super) struct Inner {
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
     pub(super) connections: Connections,
     pub(super) rules: Rules,
+    /// Connections to this port carry no remoting frames, so rules leave them alone.
+    pub(super) unframed_port: Option<u16>,
 }
 
 /// The network of one simulation.
@@ -61,6 +63,7 @@ impl Network {
             links: BTreeMap::new(),
             connections: Connections::default(),
             rules: Rules::new(Stream::new(seed, "frame rules")),
+            unframed_port: None,
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
     }

@@ -125,7 +125,7 @@ impl Bench {
             }
         }
         if let Observation::Applied { groups, .. } = observation {
-            groups.into_iter().for_each(|group| self.report(self.on_applied(node, Arc::new(group))));
+            groups.into_iter().for_each(|(_, group)| self.report(self.on_applied(node, Arc::new(group))));
         }
     }
 

@@ -10,8 +10,8 @@ use crate::world::NodeId;
 /// What one voter has answered.
 #[derive(Clone, Copy, Default)]
 struct Answered {
-    /// The term of its last vote.
-    voted: Option<u64>,
+    /// The term and the candidate of its last vote. Votes are ordered by both.
+    voted: Option<(u64, u64)>,
     /// The leader's term and the index of the last entry that it has confirmed.
     stored: Option<(u64, u64)>,
 }
@@ -36,13 +36,13 @@ impl Voters {
             Observation::Started { voter, term, voted_for, last_index } => {
                 self.machines.insert(voter, node);
                 let answered = self.answered.get(&voter).copied().unwrap_or_default();
-                answered.is_covered_by(term, voted_for.is_some(), last_index).map(|()| None)
+                answered.is_covered_by(term, voted_for, last_index).map(|()| None)
             }
             Observation::Voted { voter, term, candidate } => {
-                let before = self.answered.entry(voter).or_default().voted.replace(term);
+                let before = self.answered.entry(voter).or_default().voted.replace((term, candidate));
                 self.last_candidate = self.last_candidate.max(Some((term, candidate)));
-                match before.filter(|before| *before > term) {
-                    Some(before) => Err(format!("it votes in term {term} after term {before}")),
+                match before.filter(|before| *before > (term, candidate)) {
+                    Some(before) => Err(format!("it grants the vote {:?} after {before:?}", (term, candidate))),
                     None => Ok(Some(steps::VOTED)),
                 }
             }
@@ -52,16 +52,16 @@ impl Voters {
                 *stored = (*stored).max(Some((term, index)));
                 Ok(is_new.then_some(steps::STORED))
             }
-            _ => Ok(None),
+            Observation::Applied { .. } => Ok(None),
         }
     }
 }
 
 impl Answered {
     /// A later leader may have cut the log, but only after the voter has saved that leader's term.
-    fn is_covered_by(self, term: u64, has_voted: bool, last_index: Option<u64>) -> Result<(), String> {
-        if let Some(voted) = self.voted.filter(|voted| (term, has_voted) < (*voted, true)) {
-            return Err(format!("it has voted in term {voted}, but starts in term {term}; with a vote: {has_voted}"));
+    fn is_covered_by(self, term: u64, voted_for: Option<u64>, last_index: Option<u64>) -> Result<(), String> {
+        if let Some(voted) = self.voted.filter(|(of, candidate)| (term, voted_for) < (*of, Some(*candidate))) {
+            return Err(format!("it has granted the vote {voted:?}, but starts in term {term} with {voted_for:?}"));
         }
         match self.stored.filter(|(of, index)| (term, last_index) < (*of, Some(*index))) {
             Some((of, index)) => Err(format!(
@@ -80,20 +80,20 @@ mod tests {
     #[test]
     fn a_start_covers_what_was_answered() {
         judges(
-            |&(voted, stored, term, has_voted, last)| Answered { voted, stored }.is_covered_by(term, has_voted, last),
+            |&(voted, stored, term, vote, last)| Answered { voted, stored }.is_covered_by(term, vote, last),
             &[
-                ((Some(3), None, 0, false, None), "the files are gone, but not the id"),
-                ((Some(3), None, 2, true, Some(9)), "the vote was not synced"),
-                ((Some(3), None, 3, false, Some(9)), "only its term was"),
-                ((None, Some((3, 9)), 3, true, Some(8)), "an entry was not synced"),
-                ((None, Some((3, 9)), 2, true, Some(9)), "the leader's term was not synced"),
+                ((Some((3, 5)), None, 0, None, None), "the files are gone, but not the id"),
+                ((Some((3, 5)), None, 2, Some(5), Some(9)), "the vote was not synced"),
+                ((Some((3, 5)), None, 3, None, Some(9)), "only its term was"),
+                ((None, Some((3, 9)), 3, Some(5), Some(8)), "an entry was not synced"),
+                ((None, Some((3, 9)), 2, Some(5), Some(9)), "the leader's term was not synced"),
             ],
             &[
-                ((None, None, 0, false, None), "it is new"),
-                ((Some(3), Some((3, 9)), 3, true, Some(9)), "all is there"),
-                ((Some(3), Some((3, 9)), 3, true, Some(10)), "it crashed before a response"),
-                ((Some(3), None, 4, false, None), "it has seen a later term"),
-                ((None, Some((3, 9)), 4, true, Some(7)), "a later leader has cut its log"),
+                ((None, None, 0, None, None), "it is new"),
+                ((Some((3, 5)), Some((3, 9)), 3, Some(5), Some(9)), "all is there"),
+                ((Some((3, 5)), Some((3, 9)), 3, Some(5), Some(10)), "it crashed before a response"),
+                ((Some((3, 5)), None, 4, None, None), "it has seen a later term"),
+                ((None, Some((3, 9)), 4, Some(5), Some(7)), "a later leader has cut its log"),
             ],
         );
     }
