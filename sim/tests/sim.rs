@@ -55,7 +55,7 @@ fn an_unknown_scenario_is_refused() {
     assert!(scenarios::find("no such story").is_none());
 }
 
-/// The store's three gravest and those that prove the simulator itself. CI hunts all: `cargo run -p sim -- canaries --quick`.
+/// The store's three gravest and those that prove the simulator itself. `.ci/full` hunts all: `cargo run -p sim -- canaries --quick`.
 #[test]
 fn planted_bugs_are_found() {
     for name in ["AcknowledgeBeforeSync", "NoDirectorySync", "TrustFileLength", "FailOnPurpose", "RealEntropy"] {
