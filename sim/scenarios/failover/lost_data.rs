@@ -1,6 +1,6 @@
 //! Members lose what they had.
 
-use metaq::proto::remoting::request;
+use metaq::proto::remoting::own_request;
 
 use super::drafts::{after, at, cluster, frames, kill, load, power_cut};
 use super::{scenario, steps};
@@ -41,7 +41,7 @@ fn disk(draft: &mut Draft) {
     at(draft, when, kill(LAST_SLAVE, random.between(300, 1_000)));
     // The master's request to add it is still under way when the member starts again.
     let started = || Moment::Step(steps::STARTED.to_owned());
-    let late = frames(request::CHANGE_GROUP, 4, random.between(300, 1_200), 1_500);
+    let late = frames(own_request::CHANGE_GROUP, 4, random.between(300, 1_200), 1_500);
     after(draft, (when, 3_000), started(), 1, 0, Fault::Wire(WireFault::DelayRequests(late)));
     let down = random.between(1, 100);
     let emptied = Fault::Group(GroupFault::DiskEmptied { machine: LAST_SLAVE.to_owned(), down_us: down * 1_000 });

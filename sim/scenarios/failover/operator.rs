@@ -9,7 +9,7 @@ use metaq::env::Disk;
 use metaq::proto::body::to_vec;
 use metaq::proto::controller::Order;
 use metaq::proto::message::record::BODY_CRC_AT;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{own_request, response, Command};
 use metaq::store::epoch::Lineage;
 
 use super::bench::{Bench, LOOK_EVERY, WHOLE_WITHIN};
@@ -78,7 +78,7 @@ impl Bench {
         let (world, deadline) = (&self.world, self.world.now() + limit);
         loop {
             for address in self.nameservers() {
-                let request = Command::request(request::ORDER_GROUP).with_body(to_vec(order));
+                let request = Command::request(own_request::ORDER_GROUP).with_body(to_vec(order));
                 let answer = Remote::new(world.env(self.clients.admin), address).call(request, limit).await;
                 if answer.is_ok_and(|answer| answer.code == response::SUCCESS) {
                     return true;

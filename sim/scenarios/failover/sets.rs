@@ -1,6 +1,6 @@
 //! The in-sync set shrinks and expands.
 
-use metaq::proto::remoting::request;
+use metaq::proto::remoting::own_request;
 
 use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause, power_cut};
 use super::{scenario, steps};
@@ -42,7 +42,8 @@ fn expand(draft: &mut Draft) {
     let (when, down) = (random.between(200, 800), random.between(100, 1_000));
     at(draft, when, kill(LAST_SLAVE, down));
     for _ in 0..random.between(1, 3) {
-        let code = *random.pick(&[request::CHANGE_GROUP, request::CHANGE_GROUP, request::CONTROLLER_HEARTBEAT]);
+        let code =
+            *random.pick(&[own_request::CHANGE_GROUP, own_request::CHANGE_GROUP, own_request::CONTROLLER_HEARTBEAT]);
         let some = frames(code, random.between(1, 6) as u32, random.between(50, 2_000), 2_500);
         let fault = match random.below(5) {
             0 => WireFault::DropRequests(some),
