@@ -21,8 +21,31 @@ use futures::FutureExt;
 use super::{Scenario, Subject};
 use crate::draft::Draft;
 
-pub const SUBJECT: Subject =
-    Subject { name: "failover", about: "Controllers elect the master", scenarios: &[(lost_masters::KILL, 4)] };
+pub const SUBJECT: Subject = Subject {
+    name: "failover",
+    about: "Controllers elect the master",
+    scenarios: &[
+        (lost_masters::KILL, 4),
+        (lost_masters::LEADERS, 4),
+        (lost_masters::PAUSE, 4),
+        (lost_masters::SPLIT, 6),
+        (lost_masters::STUCK, 2),
+        (sets::SLAVES, 4),
+        (sets::EXPAND, 4),
+        (sets::LAST, 4),
+        (lost_data::ALL_DOWN, 4),
+        (lost_masters::CHAIN, 6),
+        (lost_data::DISK, 4),
+        (sets::HEADLESS, 4),
+        (operations::ROLLING, 4),
+        (operations::ADOPT, 2),
+        (operations::FORCED, 2),
+        (sets::LATECOMER, 2),
+        (lost_data::DAMAGED, 4),
+        (new_topics::NEW_TOPICS, 2),
+        (operations::SWARM, 8),
+    ],
+};
 
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[

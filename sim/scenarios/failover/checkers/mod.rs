@@ -144,7 +144,7 @@ impl Bench {
             | Event::Found(message, _) => drop(watch.stored.insert(*message)),
             Event::Recalling(message) => drop(watch.stored.remove(message)),
             Event::Consumed(group, message, _) => {
-                drop(watch.consumed.entry(group.clone()).or_default().insert(*message))
+                watch.consumed.entry(group.clone()).or_default().insert(*message);
             }
             _ => {}
         }
