@@ -98,6 +98,11 @@ impl Role {
         self.is_slave() && self.broker_id() == MASTER_ID
     }
 
+    /// With failover, a slave learns its id from the controllers.
+    pub(crate) fn set_slave_id(&self, id: u64) {
+        self.0.broker_id.store(id, Ordering::Release);
+    }
+
     /// It is the master from now on.
     fn take_writes(&self) {
         self.0.broker_id.store(MASTER_ID, Ordering::Release);

@@ -1,7 +1,7 @@
 //! A slave's end of the connection to its master.
 
 use super::part_buffer::PartBuffer;
-use super::{HEARTBEAT_MS, SILENCE_MS};
+use super::Pulse;
 use crate::env::Millis;
 use crate::proto::ha::switch::{Epoch, MasterHandshake, SlaveHandshake};
 use crate::proto::ha::{plain, switch, Decoded, FrameError};
@@ -51,7 +51,7 @@ pub enum FollowError {
     #[error("an epoch of the master starts inside a record")]
     TornRecord,
     /// Nothing came from it.
-    #[error("received nothing from the master for {} s", SILENCE_MS / 1000)]
+    #[error("received nothing from the master for too long")]
     Silent,
 }
 
@@ -95,6 +95,7 @@ pub struct Follower {
     reported: Option<u64>,
     last_read: Millis,
     last_write: Millis,
+    pulse: Pulse,
 }
 
 impl Follower {
@@ -120,6 +121,7 @@ impl Follower {
             reported: None,
             last_read: now,
             last_write: now,
+            pulse: Pulse::USUAL,
         }
     }
 
@@ -282,15 +284,19 @@ impl Follower {
         }
     }
 
+    pub(crate) fn set_pulse(&mut self, pulse: Pulse) {
+        self.pulse = pulse;
+    }
+
     /// Time has passed.
     ///
     /// # Errors
     /// Why the connection has to be closed.
     pub fn on_tick(&mut self, now: Millis, out: &mut Vec<u8>) -> Result<(), FollowError> {
-        if now.since(self.last_read) > SILENCE_MS {
+        if now.since(self.last_read) > self.pulse.silence_ms {
             return Err(FollowError::Silent);
         }
-        if let Some(reported) = self.reported.filter(|_| now.since(self.last_write) >= HEARTBEAT_MS) {
+        if let Some(reported) = self.reported.filter(|_| now.since(self.last_write) >= self.pulse.heartbeat_ms) {
             self.report(reported, now, out);
         }
         Ok(())
@@ -298,9 +304,9 @@ impl Follower {
 
     /// When [`Follower::on_tick`] has to be called again if nothing else happens.
     pub fn wake_at(&self) -> Millis {
-        let silent = self.last_read.plus(SILENCE_MS as i64 + 1);
+        let silent = self.last_read.plus(self.pulse.silence_ms as i64 + 1);
         match self.reported {
-            Some(_) => silent.min(self.last_write.plus(HEARTBEAT_MS as i64)),
+            Some(_) => silent.min(self.last_write.plus(self.pulse.heartbeat_ms as i64)),
             None => silent,
         }
     }

@@ -3,7 +3,7 @@
 //! The port serves both protocols: the first bytes tell which one the slave speaks. Nothing is sent before the slave has
 //! said where its log ends; then the log follows without waiting for reports.
 
-use super::{LogView, HEARTBEAT_MS, SILENCE_MS};
+use super::{LogView, Pulse};
 use crate::env::{Canaries, Canary, Millis};
 use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake, EPOCHS_MAX};
 use crate::proto::ha::{plain, switch, Decoded, FrameError};
@@ -66,7 +66,7 @@ pub enum LinkError {
     #[error("the peer sent more data than a slave would")]
     Flood,
     /// Nothing came from it.
-    #[error("received nothing from the peer for {} s", SILENCE_MS / 1000)]
+    #[error("received nothing from the peer for too long")]
     Silent,
     /// No epoch says whose bytes these are.
     #[error("no epoch covers position {at}")]
@@ -110,6 +110,7 @@ pub struct Link {
     has_news: bool,
     last_read: Millis,
     last_write: Millis,
+    pulse: Pulse,
     pace: Pace,
     canaries: Canaries,
 }
@@ -129,6 +130,7 @@ impl Link {
             has_news: false,
             last_read: now,
             last_write: now,
+            pulse: Pulse::USUAL,
             pace: Pace { per_second: None, left: 0, at: now },
             canaries: Canaries::default(),
         }
@@ -207,12 +209,16 @@ impl Link {
         self.take_reports(log)
     }
 
+    pub(crate) fn set_pulse(&mut self, pulse: Pulse) {
+        self.pulse = pulse;
+    }
+
     /// Time has passed.
     ///
     /// # Errors
     /// Why the connection has to be closed.
     pub fn on_tick(&mut self, now: Millis, log: &dyn LogView) -> Result<(), LinkError> {
-        if now.since(self.last_read) > SILENCE_MS {
+        if now.since(self.last_read) > self.pulse.silence_ms {
             return Err(LinkError::Silent);
         }
         match self.state {
@@ -226,7 +232,7 @@ impl Link {
 
     /// When [`Link::on_tick`] and [`Link::next`] have to be called again if nothing else happens.
     pub fn wake_at(&self) -> Millis {
-        let silent = self.last_read.plus(SILENCE_MS as i64 + 1);
+        let silent = self.last_read.plus(self.pulse.silence_ms as i64 + 1);
         match self.state {
             State::Undecided { since } if self.input.len() >= 8 => silent.min(since.plus(UNDECIDED_MS as i64)),
             State::Transfer { .. } => {
@@ -275,7 +281,7 @@ impl Link {
     /// When a frame without any of the log is due. News of what is confirmed waits for the next millisecond: it mostly goes
     /// with the next message then, and does not stand before the answer to the last one.
     fn heartbeat_at(&self) -> Millis {
-        self.last_write.plus(if self.has_news { 1 } else { HEARTBEAT_MS as i64 })
+        self.last_write.plus(if self.has_news { 1 } else { self.pulse.heartbeat_ms as i64 })
     }
 
     /// Whether the slave speaks AutoSwitchHA; `None` while that is open.

@@ -16,6 +16,22 @@ pub const HEARTBEAT_MS: u64 = 5_000;
 /// After this long without a byte from the peer the connection is given up (`haHousekeepingInterval`), in milliseconds.
 pub const SILENCE_MS: u64 = 20_000;
 
+/// How often one end of a connection writes at least, and how long it waits for the other, in milliseconds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pulse {
+    pub heartbeat_ms: u64,
+    pub silence_ms: u64,
+}
+
+impl Pulse {
+    const USUAL: Pulse = Pulse { heartbeat_ms: HEARTBEAT_MS, silence_ms: SILENCE_MS };
+
+    /// A member has to miss its master as soon as the controllers do.
+    pub(crate) fn of_member(heartbeat_ms: u64) -> Pulse {
+        Pulse { heartbeat_ms, silence_ms: (20 * heartbeat_ms).max(HEARTBEAT_MS) }
+    }
+}
+
 /// The log as replication looks at it.
 pub trait LogView {
     /// Where the oldest file begins.

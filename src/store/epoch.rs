@@ -133,8 +133,12 @@ impl Epochs {
             0 => self.0.iter().filter(|epoch| epoch.start >= end).map(|epoch| epoch.number % IDS).max().unwrap_or(0),
             id => ((id - 1) % (IDS as u64 - 1)) as i32 + 1,
         };
+        self.begin_numbered(end, base.saturating_mul(IDS).saturating_add(id))
+    }
+
+    /// Begins the epoch `number` at `end`. It has to be above that of every epoch that begins before.
+    pub(crate) fn begin_numbered(&mut self, end: PhysicalOffset, number: i32) -> Epoch {
         self.cut(end);
-        let number = base.saturating_mul(IDS).saturating_add(id);
         let start = if self.0.is_empty() { PhysicalOffset(0) } else { end };
         let epoch = Epoch { number, start };
         self.0.push(epoch);
@@ -218,6 +222,11 @@ impl Lineage {
     /// Where the log ends.
     pub fn end(&self) -> PhysicalOffset {
         self.end
+    }
+
+    /// The number of the epoch that wrote its last byte.
+    pub(crate) fn last_epoch(&self) -> Option<i32> {
+        self.epochs.last().map(|epoch| epoch.number)
     }
 
     /// Which of two logs is the newer one. Where they have parted, it is the one that a promotion continued, else the one

@@ -171,6 +171,11 @@ impl Store {
         self.state.refusal()
     }
 
+    /// Whether an fsync has failed, so that it takes no writes until it is opened again.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.state.poisoned().is_some()
+    }
+
     /// Refuses or takes writes because the broker is about to stop.
     pub fn set_closing(&self, closing: bool) {
         if closing {

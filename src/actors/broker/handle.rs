@@ -22,6 +22,8 @@ pub(crate) struct PromotionRequest {
     pub despite_master: bool,
     /// Although other slaves do not respond, or have more of the log.
     pub despite_others: bool,
+    /// The controllers want it, not an operator.
+    pub is_elected: bool,
     pub done: oneshot::Sender<Result<Promoted, String>>,
 }
 
@@ -49,6 +51,13 @@ impl RoleHandle {
 
     /// Makes this slave the master. After an error it is a slave as before.
     pub(crate) async fn promote(&self, despite_master: bool, despite_others: bool) -> Result<Promoted, String> {
-        self.ask(|done| RoleMessage::Promote(PromotionRequest { despite_master, despite_others, done })).await?
+        let request = |done| PromotionRequest { despite_master, despite_others, is_elected: false, done };
+        self.ask(|done| RoleMessage::Promote(request(done))).await?
+    }
+
+    /// The same for a member that the controllers have elected.
+    pub(crate) async fn take_over(&self) -> Result<Promoted, String> {
+        let request = |done| PromotionRequest { despite_master: true, despite_others: true, is_elected: true, done };
+        self.ask(|done| RoleMessage::Promote(request(done))).await?
     }
 }

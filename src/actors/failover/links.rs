@@ -1,7 +1,6 @@
 //! A broker's connections to the controllers: heartbeats to each of them, and requests to the leader.
 
 use std::pin::pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -22,6 +21,9 @@ const LIMIT: Duration = Duration::from_millis(1_500);
 /// The other controllers are asked too if the one that led last has not responded after this.
 const ASK_OTHERS_AFTER: Duration = Duration::from_millis(100);
 
+/// Controllers that get heartbeats, at most.
+const LINKS_MAX: usize = 32;
+
 /// What the controllers have said.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct News {
@@ -38,52 +40,86 @@ struct Link {
     trouble: Mutex<Option<String>>,
 }
 
+impl Link {
+    fn new(address: String) -> Arc<Link> {
+        Arc::new(Link { address, connection: Mutex::default(), trouble: Mutex::default() })
+    }
+}
+
 /// See the module's text.
 pub(super) struct Links {
     env: Env,
     interval: Duration,
-    links: Vec<Link>,
+    links: Mutex<Vec<Arc<Link>>>,
     /// Which of them last said that it leads.
-    leader: AtomicUsize,
+    leader: Mutex<String>,
     /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
-    pub heartbeat: watch::Sender<Option<Heartbeat>>,
+    heartbeat: watch::Sender<Option<Heartbeat>>,
     pub news: watch::Sender<News>,
 }
 
 impl Links {
     pub(super) fn new(env: &Env, controllers: Vec<String>, interval: Duration) -> Arc<Links> {
-        let link = |address| Link { address, connection: Mutex::default(), trouble: Mutex::default() };
         Arc::new(Links {
             env: env.clone(),
             interval,
-            links: controllers.into_iter().map(link).collect(),
-            leader: AtomicUsize::new(0),
+            links: Mutex::new(controllers.into_iter().map(Link::new).collect()),
+            leader: Mutex::default(),
             heartbeat: watch::Sender::new(None),
             news: watch::Sender::default(),
         })
     }
 
-    /// Sends heartbeats until [`Links::heartbeat`] is `None`.
-    pub(super) fn start(self: &Arc<Self>) {
-        for index in 0..self.links.len() {
-            let links = Arc::clone(self);
-            ractor::concurrency::spawn(async move { links.beat(index).await });
+    /// Sets what the next heartbeats say, and sends them at once if it `differs` enough from what they said.
+    pub(super) fn tell(self: &Arc<Self>, heartbeat: Heartbeat, differs: impl FnOnce(&Heartbeat, &Heartbeat) -> bool) {
+        let is_first = self.heartbeat.borrow().is_none();
+        self.heartbeat.send_if_modified(|told| {
+            let is_urgent = told.as_ref().is_some_and(|old| differs(old, &heartbeat));
+            *told = Some(heartbeat);
+            is_urgent
+        });
+        if is_first {
+            self.all().into_iter().for_each(|link| self.start(link));
+        }
+    }
+
+    pub(super) fn stop(&self) {
+        self.heartbeat.send_if_modified(|told| told.take().is_some());
+    }
+
+    fn all(&self) -> Vec<Arc<Link>> {
+        lock(&self.links).clone()
+    }
+
+    fn start(self: &Arc<Self>, link: Arc<Link>) {
+        let links = Arc::clone(self);
+        ractor::concurrency::spawn(async move { links.beat(&link).await });
+    }
+
+    /// A controller that was added after this broker's settings were written can become the leader.
+    fn learn(self: &Arc<Self>, addresses: &[String]) {
+        for address in addresses {
+            let mut links = lock(&self.links);
+            if links.len() < LINKS_MAX && links.iter().all(|link| link.address != *address) {
+                let link = Link::new(address.clone());
+                links.push(Arc::clone(&link));
+                self.start(link);
+            }
         }
     }
 
     /// The controllers that do not respond, each with the reason.
     pub(super) fn troubles(&self) -> Vec<String> {
-        let trouble = |link: &Link| Some(format!("{} ({})", link.address, lock(&link.trouble).as_ref()?));
-        self.links.iter().filter_map(trouble).collect()
+        let trouble = |link: &Arc<Link>| Some(format!("{} ({})", link.address, lock(&link.trouble).as_ref()?));
+        self.all().iter().filter_map(trouble).collect()
     }
 
-    async fn beat(&self, index: usize) {
-        let link = &self.links[index];
+    async fn beat(self: &Arc<Self>, link: &Link) {
         while self.heartbeat.borrow().is_some() {
             let trouble = match connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT).await {
                 Ok(connection) => {
                     *lock(&link.connection) = Some(connection.clone());
-                    self.beat_over(index, &OwnedConnection(connection)).await
+                    self.beat_over(link, &OwnedConnection(connection)).await
                 }
                 Err(error) => error.to_string(),
             };
@@ -93,7 +129,7 @@ impl Links {
     }
 
     /// Returns why the connection is of no more use.
-    async fn beat_over(&self, index: usize, connection: &ConnectionHandle) -> String {
+    async fn beat_over(self: &Arc<Self>, link: &Link, connection: &ConnectionHandle) -> String {
         let mut heartbeats = self.heartbeat.subscribe();
         loop {
             let Some(mut heartbeat) = heartbeats.borrow_and_update().clone() else { return "stopped".to_owned() };
@@ -106,12 +142,13 @@ impl Links {
                 Either::Left((Err(trouble), _)) => return trouble,
                 Either::Right(_) => continue,
             };
-            *lock(&self.links[index].trouble) = None;
+            *lock(&link.trouble) = None;
             if let Some(group) = answer.group.take() {
                 self.take(group);
             }
             if answer.leads {
-                self.leader.store(index, Ordering::Relaxed);
+                lock(&self.leader).clone_from(&link.address);
+                self.learn(&answer.controllers);
                 let said = Some((heartbeat.start, answer));
                 self.news.send_if_modified(|news| std::mem::replace(&mut news.leader, said.clone()) != said);
             }
@@ -131,15 +168,15 @@ impl Links {
     /// Asks the controller that led last, and soon the others: a request that arrives twice does no harm. The group in the
     /// response is news as well.
     pub(super) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
-        let leader = self.leader.load(Ordering::Relaxed);
-        let ask = |index: usize| async move {
-            if index != leader {
+        let leader = &lock(&self.leader).clone();
+        let ask = |link: Arc<Link>| async move {
+            if link.address != *leader {
                 self.env.clock.sleep(ASK_OTHERS_AFTER).await;
             }
-            let connection = lock(&self.links[index].connection).clone().ok_or("no controller leads")?;
+            let connection = lock(&link.connection).clone().ok_or("no controller leads")?;
             self.call::<Group>(&connection, own_request::CHANGE_GROUP, request, limit).await
         };
-        let mut calls: FuturesUnordered<_> = (0..self.links.len()).map(ask).collect();
+        let mut calls: FuturesUnordered<_> = self.all().into_iter().map(ask).collect();
         let mut first_trouble = None;
         while let Some(outcome) = calls.next().await {
             match outcome {

@@ -2,18 +2,23 @@
 //!
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 
+pub(crate) mod agent;
+mod hand_over;
 mod links;
+pub(crate) mod member_file;
+mod reports;
 mod standing;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{watch, Notify};
 
 use self::links::Links;
 pub use self::standing::{FailoverStatus, Phase, Standing};
 use crate::env::Env;
 use crate::proto::controller::{MasterRequest, Wish};
+use crate::config::broker::BrokerSettings;
 
 /// How long the controllers get to confirm a probe: clients wait a second for their locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
@@ -26,13 +31,60 @@ struct Inner {
     name: String,
     standing: watch::Sender<Standing>,
     links: Arc<Links>,
+    /// The `brokerId` of its settings, if that is above 0.
+    wanted_id: Option<u64>,
+    /// The run has to end.
+    reopen: Notify,
+    /// Gets the reason when the broker cannot go on.
+    failure: watch::Sender<Option<String>>,
 }
 
 impl Failover {
     /// Sends nothing yet.
-    pub(crate) fn new(env: &Env, name: &str, controllers: Vec<String>, interval: Duration) -> Failover {
-        let links = Links::new(env, controllers, interval);
-        Failover(Arc::new(Inner { name: name.to_owned(), standing: watch::Sender::default(), links }))
+    pub(crate) fn new(env: &Env, settings: &BrokerSettings, failure: watch::Sender<Option<String>>) -> Failover {
+        let interval = Duration::from_millis(settings.extra.broker_heartbeat_interval);
+        Failover(Arc::new(Inner {
+            name: settings.config.broker_name.clone(),
+            standing: Default::default(),
+            links: Links::new(env, settings.controllers(), interval),
+            wanted_id: Some(settings.config.broker_id).filter(|id| *id > 0),
+            reopen: Notify::new(),
+            failure,
+        }))
+    }
+
+    /// A run begins under a new start. The group stays, so that sessions know where to relay.
+    pub(crate) fn begin_run(&self, start: u64, phase: Phase) {
+        self.0.standing.send_modify(|standing| {
+            let is_own = standing.is_elected();
+            *standing = Standing { group: standing.group.take().filter(|_| !is_own), id: None, start, phase };
+        });
+    }
+
+    pub(crate) fn set_phase(&self, phase: Phase) {
+        self.0.standing.send_modify(|standing| standing.phase = phase);
+    }
+
+    /// Completes when the present run has to end.
+    pub(crate) async fn reopening(&self) {
+        loop {
+            self.0.reopen.notified().await;
+            if self.standing().phase == Phase::Reopening {
+                return;
+            }
+        }
+    }
+
+    /// Ends the heartbeats.
+    pub(crate) fn stop(&self) {
+        self.0.links.stop();
+    }
+
+    pub(crate) fn fail(&self, reason: String) {
+        if self.0.failure.borrow().is_none() {
+            tracing::error!("{}", reason.escape_debug());
+            self.0.failure.send_replace(Some(reason));
+        }
     }
 
     /// As it is now.

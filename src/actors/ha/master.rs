@@ -218,6 +218,10 @@ impl State {
                 true => "this broker is a slave itself",
                 false => "too many connections",
             };
+            // Members are told of their new master while it is still in its promotion.
+            if self.ha.is_slave() && self.ha.member().is_some() {
+                return;
+            }
             return self.say(peer, why);
         }
         match self.leads {
@@ -245,6 +249,8 @@ impl State {
             written: 0,
             seen: 0,
             beginning: Vec::new(),
+            greeting: self.ha.member().map(|_| Vec::new()),
+            hello: None,
         };
         let myself = myself.clone();
         ractor::concurrency::spawn(async move {

@@ -19,6 +19,7 @@ use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 use crate::store::{FlushMode, ReplicateError};
+use crate::ha::Pulse;
 
 /// The longest record, or filler, that may come in pieces.
 pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;
@@ -51,14 +52,20 @@ impl<'a> MasterLink<'a> {
     /// Connects to a master that is addressed in this protocol. What a `learner` reports counts for no send.
     pub(super) async fn open(task: &'a Following, protocol: Protocol, learner: bool) -> Result<MasterLink<'a>, End> {
         let env = task.ha.env();
-        let stream = match select(pin!(task.ha.connect(&task.master.ha_address)), env.clock.sleep(CONNECT_LIMIT)).await
-        {
+        let (connecting, stopped) = (pin!(task.ha.connect(&task.master.ha_address)), pin!(task.stopped()));
+        // A promotion waits for this task, and a master that is gone may never respond.
+        let stream = match select(connecting, select(stopped, env.clock.sleep(CONNECT_LIMIT))).await {
             Either::Left((stream, _)) => stream?,
+            Either::Right((Either::Left(_), _)) => return Err(End::Stopped),
             Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         };
         let slave = SlaveHandshake { sync_from_last_file: false, async_learner: learner, broker_id: task.broker_id };
-        let mut out = Vec::new();
-        let follower = Follower::new(protocol, slave, task.now(), &mut out);
+        let mut out = task.followed.map(|followed| followed.hello.encode()).unwrap_or_default();
+        let mut follower = Follower::new(protocol, slave, task.now(), &mut out);
+        if let Some(member) = task.ha.member() {
+            // The master needs no more of a slave's heartbeats than to keep the connection.
+            follower.set_pulse(Pulse { heartbeat_ms: 4 * member.beat_ms, ..Pulse::of_member(member.beat_ms) });
+        }
         let (log, more_waits, confirmed, alarm) = Default::default();
         Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, more_waits, confirmed, protocol, alarm })
     }
@@ -262,6 +269,9 @@ impl<'a> MasterLink<'a> {
         }
         self.more_waits = came >= GATHERED_BYTES;
         let mut ready = came > 0;
+        if ready {
+            self.task.ha.set_heard_master(Some(self.task.now()));
+        }
         // A sync that has ended is news for the master.
         ready |= self.task.ha.signal().poll_changed(&mut self.seen, cx).is_ready();
         ready |= self.alarm.rings(cx);

@@ -21,13 +21,23 @@ impl Following {
     /// Compares this log with the master's and takes back what the master does not have.
     pub(super) async fn meet(&self, master: &MasterHandshake) -> Result<(), End> {
         let store = self.ha.store();
+        if let Some(followed) = self.followed {
+            if master.epochs.last().map(|epoch| epoch.number) != Some(followed.hello.epoch) {
+                return Err(End::Closed);
+            }
+            let last = self.ha.epochs().up_to(store.end()).last_epoch();
+            self.ha.quorum().set_tail_is_void(last.is_some_and(|last| last >= followed.unsure_epoch));
+        }
         store.expect_deletions_of(master.epochs.last().map(|epoch| epoch.number)).await?;
         let end = store.end();
         let epochs = self.ha.epochs();
         match epochs.parting(end, &master.epochs, master.end) {
             Parting::At(_) if epochs.last().is_none() => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.take_back(Epochs::clone(&epochs), at).await {
+                // Nobody has decided that this whole log is to go.
+                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.followed.is_some() => Err(foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
+                    self.ha.set_left_behind();
                     Err(End::Refused(format!(
                         "the promoted master lacks this log's records from {} on: restart this slave, and it \
                      quarantines that tail in parked/ and follows",
@@ -50,11 +60,7 @@ impl Following {
                  the master anew",
                 end.0, start.0
             ))),
-            Parting::Foreign => Err(End::Refused(
-                "this log has nothing in common with the master's: it belongs to another broker, or the master lost its \
-                 disk"
-                    .to_owned(),
-            )),
+            Parting::Foreign => Err(foreign()),
         }
     }
 
@@ -124,4 +130,9 @@ impl Following {
         epochs.cut(at);
         Ok(self.ha.save_epochs(epochs).await?)
     }
+}
+
+fn foreign() -> End {
+    let cause = "it belongs to another broker, or the master lost its disk";
+    End::Refused(format!("this log has nothing in common with the master's: {cause}"))
 }

@@ -12,6 +12,7 @@ mod damage;
 mod master;
 mod master_link;
 mod meeting;
+mod member;
 mod membership;
 mod replica;
 mod session;
@@ -19,6 +20,7 @@ mod state;
 
 pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
+pub(crate) use member::Followed;
 pub(crate) use membership::Membership;
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
 pub use state::{FollowState, HaState, HaStatus};

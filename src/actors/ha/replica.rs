@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use futures::lock::Mutex;
@@ -14,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::damage::MasterDamage;
 use super::master_link::{MasterLink, RECORD_BYTES_MAX};
-use super::{FollowState, HaState};
+use super::{FollowState, Followed, HaState};
 use crate::actors::log_writer::{Change, LogWriterHandle};
 use crate::env::{Canary, Millis};
 use crate::ha::follower::{FollowError, Protocol};
@@ -25,6 +26,8 @@ use crate::store::{ReplicateError, StoreError};
 pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// Pause after a connection ended.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// The shortest such pause of a member with failover.
+const MEMBER_RETRY_AFTER: Duration = Duration::from_millis(20);
 /// Pause before a master is looked at again that this log does not fit to.
 const REFUSED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 /// How soon a task that rests notices that it is to stop.
@@ -160,7 +163,9 @@ impl Actor for Replica {
             Some(master) => {
                 let (ha, writer, stop) = (ha.clone(), writer.clone(), Arc::clone(&state.stop));
                 let damage = MasterDamage::default();
-                let following = Following { ha, writer, broker_id: *broker_id, master, stop, damage };
+                let followed = ha.followed();
+                let broker_id = followed.map_or(*broker_id, |followed| followed.hello.id);
+                let following = Following { ha, writer, broker_id, followed, master, stop, damage };
                 let turn = Arc::clone(&state.turn);
                 ractor::concurrency::spawn(async move {
                     let _turn = turn.lock().await;
@@ -213,6 +218,8 @@ pub(super) struct Following {
     pub ha: HaState,
     pub writer: LogWriterHandle,
     pub broker_id: u64,
+    /// With failover.
+    pub followed: Option<Followed>,
     pub master: Leader,
     stop: Arc<AtomicBool>,
     pub damage: MasterDamage,
@@ -221,15 +228,17 @@ pub(super) struct Following {
 impl Following {
     async fn run(self) {
         let mut protocol = Protocol::Switch;
-        let mut said = String::new();
+        let (mut said, began) = (String::new(), self.now());
         while !self.is_stopped() {
             self.tell(FollowState::Connecting);
-            let end = match self.connect(protocol).await {
+            let ended = self.connect(protocol).await;
+            self.ha.set_heard_master(None);
+            let end = match ended {
                 Ok(()) | Err(End::Stopped) => return,
                 Err(end) => end,
             };
             protocol = match end {
-                End::Follow(FollowError::Plain) => Protocol::Plain,
+                End::Follow(FollowError::Plain) if self.followed.is_none() => Protocol::Plain,
                 // The next one there may be another broker.
                 _ => Protocol::Switch,
             };
@@ -238,13 +247,18 @@ impl Following {
                 End::Replicate(error @ (ReplicateError::Damaged { .. } | ReplicateError::FileSize { .. })) => {
                     (FollowState::Refusing(error.to_string()), REFUSED_AGAIN_AFTER)
                 }
+                // The master may be in its promotion, and sends wait for this slave.
+                _ if self.followed.is_some() => {
+                    let waited = Duration::from_millis(self.now().since(began));
+                    (FollowState::Connecting, (waited / 4).clamp(MEMBER_RETRY_AFTER, 10 * MEMBER_RETRY_AFTER))
+                }
                 _ => (FollowState::Connecting, RETRY_AFTER),
             };
             if self.is_stopped() {
                 return;
             }
             let why = end.to_string();
-            if why != said {
+            if why != said && (self.followed.is_none() || self.now().since(began) > RETRY_AFTER.as_millis() as u64) {
                 crate::sometimes!("a slave did not follow its master");
                 tracing::warn!(master = self.master.ha_address, why, "this slave does not follow its master; retrying");
                 said = why;
@@ -261,7 +275,7 @@ impl Following {
         let clock = &self.ha.env().clock;
         let until = clock.monotonic() + pause;
         while !self.is_stopped() && clock.monotonic() < until {
-            clock.sleep(STOP_LOOK).await;
+            clock.sleep(STOP_LOOK.min(pause)).await;
         }
     }
 
@@ -269,6 +283,16 @@ impl Following {
         if !self.is_stopped() {
             self.ha.set_following(Some(self.master.ha_address.clone()), state);
         }
+    }
+
+    /// Completes when it is told to stop.
+    pub(super) async fn stopped(&self) {
+        let mut seen = 0;
+        std::future::poll_fn(|cx| {
+            while self.ha.signal().poll_changed(&mut seen, cx).is_ready() {}
+            if self.is_stopped() { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
     }
 
     pub(super) fn is_stopped(&self) -> bool {

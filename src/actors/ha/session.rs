@@ -1,5 +1,6 @@
 //! A task per slave: it sends the log as it grows and takes the slave's reports.
 
+use std::borrow::Cow;
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
@@ -15,6 +16,8 @@ use crate::ha::replicas::SlaveId;
 use crate::net::EntranceError;
 use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
+use crate::ha::Pulse;
+use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
 
 /// What is gathered for one write to the socket.
 const GATHERED_BYTES: usize = 256 << 10;
@@ -40,6 +43,8 @@ pub(super) enum End {
     Stopped,
     #[error("another connection claims to be slave {id}: it has reconnected, or two slaves have that brokerId")]
     Replaced { id: u64 },
+    #[error("the slave was told of another epoch than this master's")]
+    OtherEpoch,
 }
 
 /// A connection to a slave.
@@ -63,6 +68,9 @@ pub(super) struct Session {
     pub seen: u64,
     /// The first bytes that the peer sent.
     pub beginning: Vec<u8>,
+    /// With failover: what has come, until it is known whether a [`Hello`] leads it.
+    pub greeting: Option<Vec<u8>>,
+    pub hello: Option<Hello>,
 }
 
 impl Session {
@@ -153,7 +161,11 @@ impl Session {
                 self.beginning.extend_from_slice(&bytes[..lacks.min(read)]);
                 let (now, epochs) = (self.now(), self.ha.epochs());
                 let mut answer = Vec::new();
-                if let Err(error) = self.link.on_bytes(&bytes[..read], now, &self.ha, &epochs, &mut answer) {
+                let bytes = match self.greet(&bytes[..read]) {
+                    Ok(bytes) => bytes,
+                    Err(end) => return Poll::Ready(Err(end)),
+                };
+                if let Err(error) = self.link.on_bytes(&bytes, now, &self.ha, &epochs, &mut answer) {
                     return Poll::Ready(Err(error.into()));
                 }
                 self.out.extend_from_slice(&answer);
@@ -173,6 +185,25 @@ impl Session {
         }
     }
 
+    /// Takes a member's [`Hello`] off the first bytes. The rest is for the link.
+    fn greet<'a>(&mut self, bytes: &'a [u8]) -> Result<Cow<'a, [u8]>, End> {
+        let Some(mut greeting) = self.greeting.take() else { return Ok(bytes.into()) };
+        greeting.extend_from_slice(bytes);
+        if greeting.len() < HELLO_LEN && greeting.iter().zip(MAGIC).all(|(byte, magic)| *byte == magic) {
+            self.greeting = Some(greeting);
+            return Ok(Cow::default());
+        }
+        self.hello = Hello::decode(&greeting);
+        if let (Some(hello), Some(member)) = (self.hello, self.ha.member()) {
+            if self.ha.quorum().counted().is_none_or(|(epoch, _)| epoch != hello.epoch) {
+                return Err(End::OtherEpoch);
+            }
+            self.link.set_pulse(Pulse::of_member(member.beat_ms));
+            greeting.drain(..HELLO_LEN);
+        }
+        Ok(greeting.into())
+    }
+
     /// Tells what the slave has said.
     fn note_slave(&mut self) {
         // Only its own word is news: what is told here wakes this session in turn.
@@ -185,6 +216,9 @@ impl Session {
             let counts = self.link.slave().is_none_or(|slave| !slave.async_learner);
             tracing::info!(peer = %self.peer, slave = ?id, acked, "a slave started replicating");
             quorum.connected(id, self.number, self.peer.to_string(), counts);
+        }
+        if let Some(hello) = self.hello.filter(|_| self.link.slave().is_some_and(|slave| !slave.async_learner)) {
+            quorum.member_acked(&hello, self.number, acked);
         }
         quorum.acked(id, self.number, acked);
     }

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use super::member::MemberState;
 use super::{HaOptions, LogSignal, Membership, Quorum};
 use crate::broker::role::Role;
 use crate::env::{Canary, Env, Stream};
@@ -67,7 +68,8 @@ struct Inner {
     /// What requests have made of the options that the port for slaves was opened with.
     transfer: OnceLock<Mutex<HaOptions>>,
     /// Without one, everybody may replicate, in plain text.
-    membership: OnceLock<Membership>,
+    membership: OnceLock<Arc<Membership>>,
+    member: OnceLock<MemberState>,
 }
 
 impl HaState {
@@ -91,12 +93,17 @@ impl HaState {
             following: Mutex::default(),
             transfer: OnceLock::new(),
             membership: OnceLock::new(),
+            member: OnceLock::new(),
         }))
     }
 
     /// Before replication starts.
-    pub(crate) fn set_membership(&self, membership: Membership) {
+    pub(crate) fn set_membership(&self, membership: Arc<Membership>) {
         self.0.membership.get_or_init(|| membership);
+    }
+
+    pub(super) fn member_cell(&self) -> &OnceLock<MemberState> {
+        &self.0.member
     }
 
     /// Lets a connection in at the replication port.
@@ -231,6 +238,10 @@ impl HaState {
     pub(super) fn set_master_confirmed(&self, confirmed: u64) {
         let mut following = lock(&self.0.following);
         following.2 = following.2.max(confirmed);
+    }
+
+    pub(crate) fn master_confirmed(&self) -> u64 {
+        lock(&self.0.following).2
     }
 
     /// What is known now.

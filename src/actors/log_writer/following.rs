@@ -89,6 +89,10 @@ impl State {
     pub(super) fn set_following(&mut self, following: bool) {
         if let Some(writer) = &mut self.writer {
             writer.set_following(following);
+            // The old master may have confirmed more than arrived here.
+            if !following && self.quorum.is_for_member() {
+                writer.set_confirm_limit(Some(writer.store().confirmed()));
+            }
         }
         if following {
             self.waiting.finish();
@@ -107,7 +111,7 @@ impl State {
         let Some(writer) = &mut self.writer else { return };
         let result = match change {
             Change::BeginAnew(base) => writer.begin_anew(base).await,
-            Change::Truncate(end) => writer.truncate(end).await,
+            Change::Truncate(end) => writer.cut(end, self.quorum.parks()).await,
             Change::TakeDamaged { at, bytes } => writer.take_damaged(at, &bytes).await,
         };
         let _ = reply.send(result);

@@ -132,6 +132,11 @@ impl TopicTable {
         self.version.promote();
     }
 
+    /// The same with failover, where the state version is the epoch.
+    pub(crate) fn set_state_version(&mut self, epoch: i64) {
+        self.version.state_version = epoch;
+    }
+
     /// For sessions: each change is published there.
     pub fn directory(&self) -> &Arc<Directory<TopicView>> {
         &self.directory

@@ -47,6 +47,10 @@ pub(crate) enum Event {
     LogLost,
     /// An operator wants this broker to be the master, perhaps although a master is registered or other slaves raise doubts.
     PromotionRequested { despite_master: bool, despite_others: bool },
+    /// The controllers have committed this start, as the member of this id.
+    Admitted { id: u64 },
+    /// The controllers have elected another member, or the run ends for another reason.
+    Deposed,
     /// The step of the last [`Command::RunStep`] has ended.
     StepDone(Result<(), String>),
 }
@@ -94,6 +98,8 @@ pub(crate) struct Leadership {
     /// A [`Event::LookDue`] is coming.
     look_armed: bool,
     ask_shunned_at: Millis,
+    /// The controllers name the master, not the NameServers.
+    is_member: bool,
 }
 
 /// The master that this slave has left.
@@ -115,7 +121,12 @@ impl Leadership {
             promotion: None,
             look_armed: false,
             ask_shunned_at: Millis(i64::MIN),
+            is_member: false,
         }
+    }
+
+    pub(crate) fn for_member(self, is_member: bool) -> Leadership {
+        Leadership { is_member, ..self }
     }
 
     /// `now` is monotonic time.
@@ -146,7 +157,8 @@ impl Leadership {
                     self.step_down(by, out);
                 }
             }
-            Event::LogLost => {
+            Event::Admitted { id } => self.role.set_slave_id(id),
+            Event::LogLost | Event::Deposed => {
                 self.role.fence();
             }
             Event::PromotionRequested { despite_master, despite_others } => {
@@ -181,7 +193,7 @@ impl Leadership {
         if self.role.set_master_registered(!named.is_empty()) {
             out.push(Command::MasterRegistered(!named.is_empty()));
         }
-        named.retain(|master| Some(*master) != self.shunned(now));
+        named.retain(|master| !self.is_member && Some(*master) != self.shunned(now));
         if self.is_following && named.iter().any(|master| Some(*master) == self.followed.as_ref()) {
             return;
         }
@@ -208,14 +220,14 @@ impl Leadership {
 
     fn look_later(&mut self, out: &mut Vec<Command>) {
         let has_master = self.is_following && self.role.master_is_registered();
-        let is_alone = self.role.is_slave() && !self.role.is_fenced() && !has_master;
+        let is_alone = self.role.is_slave() && !self.role.is_fenced() && !has_master && !self.is_member;
         if is_alone && !std::mem::replace(&mut self.look_armed, true) {
             out.push(Command::LookForMasterLater);
         }
     }
 
     fn leave(&mut self, state_version: i64, now: Millis, out: &mut Vec<Command>) {
-        if self.role.takes_writes() {
+        if self.role.takes_writes() || self.is_member {
             return;
         }
         let master = self.followed.take();
@@ -228,7 +240,7 @@ impl Leadership {
 
     /// What a superseded master still took would be on it alone.
     fn step_down(&mut self, by: String, out: &mut Vec<Command>) {
-        if self.role.fence() {
+        if self.role.fence() && !self.is_member {
             out.push(Command::StepDown { by });
         }
     }

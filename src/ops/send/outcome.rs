@@ -95,6 +95,10 @@ fn sent<'a, R>(
     if durability == Durability::SyncFailed {
         return Err(unknown("the fsync of the commit log failed"));
     }
+    // Java returns the other codes as results, and sends again only after an error.
+    if durability != Durability::AsPromised && node.member().is_some() {
+        return Err(unknown("the in-sync set has not confirmed the message"));
+    }
     let mut first = None;
     for result in results {
         let stored = result.as_ref().map_err(store_failure)?;

@@ -110,6 +110,11 @@ impl LogWriter {
     /// [`StoreError::Confirmed`] if something confirmed lies above. If the disk refuses: the next start recovers whatever is
     /// left, so the log ends at or behind `end` then.
     pub async fn truncate(&mut self, end: PhysicalOffset) -> Result<(), StoreError> {
+        self.cut(end, true).await
+    }
+
+    /// [`LogWriter::truncate`]. Without `park`, the caller knows that nothing above `end` was ever acknowledged.
+    pub(crate) async fn cut(&mut self, end: PhysicalOffset, park: bool) -> Result<(), StoreError> {
         let end = end.0;
         assert!(!self.syncing, "a running sync covers what is to go");
         if end >= self.position {
@@ -125,6 +130,7 @@ impl LogWriter {
             return Err(StoreError::Confirmed { confirmed: PhysicalOffset(confirmed) });
         }
         crate::sometimes!("the end of a log was taken back");
+if park {
         if !self.store.env.canary(Canary::SurplusDropped) {
             self.store.park(end..self.position).await.map_err(StoreError::io("quarantine the tail of the log"))?;
         }
@@ -135,6 +141,9 @@ impl LogWriter {
              quarantined messages",
             self.store.options.root.display()
         );
+} else {
+tracing::info!(from = end, to = self.position, "truncating the tail of the log, which was never acknowledged");
+}
         self.forget_lengths(end).await?;
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;

@@ -33,6 +33,7 @@ use crate::net::{ConnectionHandle, OwnedConnection};
 use crate::proto::remoting::request::UNREGISTER_BROKER;
 use crate::proto::remoting::requests::UnregisterBroker;
 use crate::proto::remoting::Command;
+use crate::actors::failover::Phase;
 
 /// How long the goodbye of a stopping broker may take.
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
@@ -289,6 +290,12 @@ impl State {
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
         let limit = Duration::from_millis(self.node.settings().config.register_broker_timeout_ms).min(self.period);
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
+        // It has no id yet, or is about to start anew.
+        let phase = self.node.failover.as_ref().map(|failover| failover.standing().phase);
+        if matches!(phase, Some(Phase::Joining | Phase::Reopening)) {
+            nameserver.told = self.change;
+            return;
+        }
         // Routes to a master that was fenced would keep clients from the slaves, which have what it lacks.
         if self.node.role.is_fenced() {
             nameserver.told = self.change;

@@ -60,6 +60,11 @@ impl Actor for Broker {
         };
         let mut ended = match message {
             RoleMessage::Report { event, done } => owner.on(event, done),
+            RoleMessage::Promote(request) if owner.is_member() && !request.is_elected => {
+                let why = "the controllers elect this group's master: ask them, with `metaq broker promote`";
+                let _ = request.done.send(Err(why.to_owned()));
+                None
+            }
             RoleMessage::Promote(request) => {
                 let ended = if state.promotions.is_empty() { begin(&request) } else { None };
                 state.promotions.push_back(request);

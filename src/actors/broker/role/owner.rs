@@ -60,8 +60,12 @@ impl RoleOwner {
             promotion: PromotionHandle::default(),
             delay: DelayHandle::default(),
             timer: TimerHandle::default(),
-            leadership: Mutex::new(Leadership::new(node.role.clone())),
+            leadership: Mutex::new(Leadership::new(node.role.clone()).for_member(node.member().is_some())),
         })
+    }
+
+    pub(super) fn is_member(&self) -> bool {
+        self.node.member().is_some()
     }
 
     pub(crate) fn leadership(&self) -> MutexGuard<'_, Leadership> {

@@ -26,6 +26,8 @@ use crate::proto::remoting::{own_request, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
 use crate::store::epoch::{Epochs, Lineage};
+use crate::actors::failover::{Failover, Phase};
+use crate::proto::controller::Group;
 
 /// How long another slave may take to leave the old master: it may be about to connect to it.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);
@@ -129,6 +131,9 @@ impl PromotionArguments {
         slaves: &mut BTreeSet<u64>,
     ) -> Result<(), String> {
         match step {
+            // The in-sync set has fenced the old master, and a member's saved role stays that of a slave.
+            Step::AskOthers | Step::Supersede if self.node.member().is_some() => {}
+            Step::SaveRole if self.node.member().is_some() => self.lead_set().await?,
             Step::StopFollowing => {
                 tracing::info!(id = self.node.role.broker_id(), "promoting this slave to master");
                 self.replication.replica.stop().await;
@@ -229,11 +234,33 @@ impl PromotionArguments {
         if !node.env.canary(Canary::DeletionBeyondTheLog) {
             log.store.end_deletions_at(log.store.end()).await.map_err(|error| error.to_string())?;
         }
-        replication.ha.begin_epoch(log.store.end(), id).await.map_err(|error| error.to_string())?;
-        tables.topics().promote();
-        tables.groups().promote();
+        if node.member().is_some() {
+            let (_, group) = self.election()?;
+            replication.ha.begin_elected_epoch(log.store.end(), group.epoch).await?;
+            tables.topics().set_state_version(group.epoch.into());
+            tables.groups().set_state_version(group.epoch.into());
+        } else {
+            replication.ha.begin_epoch(log.store.end(), id).await.map_err(|error| error.to_string())?;
+            tables.topics().promote();
+            tables.groups().promote();
+        }
         // Saved, or the old master would outrank this one after a restart.
         Ok(tables.apply(vec![Effect::PersistTopics, Effect::PersistGroups]).await?)
+    }
+
+    /// This member's id and its group, while it is the one that was elected.
+    fn election(&self) -> Result<(u64, Arc<Group>), String> {
+        let standing = self.node.member().map(Failover::standing);
+        let standing = standing.filter(|standing| standing.is_elected() && standing.phase == Phase::Promoting);
+        standing.and_then(|it| it.id.zip(it.group)).ok_or_else(|| "another member was elected meanwhile".to_owned())
+    }
+
+    async fn lead_set(&self) -> Result<(), String> {
+        self.tables.locks().on_promoted(self.node.now());
+        self.tables.apply(vec![Effect::PersistLocks]).await?;
+        let (id, group) = self.election()?;
+        self.replication.ha.quorum().lead(id, group);
+        Ok(())
     }
 
     /// What the old master answered may be sent once more to this one.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::pin::pin;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -32,6 +32,8 @@ pub(super) struct Elected {
     tables: watch::Sender<Option<u64>>,
     /// There may be a change of the set to ask for.
     wished: Notify,
+    /// The tail that is cut next was never confirmed by any master.
+    tail_is_void: AtomicBool,
 }
 
 impl Elected {
@@ -54,14 +56,23 @@ impl Elected {
 impl Quorum {
     /// From now on nothing is confirmed but by an in-sync set. Before the log writer starts.
     pub(crate) fn set_for_member(&self, lag_ms_max: u64) {
-        let (set, tables, wished) = Default::default();
-        self.0.elected.get_or_init(|| Elected { lag_ms_max, set, tables, wished });
+        let (set, tables, wished, tail_is_void) = Default::default();
+        self.0.elected.get_or_init(|| Elected { lag_ms_max, set, tables, wished, tail_is_void });
         self.0.waits.store(true, Ordering::Relaxed);
     }
 
     /// Whether the controllers decide this broker's role.
     pub(crate) fn is_for_member(&self) -> bool {
         self.0.elected.get().is_some()
+    }
+
+    /// Whether the next truncation may drop the tail without quarantining it.
+    pub(crate) fn set_tail_is_void(&self, is_void: bool) {
+        self.0.elected.get().inspect(|elected| elected.tail_is_void.store(is_void, Ordering::Release));
+    }
+
+    pub(crate) fn parks(&self) -> bool {
+        self.0.elected.get().is_none_or(|elected| !elected.tail_is_void.load(Ordering::Acquire))
     }
 
     fn with_set<T>(&self, work: impl FnOnce(&mut InSyncSet) -> T) -> Option<T> {

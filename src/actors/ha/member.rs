@@ -1,0 +1,92 @@
+//! What replication keeps at a broker with failover.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Mutex;
+
+use tokio::sync::Notify;
+
+use super::HaState;
+use crate::actors::state::lock;
+use crate::env::Millis;
+use crate::proto::ha::member::Hello;
+use crate::proto::PhysicalOffset;
+use crate::store::epoch::Epochs;
+
+/// The master that the controllers have named.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Followed {
+    pub hello: Hello,
+    /// A tail of this epoch or a later one that the master lacks was never acknowledged.
+    pub unsure_epoch: i32,
+}
+
+#[derive(Default)]
+pub(super) struct MemberState {
+    /// `brokerHeartbeatInterval`.
+    pub beat_ms: u64,
+    followed: Mutex<Option<Followed>>,
+    /// When the master last sent anything over a connection that is open.
+    heard: Mutex<Option<Millis>>,
+    left_behind: AtomicBool,
+    turned: Notify,
+}
+
+impl HaState {
+    /// Before replication starts.
+    pub(crate) fn set_for_member(&self, beat_ms: u64, lag_ms_max: u64) {
+        self.member_cell().get_or_init(|| MemberState { beat_ms, ..MemberState::default() });
+        self.quorum().set_for_member(lag_ms_max);
+    }
+
+    pub(super) fn member(&self) -> Option<&MemberState> {
+        self.member_cell().get()
+    }
+
+    /// For the next master that the replica is told to follow.
+    pub(crate) fn set_followed(&self, followed: Followed) {
+        self.member().inspect(|member| *lock(&member.followed) = Some(followed));
+    }
+
+    pub(super) fn followed(&self) -> Option<Followed> {
+        *lock(&self.member()?.followed)
+    }
+
+    /// `None`: the connection has ended.
+    pub(super) fn set_heard_master(&self, heard: Option<Millis>) {
+        let Some(member) = self.member() else { return };
+        if std::mem::replace(&mut *lock(&member.heard), heard).is_some() != heard.is_some() {
+            member.turned.notify_one();
+        }
+    }
+
+    pub(crate) fn heard_master(&self) -> Option<Millis> {
+        *lock(&self.member()?.heard)
+    }
+
+    /// Completes when a connection to the master has begun or ended.
+    pub(crate) async fn turned(&self) {
+        match self.member() {
+            Some(member) => member.turned.notified().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    pub(super) fn set_left_behind(&self) {
+        self.member().inspect(|member| member.left_behind.store(true, Ordering::Release));
+    }
+
+    /// Whether the master lacks records that are confirmed here. Only a start can cut those.
+    pub(crate) fn is_left_behind(&self) -> bool {
+        self.member().is_some_and(|member| member.left_behind.load(Ordering::Acquire))
+    }
+
+    /// [`HaState::begin_epoch`] with the number that the controllers have given out.
+    pub(crate) async fn begin_elected_epoch(&self, end: PhysicalOffset, number: i32) -> Result<(), String> {
+        let mut epochs = Epochs::clone(&self.epochs());
+        if let Some(last) = epochs.last().filter(|last| last.number >= number) {
+            return Err(format!("this log has epoch {}, and the controllers gave out {number}", last.number));
+        }
+        epochs.begin_numbered(end, number);
+        self.save_epochs(epochs).await.map_err(|error| error.to_string())
+    }
+}
