@@ -23,6 +23,7 @@ pub const MARKS: &[&str] = &[
     "a master started while a slave was promoted",
     "a promotion missed a slave that does not run",
     "a start parked what a promotion left behind",
+    "a member opened its store again",
     "a send waited for its sync too long",
     "a send waited for slaves too long",
     "a waiting pull was woken",

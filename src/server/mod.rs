@@ -5,10 +5,13 @@ mod children;
 mod embedded;
 mod front;
 mod identity;
+mod membership;
 mod modules;
 mod opening;
 mod probe;
 pub(crate) mod replication;
+mod run;
+mod runs;
 mod security;
 
 pub use broker::BrokerHandle;
@@ -16,6 +19,8 @@ pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;
 pub use probe::PopProbe;
+#[cfg(feature = "tokio")]
+pub(crate) use runs::Watched;
 #[cfg(feature = "tokio")]
 pub(crate) use security::{new_secret, share_with_nameserver};
 

@@ -38,8 +38,24 @@ pub(super) struct ConfigFiles {
     pub replica_group: KnownGroup,
 }
 
+/// What kind of start this is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Start {
+    /// In the role of its settings.
+    Manual,
+    /// With failover. It cuts an unconfirmed tail once it follows.
+    Member,
+    /// The same, after the last run has found that the master lacks records that are confirmed here.
+    LeftBehind,
+}
+
 /// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
-pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAddr) -> Result<(ConfigFiles, Opened)> {
+pub(super) async fn open(
+    env: &Env,
+    config: &BrokerConfig,
+    advertised: SocketAddr,
+    start: Start,
+) -> Result<(ConfigFiles, Opened)> {
     let owner = if is_slave(config) { LogOwner::Slave } else { LogOwner::Master };
     let admitted = recovery::admit(env, store_options(config, env), owner).await?;
     let mut tables = ConfigFiles::load(env, config)?;
@@ -48,7 +64,9 @@ pub(super) async fn open(env: &Env, config: &BrokerConfig, advertised: SocketAdd
     if is_slave(config) {
         remove_timer_log(env, opened.store.root()).await?;
     }
-    let parked = is_slave(config) && park_surplus(env, config, &mut tables, &mut opened).await?;
+    let parked = is_slave(config)
+        && start != Start::Member
+        && park_surplus(env, config, &mut tables, &mut opened, start).await?;
     if mended || parked {
         drop(opened);
         opened = admitted.open(env).await?;
@@ -126,7 +144,13 @@ async fn remove_timer_log(env: &Env, root: &Path) -> Result<()> {
 
 /// A slave that has what a promotion left behind parks it, confirmed or not: a person has decided which log goes on. Only a
 /// start can do that, for readers and index rely on what is confirmed. `true` if it did; the store has to be opened anew.
-async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut ConfigFiles, opened: &mut Opened) -> Result<bool> {
+async fn park_surplus(
+    env: &Env,
+    config: &BrokerConfig,
+    tables: &mut ConfigFiles,
+    opened: &mut Opened,
+    start: Start,
+) -> Result<bool> {
     let (store, root) = (&opened.store, Path::new(&config.store_path_root_dir));
     if store.end() == store.min() {
         return Ok(false);
@@ -134,6 +158,10 @@ async fn park_surplus(env: &Env, config: &BrokerConfig, tables: &mut ConfigFiles
     let Some(master) = members::lineage_of_master(env, config).await else { return Ok(false) };
     let own = EpochFile::open(&env.disk, root)?.epochs().up_to(store.end());
     let Some(at) = own.left_behind_by(&master).filter(|at| *at >= store.min()) else { return Ok(false) };
+    // A member never gives up a whole log by itself.
+    if start == Start::LeftBehind && at.0 == 0 {
+        return Ok(false);
+    }
     crate::sometimes!("a start parked what a promotion left behind");
     opened.writer.unconfirm(at)?;
     // Before the log is cut, so that a crash leaves nothing that counts on the surplus. The master tells the progress of

@@ -1,21 +1,19 @@
 //! Lets the simulator's checkers look at a broker's POP state.
 
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
-
+use super::runs::Watched;
 use super::BrokerHandle;
 use crate::broker::PopSnapshot;
-use crate::frontend::Backend;
 use crate::proto::message::system;
+use std::sync::atomic::Ordering;
 
 /// Reads the POP state of a broker without keeping the broker alive.
 #[derive(Clone)]
-pub struct PopProbe(Weak<Backend>);
+pub struct PopProbe(Watched);
 
 impl BrokerHandle {
     #[doc(hidden)]
     pub fn pop_probe(&self) -> PopProbe {
-        PopProbe(Arc::downgrade(self.backend()))
+        PopProbe(self.watched())
     }
 }
 

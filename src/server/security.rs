@@ -20,7 +20,8 @@ use crate::store::private_file;
 pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, Membership)> {
     let BrokerSettings { config, extra, security, access, .. } = settings;
     access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
-    if is_slave(config) && access.authentication_enabled && !security.has_inner_credentials() {
+    if (is_slave(config) || extra.enable_failover) && access.authentication_enabled && !security.has_inner_credentials()
+    {
         bail!("settings: with authenticationEnabled, a slave needs innerClientAuthenticationCredentials or innerCredentialsFile");
     }
     let folder = Path::new(&config.store_path_root_dir);

@@ -167,7 +167,8 @@ async fn wake(parts: Parts, agent: AgentHandle) {
     let (mut news, quorum) = (parts.failover.0.links.news.subscribe(), parts.replication.ha.quorum());
     let tick = Duration::from_millis(parts.node.extra().broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Look { done }).await.is_ok() {
-        let (changed, wished, left) = (pin!(news.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
+        let (changed, wished, left) =
+            (pin!(news.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
         if let Either::Left((Err(_), _)) =
             select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await
         {
@@ -196,7 +197,8 @@ impl Agent {
             self.on_group(group).await;
         }
         let wish = leader.as_ref().and_then(|answer| answer.hand_over);
-        if let Some((epoch, to)) = wish.filter(|(epoch, _)| Some(*epoch) == self.acted.1 && *epoch != self.hand_over.0) {
+        if let Some((epoch, to)) = wish.filter(|(epoch, _)| Some(*epoch) == self.acted.1 && *epoch != self.hand_over.0)
+        {
             self.hand_over.0 = epoch;
             self.begin_hand_over(Some(to));
         }
@@ -231,7 +233,8 @@ impl Agent {
         let leads = matches!(self.phase(), Phase::Promoting | Phase::Master | Phase::HandingOver);
         let is_deposed = leads && (group.master, Some(group.epoch)) != (Some(id), self.acted.1);
         if was_manual || is_deposed || !is_committed {
-            self.end_run(if was_manual { "the group was adopted" } else { "its mastership or its start has ended" }).await;
+            self.end_run(if was_manual { "the group was adopted" } else { "its mastership or its start has ended" })
+                .await;
         }
         failover.0.standing.send_modify(|it| (it.group, it.id) = (Some(Arc::clone(&group)), Some(id)));
         replication.ha.quorum().on_group(&group);

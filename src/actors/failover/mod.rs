@@ -16,9 +16,9 @@ use tokio::sync::{watch, Notify};
 
 use self::links::Links;
 pub use self::standing::{FailoverStatus, Phase, Standing};
+use crate::config::broker::BrokerSettings;
 use crate::env::Env;
 use crate::proto::controller::{MasterRequest, Wish};
-use crate::config::broker::BrokerSettings;
 
 /// How long the controllers get to confirm a probe: clients wait a second for their locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);

@@ -72,7 +72,8 @@ impl Agent {
             past.expected = record.members.clone();
         }
         past.version = record.version.max(self.acted.0);
-        past.epoch = replication.ha.epochs().last().map_or(0, |epoch| epoch.number).max(self.parts.failover.standing().epoch());
+        past.epoch =
+            replication.ha.epochs().last().map_or(0, |epoch| epoch.number).max(self.parts.failover.standing().epoch());
         past.state_version = tables.topics().version().state_version;
         past.is_master = node.role.takes_writes();
         application

@@ -15,11 +15,11 @@ use crate::actors::log_writer::Change;
 use crate::env::{Canary, Stream};
 use crate::ha::follower::{FollowError, Follower, Protocol, GATHERED_BYTES};
 use crate::ha::part_buffer::PartBuffer;
+use crate::ha::Pulse;
 use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
 use crate::store::{FlushMode, ReplicateError};
-use crate::ha::Pulse;
 
 /// The longest record, or filler, that may come in pieces.
 pub(super) const RECORD_BYTES_MAX: usize = 32 << 20;

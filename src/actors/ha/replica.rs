@@ -290,7 +290,11 @@ impl Following {
         let mut seen = 0;
         std::future::poll_fn(|cx| {
             while self.ha.signal().poll_changed(&mut seen, cx).is_ready() {}
-            if self.is_stopped() { Poll::Ready(()) } else { Poll::Pending }
+            if self.is_stopped() {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
         })
         .await;
     }

@@ -13,11 +13,11 @@ use super::HaState;
 use crate::env::{offload, Millis, Stream};
 use crate::ha::link::{Link, LinkError};
 use crate::ha::replicas::SlaveId;
+use crate::ha::Pulse;
 use crate::net::EntranceError;
+use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
 use crate::proto::{foreign, PhysicalOffset};
 use crate::store::StoreError;
-use crate::ha::Pulse;
-use crate::proto::ha::member::{Hello, HELLO_LEN, MAGIC};
 
 /// What is gathered for one write to the socket.
 const GATHERED_BYTES: usize = 256 << 10;

@@ -66,6 +66,7 @@ pub(crate) struct NodeArguments {
 }
 
 /// TLS and access control of a [`Node`], and the settings that they were opened with.
+#[derive(Clone)]
 pub(crate) struct Protection {
     pub access: Arc<AccessControl>,
     pub entrance: Option<Arc<Entrance>>,

@@ -15,7 +15,7 @@ mod standalone;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, Result};
 use clap::Args;
@@ -33,10 +33,10 @@ use crate::client::ClientOptions;
 use crate::config::broker::{BrokerSettings, ExtraConfig};
 use crate::config::security::SecurityConfig;
 use crate::env::{Env, Executor, Millis};
-use crate::frontend::Backend;
 use crate::net::tls::self_signed;
 use crate::net::Entrance;
 use crate::server::BrokerHandle;
+use crate::server::Watched;
 
 /// Where `up` and `console` listen unless told otherwise. RocketMQ's dashboard has this port.
 const DEFAULT_ADDRESS: &str = "127.0.0.1:8082";
@@ -103,7 +103,7 @@ struct Servers {
     nameservers: String,
     own_nameserver: Option<SocketAddr>,
     controller: Option<ControllerHandle>,
-    brokers: Vec<Weak<Backend>>,
+    brokers: Vec<Watched>,
 }
 
 /// What all requests share.

@@ -1,7 +1,7 @@
 //! `/metrics`, `/healthz` and `/readyz`: the state of this process's own servers. They need no login.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{select, Either};
@@ -15,6 +15,7 @@ use crate::client::{Client, Scope};
 use crate::env::real::{self, process};
 use crate::frontend::metrics::{add_broker, Report};
 use crate::frontend::Backend;
+use crate::server::Watched;
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -72,7 +73,7 @@ fn verdict(failure: Option<String>) -> Reply {
 }
 
 fn brokers(site: &Site) -> impl Iterator<Item = Arc<Backend>> + use<'_> {
-    site.servers.get().into_iter().flat_map(|servers| &servers.brokers).filter_map(Weak::upgrade)
+    site.servers.get().into_iter().flat_map(|servers| &servers.brokers).filter_map(Watched::upgrade)
 }
 
 fn failure(site: &Site) -> Option<String> {

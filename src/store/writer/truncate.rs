@@ -130,20 +130,24 @@ impl LogWriter {
             return Err(StoreError::Confirmed { confirmed: PhysicalOffset(confirmed) });
         }
         crate::sometimes!("the end of a log was taken back");
-if park {
-        if !self.store.env.canary(Canary::SurplusDropped) {
-            self.store.park(end..self.position).await.map_err(StoreError::io("quarantine the tail of the log"))?;
-        }
-        tracing::warn!(
-            from = end,
-            to = self.position,
-            "truncating the tail of the log, which the master does not have; `metaq store parked {}` shows the \
+        if park {
+            if !self.store.env.canary(Canary::SurplusDropped) {
+                self.store.park(end..self.position).await.map_err(StoreError::io("quarantine the tail of the log"))?;
+            }
+            tracing::warn!(
+                from = end,
+                to = self.position,
+                "truncating the tail of the log, which the master does not have; `metaq store parked {}` shows the \
              quarantined messages",
-            self.store.options.root.display()
-        );
-} else {
-tracing::info!(from = end, to = self.position, "truncating the tail of the log, which was never acknowledged");
-}
+                self.store.options.root.display()
+            );
+        } else {
+            tracing::info!(
+                from = end,
+                to = self.position,
+                "truncating the tail of the log, which was never acknowledged"
+            );
+        }
         self.forget_lengths(end).await?;
         self.confirm_limit = Some(confirmed);
         self.cut_queues(end)?;

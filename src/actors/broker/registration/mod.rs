@@ -25,6 +25,7 @@ pub use self::request::Accepted;
 use self::request::{reach, register_on, report_fenced};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
+use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
 use crate::env::LogLimit;
 use crate::ha::leadership::{Event, NameServerView};
@@ -33,7 +34,6 @@ use crate::net::{ConnectionHandle, OwnedConnection};
 use crate::proto::remoting::request::UNREGISTER_BROKER;
 use crate::proto::remoting::requests::UnregisterBroker;
 use crate::proto::remoting::Command;
-use crate::actors::failover::Phase;
 
 /// How long the goodbye of a stopping broker may take.
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);

@@ -14,6 +14,7 @@ use crate::actors::broker::members;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::transaction_checker::TransactionHandle;
+use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::{sent_lately, Log, Node, Replication, Tables};
 use crate::broker::role::{Step, MASTER_ID};
 use crate::broker::Effect;
@@ -21,13 +22,12 @@ use crate::env::Canary;
 use crate::ha::group::ReplicaGroup;
 use crate::ha::leadership::promotion::{doubts, participants, Asked};
 use crate::ha::leadership::Event;
+use crate::proto::controller::Group;
 use crate::proto::remoting::requests::{LeaveMasterResponse, Supersede};
 use crate::proto::remoting::{own_request, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::deduplication::Windows;
 use crate::store::epoch::{Epochs, Lineage};
-use crate::actors::failover::{Failover, Phase};
-use crate::proto::controller::Group;
 
 /// How long another slave may take to leave the old master: it may be about to connect to it.
 const LEAVE_LIMIT: Duration = Duration::from_secs(5);

@@ -74,12 +74,12 @@ pub(crate) type SlaveSyncHandle = Address<MetadataSyncMessage>;
 
 impl SlaveSyncHandle {
     /// Copies the tables of the master at `address` from now on.
-    pub(super) fn follow(&self, address: String) {
+    pub(crate) fn follow(&self, address: String) {
         self.tell(MetadataSyncMessage::Follow { address });
     }
 
     /// When this returns, nothing more of the master's tables is applied.
-    pub(super) async fn stop(&self) -> Result<(), Stopping> {
+    pub(crate) async fn stop(&self) -> Result<(), Stopping> {
         self.ask(|done| MetadataSyncMessage::Stop { done }).await
     }
 }

@@ -1,0 +1,224 @@
+//! One run of a broker: from the opening of its store to its closing. Without failover a broker has only one.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Result;
+use ractor::{Actor, ActorRef};
+use tokio::sync::watch;
+
+use super::children::{Children, TableFiles};
+use super::identity::{ha_port, role_of, OwnHosts};
+use super::opening::Start;
+use super::replication::{OpenedReplication, RunningReplication};
+use super::{membership, modules, opening};
+use crate::actors::broker::delayed;
+use crate::actors::broker::handle::RoleMessage;
+use crate::actors::broker::promotion_record::{resume_role, PromotionRecord};
+use crate::actors::broker::role::{startup, Broker, BrokerArguments};
+use crate::actors::failover::agent::{AgentHandle, FailoverAgent, Parts};
+use crate::actors::failover::member_file::{CleanStop, MemberFile};
+use crate::actors::failover::{Failover, Phase};
+use crate::actors::ha::Membership;
+use crate::actors::log_maintenance::{LogMaintenance, MaintenanceArguments};
+use crate::actors::log_writer::LogWriterHandle;
+use crate::actors::state::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
+use crate::actors::state::{
+    as_written, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings, Tables,
+};
+use crate::broker::groups::GroupTable;
+use crate::broker::offsets::OffsetTable;
+use crate::broker::topics::TopicTable;
+use crate::broker::Effect;
+use crate::config::broker::{BrokerConfig, ExtraConfig};
+use crate::env::Env;
+use crate::frontend::Backend;
+use crate::store::Opened;
+
+/// What all runs of a broker start from.
+pub(super) struct Setup {
+    pub env: Env,
+    pub hosts: OwnHosts,
+    /// Where it listens, and what clients are told.
+    pub address: SocketAddr,
+    pub advertised: SocketAddr,
+    pub protection: Protection,
+    pub membership: Arc<Membership>,
+    pub failover: Option<Failover>,
+    pub failure: watch::Sender<Option<String>>,
+}
+
+/// See the module's text.
+pub(super) struct Run {
+    pub backend: Arc<Backend>,
+    pub children: Children,
+    pub replication: RunningReplication,
+    pub agent: AgentHandle,
+    root: ActorRef<RoleMessage>,
+}
+
+impl Run {
+    /// Opens the store and starts the actors. Nobody is told of the broker yet.
+    pub(super) async fn start(
+        setup: &Setup,
+        mut config: BrokerConfig,
+        extra: ExtraConfig,
+        is_left_behind: bool,
+    ) -> Result<(Run, Option<MemberFile>)> {
+        let Setup { hosts, address, advertised, .. } = setup;
+        let (env, address, advertised) = (&setup.env.with_own_failures(), *address, *advertised);
+        let (modules, protection) = (modules::load(&*env.disk, &config.filter_modules_dir)?, setup.protection.clone());
+        let (file, stage) = membership::settle(env, &mut config, setup.failover.is_some()).await?;
+        let is_member = membership::is_member(stage);
+        if !is_member {
+            let own = as_written(&config.broker_ip1, advertised);
+            resume_role(env, &mut config, &own).await;
+        }
+        let role = role_of(&mut config);
+        let start = match (is_member, is_left_behind) {
+            (false, _) => Start::Manual,
+            (true, false) => Start::Member,
+            (true, true) => Start::LeftBehind,
+        };
+        let opened = opening::open(env, &config, advertised, start).await?;
+        let (files, Opened { store, mut writer, dispatcher, .. }) = opened;
+        protection.access.add_configured_users(&protection.settings.1).await?;
+        if role.is_slave() {
+            PromotionRecord::of(env, &config).remove().await?;
+        }
+        let file = membership::keep(env, Path::new(&config.store_path_root_dir), file, stage).await?;
+        if let Some(failover) = &setup.failover {
+            failover.begin_run(env.rng.next_u64() >> 11, if is_member { Phase::Joining } else { Phase::Manual });
+        }
+
+        let supervision = BrokerArguments { failure: setup.failure.clone(), owner: Arc::default() };
+        let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
+        let replication = OpenedReplication::open(env, &config, &store, &mut writer)?;
+        replication.ha.set_membership(Arc::clone(&setup.membership));
+        if is_member {
+            replication.ha.set_for_member(extra.broker_heartbeat_interval, extra.ha_max_time_slave_not_catchup);
+        }
+        let arguments = MaintenanceArguments {
+            env: env.clone(),
+            store: Arc::clone(&store),
+            ha: replication.ha.clone(),
+            dispatcher,
+            guard: disk_guard(&config, &store),
+            clean_every: Duration::from_millis(config.clean_resource_interval.max(100)),
+        };
+        let (maintenance, dispatch) = LogMaintenance::start(arguments, &root).await?;
+        let signals = (replication.quorum.clone(), replication.signal.clone());
+        let writer = LogWriterHandle::start(env, writer, writer_options(&config), dispatch, signals, &root).await?;
+        let replication = replication.start(&config, address, writer.clone(), &root).await?;
+
+        if is_member && replication.master.is_none() {
+            anyhow::bail!("cannot listen on the port for slaves, {}; see haListenPort", ha_port(&config, address));
+        }
+
+        let (wall, mut effects) = (env.clock.now(), vec![Effect::PersistLocks]);
+        let mut loaded = LoadedTables {
+            delays: delayed::restored(&store, &config, files.delays.1, &mut effects),
+            topics: TopicTable::new(topic_rules(&config), &boot_options(&config), files.topics.1, wall, &mut effects)
+                .with_role(role.clone()),
+            groups: GroupTable::new(group_rules(&config), files.groups.1, wall, &mut effects).with_role(role.clone()),
+            offsets: OffsetTable::load(files.offsets.1, config.consumer_offset_update_version_step, config.offsets_max)
+                .with_canaries(env.canaries())
+                .with_role(role.clone()),
+            locks: files.locks.1,
+            modes: files.modes.1,
+        };
+        // Left by a crash in a deletion, or by Apache's broker.
+        let exist = |topic: &str, group: &str| loaded.topics.get(topic).is_some() && loaded.groups.get(group).is_some();
+        loaded.modes.retain(exist, &mut effects);
+        let ha_address = hosts.ha_address(&config, advertised, replication.port());
+        let settings = Settings::new(config, advertised, &role);
+        let node = Node::new(NodeArguments {
+            env: env.clone(),
+            advertised,
+            ha_address,
+            role,
+            settings,
+            extra,
+            modules,
+            protection,
+            failover: setup.failover.clone(),
+        });
+        let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
+        let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
+        let backend = Backend::new(node, log, tables, known);
+        backend.maintenance.bind(maintenance);
+        let owner = supervision.owner.get_or_init(|| backend.role_owner());
+        backend.role.bind(root.clone());
+
+        let children = Children::new(&backend, owner, root.get_cell());
+        let (topics, groups, offsets, locks) = (files.topics.0, files.groups.0, files.offsets.0, files.locks.0);
+        children.start_metadata(TableFiles { topics, groups, offsets, locks, modes: files.modes.0 }).await?;
+        // Clients are sent here once it listens, not before.
+        effects.retain(|effect| *effect != Effect::Register);
+        backend.tables.apply(effects).await?;
+        // Before anything is written.
+        if backend.node.role.takes_writes() {
+            let Backend { node, log, tables, replication, role, .. } = &*backend;
+            startup::check_master(node, log, tables, replication, role).await?;
+        }
+        if let Some(master) = &replication.master {
+            master.open(!backend.node.role.is_fenced());
+        }
+        children.start_writers(files.delays.0).await?;
+
+        Ok((Run { backend, children, replication, agent: AgentHandle::default(), root }, file))
+    }
+
+    /// Tells NameServers and controllers of the broker, once it listens.
+    pub(super) async fn announce(&self, file: Option<MemberFile>) -> Result<()> {
+        let (owner, Backend { node, log, tables, replication, role, .. }) = (&self.children.owner, &*self.backend);
+        owner.registrar.register();
+        let Some((failover, file)) = node.failover.clone().zip(file) else { return Ok(()) };
+        let parts = Parts {
+            failover,
+            node: node.clone(),
+            log: log.clone(),
+            tables: tables.clone(),
+            replication: replication.clone(),
+            role: role.clone(),
+            registrar: owner.registrar.clone(),
+            slave_sync: owner.slave_sync.clone(),
+        };
+        Ok(self.agent.spawn(FailoverAgent, (parts, file), self.root.get_cell()).await?)
+    }
+
+    /// Saves the config files, flushes and closes the store. `file` is what the agent has given back.
+    ///
+    /// # Errors
+    /// What could not be saved; the next start recovers it.
+    pub(super) async fn stop(&self, limit: Duration, file: Option<MemberFile>) -> Result<()> {
+        let Backend { node, log, .. } = &*self.backend;
+        node.access.stop_copying().await;
+        if let Some(failover) = &node.failover {
+            let _ = self.children.owner.slave_sync.stop().await;
+            if node.member().is_some() {
+                failover.set_phase(Phase::Reopening);
+                // No slave reports any more: what waits for the set would only wait for its time-out.
+                self.backend.replication.ha.quorum().resign();
+                log.writer.set_following(true);
+            }
+        }
+        let saved = self.children.stop().await;
+        self.replication.stop().await;
+        let closed = log.writer.close(limit).await;
+        match &node.failover {
+            // The next run writes the same files.
+            Some(_) => drop(self.root.stop_and_wait(None, Some(limit)).await),
+            None => self.root.stop(None),
+        }
+        closed?;
+        let standing = node.failover.as_ref().map(Failover::standing).filter(|standing| standing.id.is_some());
+        if let Some((mut file, standing)) = file.zip(standing) {
+            let clean = Some(CleanStop { start: standing.start, end: log.store.end().0 });
+            file.change(|record| record.clean = clean).await.map_err(anyhow::Error::msg)?;
+        }
+        Ok(saved?)
+    }
+}

@@ -1,0 +1,132 @@
+//! The present run of a broker, and how one with failover gets from one run to the next.
+
+use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::front::Front;
+use super::run::{Run, Setup};
+use crate::actors::failover::{Failover, Phase};
+use crate::actors::state::lock;
+use crate::compat::Shared;
+use crate::config::broker::BrokerRole;
+use crate::frontend::Backend;
+
+/// How long sessions get to take their last answers.
+const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+/// How long the NameServers get to hear the goodbye of a run that another follows.
+const GOODBYE_LIMIT: Duration = Duration::from_millis(200);
+/// How long such a run gets to close its store.
+const CLOSE_LIMIT: Duration = Duration::from_secs(60);
+
+/// See the module's text.
+pub(super) struct Runs {
+    pub setup: Setup,
+    pub front: Front,
+    present: Mutex<Arc<Run>>,
+    /// Held while a run ends. `true` once no run is open, and none follows.
+    is_over: futures::lock::Mutex<bool>,
+}
+
+impl Runs {
+    pub(super) fn new(setup: Setup, front: Front, first: Run) -> Arc<Runs> {
+        let runs = Arc::new(Runs { setup, front, present: Mutex::new(Arc::new(first)), is_over: false.into() });
+        if let Some(failover) = runs.setup.failover.clone() {
+            ractor::concurrency::spawn(reopen_when_asked(Arc::downgrade(&runs), failover));
+        }
+        runs
+    }
+
+    pub(super) fn present(&self) -> Arc<Run> {
+        Arc::clone(&lock(&self.present))
+    }
+
+    async fn reopen(&self) -> Result<()> {
+        crate::sometimes!("a member opened its store again");
+        let run = self.present();
+        let file = run.agent.stop().await;
+        self.front.detach().await;
+        run.children.owner.registrar.unregister(GOODBYE_LIMIT).await;
+        if let Err(error) = run.stop(CLOSE_LIMIT, file).await {
+            tracing::warn!("the store was not closed cleanly: {error:#}");
+        }
+        // What requests have saved for the next start waits for that of the process.
+        let node = &run.backend.node;
+        let (mut config, stored) = (node.settings().config.clone(), node.stored_settings());
+        if node.member().is_some() {
+            // Unless its group was released, the next run is a member again and takes no role from here.
+            (config.broker_role, config.broker_id) = (BrokerRole::AsyncMaster, 0);
+        }
+        let (next, file) =
+            Run::start(&self.setup, config, (*node.extra()).clone(), run.replication.ha.is_left_behind()).await?;
+        next.backend.node.set_stored_settings(stored);
+        let next = Arc::new(next);
+        *lock(&self.present) = Arc::clone(&next);
+        self.front.attach(&next.backend).await;
+        next.announce(file).await
+    }
+
+    /// Stops from front to back, after a master with failover has handed over.
+    pub(super) async fn stop(&self, limit: Duration) -> Result<()> {
+        let mut is_over = self.is_over.lock().await;
+        let run = self.present();
+        if std::mem::replace(&mut *is_over, true) {
+            self.front.drain(DRAIN_LIMIT).await;
+            return Ok(());
+        }
+        run.agent.hand_over().await;
+        run.children.owner.registrar.unregister(DRAIN_LIMIT).await;
+        self.front.drain(DRAIN_LIMIT).await;
+        let file = run.agent.stop().await;
+        self.setup.failover.iter().for_each(Failover::stop);
+        run.stop(limit, file).await
+    }
+}
+
+async fn reopen_when_asked(runs: Weak<Runs>, failover: Failover) {
+    loop {
+        failover.reopening().await;
+        let Some(runs) = runs.upgrade() else { return };
+        let mut is_over = runs.is_over.lock().await;
+        if *is_over {
+            return;
+        }
+        if failover.standing().phase != Phase::Reopening {
+            continue;
+        }
+        if let Err(error) = runs.reopen().await {
+            *is_over = true;
+            failover.stop();
+            return failover.fail(format!("cannot open the store again: {error:#}"));
+        }
+    }
+}
+
+/// Reaches the present run without keeping a stopped broker's files open.
+#[derive(Clone)]
+pub(crate) struct Watched(pub(super) Weak<Runs>);
+
+impl Watched {
+    pub(crate) fn upgrade(&self) -> Option<Arc<Backend>> {
+        Some(Arc::clone(&self.0.upgrade()?.present().backend))
+    }
+}
+
+/// The facades that were handed out by reference, one for each run in which somebody asked.
+#[derive(Default)]
+pub(super) struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
+
+impl Facades {
+    pub(super) fn of(&self, run: &Run) -> &Arc<Shared> {
+        let (mut list, wanted) = (self, run.backend.node.incarnation);
+        loop {
+            let new = || (wanted, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
+            let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));
+            if *incarnation == wanted {
+                return facade;
+            }
+            list = later;
+        }
+    }
+}
