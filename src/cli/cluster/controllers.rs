@@ -86,7 +86,7 @@ async fn change(cluster: &Cluster, all: &Controllers, address: &str, args: &Cont
     let change = if adds { ControllerChange::Add } else { ControllerChange::Remove };
     cluster.admin.change_controllers(leader, &change(address.to_owned())).await?;
     tell!("{done} the controller at {address}");
-    tell!("note: restart the NameServers and brokers, one at a time, with the new list in --peers or -n");
+    tell!("note: put the new list into each `--peers` and `-n`, and give it to the clients");
     Ok(true)
 }
 
