@@ -238,12 +238,3 @@ impl Bench {
         self.watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
-
-/// Stands in until the broker tells its status; an inherent method of the same name takes precedence.
-trait WithoutStatus {
-    fn failover_status(&self) -> Option<FailoverStatus> {
-        None
-    }
-}
-
-impl WithoutStatus for metaq::actors::broker::BrokerHandle {}
