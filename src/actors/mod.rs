@@ -5,6 +5,7 @@
 //! | `NameServerActor` | `nameserver` | keeps the routes |
 //! | `ControllerActor` | `controller` | hears the brokers' heartbeats, and proposes elections to Raft |
 //! | `Broker` | `broker::role` | owns the role, and supervises every other actor of a broker |
+//! | `FailoverAgent` | `failover` | makes a broker what the controllers have decided |
 //! | `Replica` | `ha` | copies the master's log at a slave |
 //! | `TransactionChecker` | `broker::transaction_checker` | stores commits and rollbacks, sends back-checks |
 //! | `RebalanceActor` | `client::consumer` | gives a consumer its share of the queues |
@@ -30,6 +31,7 @@ pub mod log_writer;
 pub mod nameserver;
 pub(crate) mod offloaded;
 pub(crate) mod overrides;
+pub(crate) mod published;
 pub(crate) mod security;
 pub mod settings_file;
 pub(crate) mod state;

@@ -1,1 +1,148 @@
-//! Tests of the controller's rules.
+//! The state machine and the judge together, with brokers that are only heartbeats.
+
+use super::*;
+use crate::env::{Canaries, Millis};
+use crate::proto::controller::{Alter, Application, Group, Heartbeat, Member, Order, Report};
+
+const NAME: &str = "broker-a";
+
+struct Bench {
+    groups: Groups,
+    judge: Judge,
+    now: Millis,
+    /// Those that run.
+    brokers: Vec<Heartbeat>,
+}
+
+impl Bench {
+    /// Three new stores whose ids are 1 to 3, with master 1 and all trusted.
+    fn settled() -> Bench {
+        let judge = Judge::new(2_000, Canaries::default(), Millis(0));
+        let mut bench = Bench { groups: Groups::default(), judge, now: Millis(0), brokers: Vec::new() };
+        (1..=3).for_each(|store| bench.start(store, store, None));
+        bench.pass(3_000);
+        assert_eq!((bench.group().master, bench.group().doubted.len()), (Some(1), 2));
+        bench.alter(&[1, 2, 3]).unwrap();
+        bench
+    }
+
+    fn group(&self) -> &Group {
+        self.groups.get(NAME).unwrap()
+    }
+
+    fn start(&mut self, store: u64, start: u64, clean_start: Option<u64>) {
+        let (address, ha_address) = (format!("m{store}:1"), format!("m{store}:2"));
+        let member = Member { store, start, address, ha_address, min_in_sync: 2, ..Member::default() };
+        let application = Some(Application { cluster: "c".into(), member, clean_start, ..Application::default() });
+        let report = Report { ready: true, epochs: Some("0\n0\n".into()), ..Report::default() };
+        self.brokers.push(Heartbeat { name: NAME.into(), store, start, application, report, ..Heartbeat::default() });
+    }
+
+    fn kill(&mut self, store: u64) {
+        self.brokers.retain(|broker| broker.store != store);
+        self.judge.on_closed(store);
+    }
+
+    fn pass(&mut self, ms: u64) {
+        for _ in 0..ms / TICK_MS {
+            self.now = self.now.plus(TICK_MS as i64);
+            let group = self.groups.get(NAME).cloned().unwrap_or_default();
+            for broker in &mut self.brokers {
+                (broker.report.version, broker.report.epoch) = (group.version, group.epoch);
+                self.judge.on_heartbeat(broker.store, broker, self.now).unwrap();
+            }
+            self.judge.on_tick(&self.groups, self.now);
+            if let Some(change) = self.judge.decide(&self.groups, NAME, self.now, 1 << 20) {
+                self.groups.apply(&change, &Canaries::default()).unwrap();
+            }
+        }
+    }
+
+    fn alter_at(&mut self, version: u64, set: &[u64]) -> Result<(), Refusal> {
+        let alter = Alter { version, set: set.iter().copied().collect(), doubted: [].into(), min_in_sync: 2 };
+        let step = Step::Alter { epoch: self.group().epoch, alter };
+        self.groups.apply(&Change { name: NAME.into(), step }, &Canaries::default())
+    }
+
+    fn alter(&mut self, set: &[u64]) -> Result<(), Refusal> {
+        self.alter_at(self.group().version, set)
+    }
+}
+
+#[test]
+fn a_master_is_replaced_only_if_a_slave_misses_it_too() {
+    let mut bench = Bench::settled();
+    let epoch = bench.group().epoch;
+    bench.kill(1);
+    bench.pass(5_000);
+    assert_eq!(bench.group().master, Some(1));
+    bench.brokers[1].report.misses_master = true;
+    bench.pass(TICK_MS);
+    assert_eq!((bench.group().master, &bench.group().set), (Some(2), &[2, 3].into()));
+    assert_eq!(bench.group().epoch, (epoch / 1000 + 1) * 1000 + 2);
+}
+
+#[test]
+fn the_set_changes_at_the_present_version_and_keeps_its_minimum() {
+    let mut bench = Bench::settled();
+    assert_eq!(bench.alter_at(bench.group().version - 1, &[1, 2]), Err(Refusal::Stale));
+    assert!(matches!(bench.alter(&[1]), Err(Refusal::Because(_))));
+    assert!(matches!(bench.alter(&[2, 3]), Err(Refusal::Because(_))));
+    assert_eq!(bench.alter(&[1, 2]), Ok(()));
+}
+
+#[test]
+fn a_member_is_doubted_unless_it_stopped_cleanly() {
+    let mut bench = Bench::settled();
+    bench.kill(2);
+    bench.kill(3);
+    bench.start(2, 20, Some(2));
+    bench.start(3, 30, None);
+    bench.pass(1_000);
+    assert_eq!((bench.group().master, &bench.group().doubted), (Some(1), &[3].into()));
+}
+
+#[test]
+fn after_a_crash_of_all_the_whole_set_is_awaited_and_the_longest_log_wins() {
+    let mut bench = Bench::settled();
+    (1..=3).for_each(|store| bench.kill(store));
+    bench.start(1, 10, None);
+    bench.start(2, 20, None);
+    bench.brokers[1].report.end = 500;
+    bench.pass(5_000);
+    assert_eq!(bench.group().master, None);
+    assert_eq!(bench.judge.reports(&bench.groups, bench.now)[NAME].awaited.as_deref(), Some("member 3 at m3:1"));
+    bench.start(3, 30, None);
+    bench.pass(1_000);
+    assert_eq!(bench.group().master, Some(2));
+}
+
+#[test]
+fn only_force_elects_a_member_outside_the_set() {
+    let mut bench = Bench::settled();
+    bench.alter(&[1, 2]).unwrap();
+    bench.kill(1);
+    bench.kill(2);
+    bench.brokers[0].report.misses_master = true;
+    bench.pass(5_000);
+    let order = |force| Order::Promote { name: NAME.into(), id: None, force };
+    let refusal = bench.judge.on_order(&bench.groups, &order(false), bench.now, 0).unwrap_err();
+    assert!(refusal.to_string().contains("can lose acknowledged messages"), "{refusal}");
+    let Ok(Ordered::Propose(change)) = bench.judge.on_order(&bench.groups, &order(true), bench.now, 0) else {
+        panic!("no election");
+    };
+    bench.groups.apply(&change, &Canaries::default()).unwrap();
+    assert_eq!((bench.group().master, &bench.group().set), (Some(3), &[3].into()));
+    assert_eq!(bench.group().unsure_epoch, bench.group().epoch);
+}
+
+#[test]
+fn a_store_of_another_cluster_is_refused() {
+    let mut bench = Bench::settled();
+    bench.start(4, 4, None);
+    bench.brokers[3].application.as_mut().unwrap().group = Some(bench.groups.get(NAME).unwrap().id + 1);
+    bench.pass(1_000);
+    assert_eq!(bench.group().members.len(), 3);
+    let answer = bench.judge.answer(&bench.groups, &bench.brokers[3], true, bench.now);
+    assert!(answer.refusal.unwrap().contains("another cluster"));
+}

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
+use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
@@ -169,11 +169,7 @@ async fn wake(parts: Parts, agent: AgentHandle) {
     while agent.ask(|done| AgentMessage::Look { done }).await.is_ok() {
         let (changed, wished, left) =
             (pin!(news.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
-        if let Either::Left((Err(_), _)) =
-            select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await
-        {
-            return;
-        }
+        select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await;
     }
 }
 

@@ -8,8 +8,8 @@ use futures::future::{select, Either};
 use futures::stream::{FuturesUnordered, StreamExt};
 use serde::de::DeserializeOwned;
 use serde::Serialize;
-use tokio::sync::watch;
 
+use crate::actors::published::Published;
 use crate::actors::state::lock;
 use crate::env::Env;
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
@@ -54,8 +54,8 @@ pub(super) struct Links {
     /// Which of them last said that it leads.
     leader: Mutex<String>,
     /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
-    heartbeat: watch::Sender<Option<Heartbeat>>,
-    pub news: watch::Sender<News>,
+    heartbeat: Published<Option<Heartbeat>>,
+    pub news: Published<News>,
 }
 
 impl Links {
@@ -65,8 +65,8 @@ impl Links {
             interval,
             links: Mutex::new(controllers.into_iter().map(Link::new).collect()),
             leader: Mutex::default(),
-            heartbeat: watch::Sender::new(None),
-            news: watch::Sender::default(),
+            heartbeat: Published::default(),
+            news: Published::default(),
         })
     }
 

@@ -16,6 +16,7 @@ use tokio::sync::{watch, Notify};
 
 use self::links::Links;
 pub use self::standing::{FailoverStatus, Phase, Standing};
+use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;
 use crate::proto::controller::{MasterRequest, Wish};
@@ -29,7 +30,7 @@ pub(crate) struct Failover(Arc<Inner>);
 
 struct Inner {
     name: String,
-    standing: watch::Sender<Standing>,
+    standing: Published<Standing>,
     links: Arc<Links>,
     /// The `brokerId` of its settings, if that is above 0.
     wanted_id: Option<u64>,
@@ -93,7 +94,7 @@ impl Failover {
     }
 
     /// Tells of each change.
-    pub(crate) fn watch(&self) -> watch::Receiver<Standing> {
+    pub(crate) fn watch(&self) -> Subscriber<Standing> {
         self.0.standing.subscribe()
     }
 

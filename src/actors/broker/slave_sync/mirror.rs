@@ -114,7 +114,7 @@ impl Mirror {
     /// Completes when the task is stopped, or the standing names another master than `source`.
     async fn left(&self, source: Option<&Source>, round: u64) {
         let mut standing = self.failover.watch();
-        let changed = async { drop(standing.wait_for(|standing| Source::of(standing).as_ref() != source).await) };
+        let changed = standing.wait_for(|standing| (Source::of(standing).as_ref() != source).then_some(()));
         select(pin!(changed), pin!(self.round.since(round))).await;
     }
 

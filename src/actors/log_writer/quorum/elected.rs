@@ -7,9 +7,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{select, Either};
-use tokio::sync::{watch, Notify};
+use tokio::sync::Notify;
 
 use super::Quorum;
+use crate::actors::published::Published;
 use crate::actors::state::lock;
 use crate::ha::in_sync::{InSyncSet, Own};
 use crate::proto::controller::{Alter, Group};
@@ -29,7 +30,7 @@ pub(super) struct Elected {
     /// While this broker is the master.
     set: Mutex<Option<InSyncSet>>,
     /// The highest confirmed stamp; `None` while this broker is not the master.
-    tables: watch::Sender<Option<u64>>,
+    tables: Published<Option<u64>>,
     /// There may be a change of the set to ask for.
     wished: Notify,
     /// The tail that is cut next was never confirmed by any master.
@@ -89,7 +90,7 @@ impl Quorum {
         let Some(elected) = self.0.elected.get() else { return };
         let set = InSyncSet::new(own, group, self.0.store.end().0, elected.lag_ms_max, self.0.env.canaries());
         *lock(&elected.set) = Some(set);
-        elected.tables.send_replace(Some(0));
+        elected.tables.send_modify(|known| *known = Some(0));
         elected.confirm_tables();
         self.look_again();
     }
@@ -98,7 +99,7 @@ impl Quorum {
     pub(crate) fn resign(&self) {
         let Some(elected) = self.0.elected.get() else { return };
         *lock(&elected.set) = None;
-        elected.tables.send_replace(None);
+        elected.tables.send_modify(|known| *known = None);
     }
 
     /// The controllers have committed this version.
@@ -191,11 +192,8 @@ impl Quorum {
     pub(crate) async fn tables_confirmed(&self, stamp: u64) -> Result<(), NotConfirmed> {
         let Some(elected) = self.0.elected.get() else { return Ok(()) };
         let mut tables = elected.tables.subscribe();
-        let confirmed = async {
-            let known = tables.wait_for(|known| known.is_none_or(|known| known >= stamp)).await;
-            known.is_ok_and(|known| known.is_some())
-        };
-        let confirmed = pin!(confirmed);
+        let confirmed =
+            pin!(tables.wait_for(|known| known.map_or(Some(false), |known| (known >= stamp).then_some(true))));
         match select(confirmed, self.0.env.clock.sleep(TABLES_LIMIT)).await {
             Either::Left((true, _)) => Ok(()),
             _ => Err(NotConfirmed),

@@ -6,7 +6,6 @@ use std::task::Context;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use tokio::sync::watch;
 
 use super::course::{Course, Kind, HOLD};
 use super::held::{put, requests_in, Held, Introduction, Request};
@@ -15,6 +14,7 @@ use super::local::Local;
 use super::upstream::Upstream;
 use super::MemberService;
 use crate::actors::failover::Standing;
+use crate::actors::published::Subscriber;
 use crate::broker::BrokerError;
 use crate::frontend::remoting::owed::Owed;
 use crate::frontend::remoting::responses::{refusal, ReplyTo};
@@ -40,7 +40,7 @@ pub(crate) struct MemberConnection {
     /// The client's address, also behind a relay.
     peer: SocketAddr,
     origin: Origin,
-    standing: watch::Receiver<Standing>,
+    standing: Subscriber<Standing>,
     /// [`MemberService::runs`] when it last looked.
     runs_seen: Option<u64>,
     course: Course,
@@ -92,7 +92,7 @@ impl MemberConnection {
     #[inline]
     fn look(&mut self, member: &MemberService, output: &mut Output) {
         let runs = Some(member.runs.load(Ordering::Acquire));
-        if runs == self.runs_seen && !self.standing.has_changed().unwrap_or(false) {
+        if runs == self.runs_seen && !self.standing.has_changed() {
             return;
         }
         self.runs_seen = runs;

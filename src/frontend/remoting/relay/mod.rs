@@ -17,13 +17,14 @@ use std::sync::{Arc, Mutex, Weak};
 use std::task::Context;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 use self::connection::MemberConnection;
 pub(crate) use self::course::{Course, HOLD};
 use self::local::Run;
 use super::service::{has_short_response, BrokerService};
 use crate::actors::failover::{Failover, Standing};
+use crate::actors::published::Subscriber;
 use crate::actors::state::lock;
 use crate::env::{ConnectionId, Env, LogLimit, Pass};
 use crate::frontend::Backend;
@@ -42,7 +43,7 @@ const LOG_EVERY: Duration = Duration::from_secs(10);
 pub(crate) struct MemberService {
     env: Env,
     own_address: String,
-    standing: watch::Receiver<Standing>,
+    standing: Subscriber<Standing>,
     /// The sender closes when the last session has left the run.
     run: Mutex<Option<(Arc<Run>, mpsc::Sender<()>)>>,
     /// Counts the changes of `run`.
@@ -148,9 +149,10 @@ impl MemberService {
     }
 }
 
-/// One task waits for all sessions: a `watch` wakes many tasks in an order that no simulation repeats.
-async fn wake_at_changes(service: Weak<MemberService>, mut standing: watch::Receiver<Standing>) {
-    while standing.changed().await.is_ok() {
+/// One task waits for all sessions.
+async fn wake_at_changes(service: Weak<MemberService>, mut standing: Subscriber<Standing>) {
+    loop {
+        standing.changed().await;
         let Some(service) = service.upgrade() else { return };
         service.wake_all();
     }
