@@ -15,6 +15,7 @@ mod lost_masters;
 mod new_topics;
 mod operations;
 mod sets;
+mod stale_routes;
 
 use futures::FutureExt;
 
@@ -38,6 +39,9 @@ pub const SUBJECT: Subject = Subject {
         (lost_data::DISK, 4),
         (sets::HEADLESS, 4),
         (operations::ROLLING, 4),
+        (stale_routes::STALE_ROUTES, 2),
+        (stale_routes::STANDBY, 1),
+        (stale_routes::LIBRARY, 2),
         (operations::ADOPT, 2),
         (operations::FORCED, 2),
         (sets::LATECOMER, 2),
@@ -61,6 +65,9 @@ pub const MARKS: &[&str] = &[
     "a member lost synced data",
     "a master was lost right after a send had made its topic",
     "all members were restarted in turn",
+    "a client kept its connection through all roles of a member",
+    "a send went through a standby route",
+    "the client library left a silent master",
     "a running group was moved in",
     "a running group was moved out",
     "a group was adopted after the loss of all controllers",
