@@ -251,6 +251,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::FirstBackWins, "failover_all_down", &[failover::ELECTED]),
     row(Canary::StaleAlterTaken, "failover_disk", &[failover::COUNTED, failover::TRUSTED]),
     row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
+    row(Canary::TablesNotAwaited, "failover_tables", &[failover::TABLES]),
+    row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
     row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),

@@ -4,6 +4,7 @@
 //! wait for one of the [`steps`]. One with clients of its own calls the four methods of [`bench::Bench`] itself.
 
 pub(crate) mod bench;
+mod caller;
 pub(crate) mod checkers;
 mod drafts;
 mod ending;
@@ -14,8 +15,11 @@ mod lost_data;
 mod lost_masters;
 mod new_topics;
 mod operations;
+pub(crate) mod order;
 mod sets;
 mod stale_routes;
+mod tables;
+mod waiting;
 
 use futures::FutureExt;
 
@@ -42,6 +46,9 @@ pub const SUBJECT: Subject = Subject {
         (stale_routes::STALE_ROUTES, 2),
         (stale_routes::STANDBY, 1),
         (stale_routes::LIBRARY, 2),
+        (order::ORDER, 2),
+        (tables::CHANGES, 3),
+        (waiting::WAITING, 2),
         (operations::ADOPT, 2),
         (operations::FORCED, 2),
         (sets::LATECOMER, 2),
@@ -64,6 +71,8 @@ pub const MARKS: &[&str] = &[
     "faults of several members took confirmed messages",
     "a member lost synced data",
     "a master was lost right after a send had made its topic",
+    "an acknowledged change was found at the next master",
+    "a master was cut off right after a slow probe",
     "all members were restarted in turn",
     "a client kept its connection through all roles of a member",
     "a send went through a standby route",

@@ -1,0 +1,119 @@
+//! Queue locks and a reset outlast a master that is cut off, while clocks drift (INV-ORD-1).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join;
+use futures::FutureExt;
+
+use super::bench::Bench;
+use super::caller::{commit, is_granted, lock, reset, Caller};
+use super::checkers::TABLES;
+use super::drafts::cluster;
+use crate::checkers::Violation;
+use crate::faults::{Fault, NetFault};
+use crate::net::LinkSettings;
+use crate::plan::Plan;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+pub const ORDER: Scenario = Scenario {
+    name: "failover_order",
+    mark: "a master was cut off right after a slow probe",
+    story: "a master is cut off while it renews locks; its lease ends in time, and its successor keeps each lock for its holder",
+    draft: |draft| {
+        cluster(draft).set("useServerSideResetOffset", true);
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+pub const LEASED: &str = "a cut-off master grants locks only within its lease";
+const HOLDER: &str = "a lock has one holder";
+const NO_PAUSE: &str = "consumers in order go on at the next master";
+
+/// 3 s, and a margin for drift and for the request's way.
+const LEASE: Duration = Duration::from_millis(3_100);
+/// How long a client trusts a lock.
+const TRUST: Duration = Duration::from_secs(30);
+/// 34 s, and a margin.
+const FREE_AFTER: Duration = Duration::from_secs(36);
+const DRIFT_PPM_MAX: u64 = 5_000;
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = Bench::start(&world, &plan).await?;
+    let (caller, mut random) = (Caller::start(&bench).await?, world.random("clocks"));
+    for node in &bench.members[0] {
+        world.oscillator(*node).drift(random.below(2 * DRIFT_PPM_MAX) as i64 - DRIFT_PPM_MAX as i64);
+    }
+    caller.fill(3).await?;
+    caller.insist(commit(3)).await?;
+    caller.insist(reset(1)).await?;
+    caller.insist_until(lock("moves", 1), is_granted).await?;
+    caller.insist_until(lock("stays", 2), is_granted).await?;
+    let (workload, old) = (bench.begin(), caller.master());
+    // The next renewal needs a probe.
+    world.sleep(LEASE + Duration::from_millis(random.below(2_000))).await;
+
+    let ((), trusted_until) = join(cut_off_behind_a_probe(&caller, old), renew_at(&caller, old)).await;
+    let trusted_until = trusted_until?;
+    caller.await_successor(old).await?;
+    let elected = world.now();
+    caller.insist_until(lock("moves", 1), is_granted).await?;
+    caller.insist_until(lock("rival", 3), is_granted).await?;
+    if world.now() > elected + Duration::from_secs(4) {
+        return Err(Violation::new(NO_PAUSE, format!("the first locks took {:?}", world.now() - elected)));
+    }
+    caller.insist(commit(3)).await?;
+    if caller.offset().await? != Some(1) {
+        return Err(Violation::new(TABLES, "a commit from before the reset has moved the group"));
+    }
+
+    while !is_granted(&caller.insist(lock("rival", 2)).await?) {
+        if world.now() > elected + FREE_AFTER {
+            return Err(Violation::new(NO_PAUSE, "the queue of a holder that never came is still locked"));
+        }
+        world.sleep(Duration::from_millis(500)).await;
+    }
+    if world.now() < trusted_until {
+        let finding = format!("a queue was granted {:?} before its holder distrusts it", trusted_until - world.now());
+        return Err(Violation::new(HOLDER, finding));
+    }
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+/// The probe gets out, its confirmation takes 600 ms, and nothing else passes between the master and the other servers.
+async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
+    let (world, peers) = (&caller.bench.world, caller.peers_of(master));
+    let clog = |from, to| Fault::Net(NetFault::Clog { from: world.name(from), to: world.name(to), for_us: 8_000_000 });
+    let latency = Duration::from_millis(600);
+    let slow = LinkSettings { latency_min: latency, latency_max: latency, ..LinkSettings::LAN };
+    peers.iter().for_each(|peer| world.network().degrade(*peer, master, Some((slow, "slow confirmations"))));
+    world.sleep(Duration::from_millis(50)).await;
+    peers.iter().for_each(|peer| clog(master, *peer).apply(world));
+    world.sleep(latency).await;
+    for peer in peers {
+        clog(peer, master).apply(world);
+        world.network().degrade(peer, master, None);
+    }
+}
+
+/// Renews a lock at the old master for longer than its lease. Returns until when the client trusts the lock.
+async fn renew_at(caller: &Caller, old: NodeId) -> Result<Duration, Violation> {
+    let (world, mut remote) = (&caller.bench.world, caller.connect(old));
+    let (begun, mut trusted_until) = (world.now(), world.now() + TRUST - LEASE);
+    while world.now() < begun + LEASE + Duration::from_secs(1) {
+        let asked = world.now();
+        if remote.call(lock("stays", 2), Duration::from_secs(1)).await.is_ok_and(|answer| is_granted(&answer)) {
+            sometimes!("a master was cut off right after a slow probe");
+            trusted_until = world.now() + TRUST;
+            if asked > begun + LEASE {
+                let finding = format!("{} renewed a lock {:?} after its last probe", world.name(old), asked - begun);
+                return Err(Violation::new(LEASED, finding));
+            }
+        }
+        world.sleep(Duration::from_millis(100)).await;
+    }
+    Ok(trusted_until)
+}

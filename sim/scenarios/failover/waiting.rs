@@ -1,0 +1,111 @@
+//! What waits in the log, and what is sent again, takes effect once although masters change.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::proto::message::record::{iterate, BodyCrc};
+use metaq::proto::message::{properties, sys_flag};
+use metaq::proto::remoting::{request, response, Command};
+
+use super::bench::Bench;
+use super::caller::{of_queue, send, with, Caller, TOPIC};
+use super::drafts::{at, cluster, isolate, kill, load};
+use crate::checkers::Violation;
+use crate::client::message_of;
+use crate::faults::role::MASTER;
+use crate::plan::Plan;
+use crate::scenarios::transactions::requests::{prepared, Prepared};
+use crate::scenarios::transactions::transaction_support::PRODUCERS;
+use crate::scenarios::{Scenario, Verdict};
+use crate::world::World;
+
+pub const WAITING: Scenario = Scenario {
+    name: "failover_waiting",
+    mark: "another master was elected",
+    story: "masters are lost amid transactions, timers, delays and repeated sends; each takes effect once",
+    draft: |draft| {
+        load(cluster(draft), 4).delayed(200).timed(200, 500..=6_000).recalled(300);
+        draft.set("deduplicationWindowMs", 600_000).set("messageDelayLevel", "1s 2s 3s 5s");
+        let mut random = draft.random("losses");
+        for from_ms in [1_000, 8_000] {
+            let fault = if random.chance(500) { kill(MASTER, 2_500) } else { isolate(MASTER, 3_500) };
+            at(draft, from_ms + random.below(1_500), fault);
+        }
+    },
+    play: |world, plan| play(world, plan).boxed_local(),
+};
+
+const ONCE: &str = "what waits or is sent again takes effect once";
+/// The client goes on until both faults are over.
+const BUSY_FOR: Duration = Duration::from_secs(13);
+const TIMER_SEC: u64 = 3;
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = Bench::start(&world, &plan).await?;
+    let (caller, mut random) = (Caller::start(&bench).await?, world.random("kinds"));
+    let (workload, begun) = (bench.begin(), world.now());
+    let (mut expected, mut open, mut last_send) = (BTreeMap::<u64, u32>::new(), Vec::<Prepared>::new(), None);
+    while world.now() < begun + BUSY_FOR || !open.is_empty() {
+        let message = world.next_message();
+        let (key, seconds) = (format!("K{message:08}"), TIMER_SEC.to_string());
+        let keyed =
+            |more: &[(&str, &str)]| send(TOPIC, message, &[&[(properties::UNIQ_KEY, &*key)][..], more].concat());
+        match if world.now() < begun + BUSY_FOR { random.below(4) } else { 3 } {
+            kind @ (0 | 1) => {
+                let command = if kind == 0 { keyed(&[]) } else { keyed(&[("TIMER_DELAY_SEC", &seconds)]) };
+                // The send before this one comes again, perhaps to another master.
+                for command in last_send.replace(command.clone()).into_iter().chain([command]) {
+                    caller.insist(command).await?;
+                }
+                expected.insert(message, 1);
+            }
+            2 => {
+                let half =
+                    keyed(&[(properties::TRANSACTION_PREPARED, "true"), (properties::PRODUCER_GROUP, PRODUCERS)]);
+                open.extend(prepared(message, &caller.insist(half).await?));
+            }
+            _ if open.is_empty() => {}
+            _ => {
+                let (half, commits) = (open.remove(0), random.chance(700));
+                let decision = if commits { sys_flag::TRANSACTION_COMMIT } else { sys_flag::TRANSACTION_ROLLBACK };
+                caller.insist_until(half.end(decision), has_ended).await?;
+                expected.extend(commits.then_some((half.message, 1)));
+            }
+        }
+        world.sleep(Duration::from_millis(random.below(120))).await;
+    }
+    bench.heal(&workload).await?;
+    world.sleep(Duration::from_secs(TIMER_SEC + 2)).await;
+    let found = copies(&caller).await?;
+    if let Some(message) = expected.keys().chain(found.keys()).find(|it| expected.get(*it) != found.get(*it)) {
+        let (found, expected) = (found.get(message).unwrap_or(&0), expected.get(message).unwrap_or(&0));
+        return Err(Violation::new(ONCE, format!("message {message} is there {found} times, not {expected}")));
+    }
+    bench.judge(&workload).await
+}
+
+/// A new master may know only that an earlier attempt has ended the transaction.
+fn has_ended(answer: &Command) -> bool {
+    answer.code == response::SUCCESS || answer.remark.as_ref().is_some_and(|it| it.contains("has already ended"))
+}
+
+/// How often each message is in queue 0.
+async fn copies(caller: &Caller) -> Result<BTreeMap<u64, u32>, Violation> {
+    let (mut found, mut next) = (BTreeMap::<u64, u32>::new(), 0_u64);
+    let fields = [("maxMsgNums", "32"), ("sysFlag", "4"), ("subscription", "*"), ("subVersion", "0")];
+    let pull =
+        with(of_queue(request::PULL_MESSAGE), &fields).with("commitOffset", "0").with("suspendTimeoutMillis", "0");
+    loop {
+        let is_served = |answer: &Command| [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code);
+        let answer = caller.insist_until(pull.clone().with("queueOffset", &next.to_string()), is_served).await?;
+        if answer.body.is_empty() {
+            return Ok(found);
+        }
+        for record in iterate(&answer.body, BodyCrc::Verify).flatten() {
+            *found.entry(message_of(&record).map_err(|finding| Violation::new(ONCE, finding))?).or_default() += 1;
+            next = record.queue_offset().0 + 1;
+        }
+    }
+}
