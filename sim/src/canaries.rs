@@ -253,6 +253,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
     row(Canary::TablesNotAwaited, "failover_tables", &[failover::TABLES]),
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
+    row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
     row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),

@@ -20,6 +20,7 @@ mod sets;
 mod stale_routes;
 mod tables;
 mod waiting;
+mod voter;
 
 use futures::FutureExt;
 
@@ -41,6 +42,7 @@ pub const SUBJECT: Subject = Subject {
         (lost_data::ALL_DOWN, 4),
         (lost_masters::CHAIN, 6),
         (lost_data::DISK, 4),
+        (voter::VOTER, 2),
         (sets::HEADLESS, 4),
         (operations::ROLLING, 4),
         (stale_routes::STALE_ROUTES, 2),
@@ -70,6 +72,7 @@ pub const MARKS: &[&str] = &[
     "a forced election cut confirmed messages",
     "faults of several members took confirmed messages",
     "a member lost synced data",
+    "a controller was replaced, one added and one removed",
     "a master was lost right after a send had made its topic",
     "an acknowledged change was found at the next master",
     "a master was cut off right after a slow probe",

@@ -1,0 +1,171 @@
+//! The set of controllers changes: one loses its files, one is added, one is removed.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::env::Disk;
+use metaq::proto::body::{from_slice, to_vec};
+use metaq::proto::controller::{ControllerChange, Order, Overview};
+use metaq::proto::remoting::{own_request, response, Command};
+
+use super::bench::{Bench, WHOLE_WITHIN};
+use super::checkers::{LIVELY, VOTERS};
+use super::drafts::{cluster, load};
+use super::machines::NAMESERVER_DATA;
+use crate::checkers::Violation;
+use crate::client::Remote;
+use crate::cluster::NAMESERVER_PORT;
+use crate::draft::Draft;
+use crate::plan::{broker_name, Plan};
+use crate::replicas::disk_of;
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+/// More entries than a log keeps, so that whoever joins gets a snapshot.
+const FILLERS: usize = 50;
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub const VOTER: Scenario = Scenario {
+    play: |world, plan| play(world, plan).boxed_local(),
+    ..Scenario::new("failover_voter", "a controller loses its files; one is added, one removed", draft)
+}
+.reaches("a controller was replaced, one added and one removed");
+
+fn draft(draft: &mut Draft) {
+    load(cluster(draft), 2).failover().apart = true;
+}
+
+async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = Bench::start(&world, &plan).await?;
+    let workload = bench.begin();
+    let (mut random, mut controllers) = (world.random("controllers"), bench.controllers.clone());
+    let (leader, before) = settled(&bench, &controllers).await?;
+    if random.chance(500) {
+        // The rules refuse it only when its entry is applied.
+        let filler = to_vec(&Order::Forget { name: broker_name(0), id: 999 });
+        for _ in 0..FILLERS {
+            call(&bench, leader, own_request::ORDER_GROUP, filler.clone()).await;
+        }
+    }
+
+    let (lost, folder) = (*random.pick(&controllers), Path::new(NAMESERVER_DATA).join("controller"));
+    world.kill(lost);
+    if random.chance(500) {
+        disk_of(&world, lost).remove_dir_all(&folder).expect("a voter has this folder");
+    } else {
+        world.disk(lost).flip_bit(&folder.join("state"), random.below(200), 3).expect("a voter has this file");
+    }
+    world.disk(lost).settle();
+    world.sleep(Duration::from_millis(random.below(500))).await;
+    world.boot(lost);
+    if random.chance(500) {
+        // It may strike at any step of the replacement.
+        world.sleep(Duration::from_millis(random.below(1_800))).await;
+        let struck = *random.pick(&controllers);
+        world.power_cut(struck);
+        world.boot(struck);
+    }
+    let (_, after) = settled(&bench, &controllers).await?;
+    if let Some(node) = controllers.iter().find(|node| (before[*node] == after[*node]) == (**node == lost)) {
+        let finding = format!("{} had the id {}, and has {}", world.name(*node), before[node], after[node]);
+        return Err(Violation::new(VOTERS, finding));
+    }
+
+    let added = world.add_node("controller-added");
+    controllers.push(added);
+    bench.machines().peers.insert(added, controllers.iter().map(|node| address(&world, *node)).collect());
+    bench.launch(added);
+    change(&bench, &controllers, ControllerChange::Add(address(&world, added))).await?;
+    settled(&bench, &controllers).await?;
+
+    let removed = controllers.remove(random.below(3) as usize);
+    let everybody = [&controllers[..], &[removed]].concat();
+    if random.chance(500) {
+        world.kill(removed);
+    }
+    change(&bench, &everybody, ControllerChange::Remove(address(&world, removed))).await?;
+    let (_, before) = settled(&bench, &controllers).await?;
+
+    // Each comes back with the line that it had, also the one that was removed.
+    for node in everybody {
+        if world.is_alive(node) {
+            world.power_cut(node);
+        }
+        world.boot(node);
+    }
+    if settled(&bench, &controllers).await?.1 != before {
+        return Err(Violation::new(VOTERS, "a restart has changed the voters"));
+    }
+    let (master, elections) = (bench.cluster().brokers[0], bench.elections());
+    world.kill(master);
+    let is_replaced = || (bench.elections() > elections).then_some(()).ok_or("nobody is elected".to_owned());
+    bench.wait(WHOLE_WITHIN, LIVELY, is_replaced).await?;
+    world.boot(master);
+    sometimes!("a controller was replaced, one added and one removed");
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+fn address(world: &World, node: NodeId) -> String {
+    format!("{}:{NAMESERVER_PORT}", world.ip(node))
+}
+
+async fn call(bench: &Bench, node: NodeId, code: i32, body: Vec<u8>) -> Option<Command> {
+    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address(&bench.world, node));
+    remote.call(Command::request(code).with_body(body), Duration::from_secs(15)).await.ok()
+}
+
+/// Asks one controller after the other until one has made the change.
+async fn change(bench: &Bench, controllers: &[NodeId], change: ControllerChange) -> Verdict {
+    let (world, deadline) = (&bench.world, bench.world.now() + WHOLE_WITHIN);
+    let mut remarks = BTreeMap::new();
+    while world.now() < deadline {
+        for node in controllers.iter().filter(|node| world.is_alive(**node)) {
+            match call(bench, *node, own_request::CHANGE_CONTROLLERS, to_vec(&change)).await {
+                Some(Command { code: response::SUCCESS, .. }) => return Ok(()),
+                answer => drop(remarks.insert(world.name(*node), answer.and_then(|answer| answer.remark))),
+            }
+        }
+        world.sleep(PAUSE).await;
+    }
+    Err(Violation::new("an administrator's request is carried out", format!("{change:?} is refused: {remarks:?}")))
+}
+
+/// Waits until exactly these machines are the voters, and agree. Returns the leader and their ids.
+async fn settled(bench: &Bench, controllers: &[NodeId]) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
+    let (world, deadline) = (&bench.world, bench.world.now() + WHOLE_WITHIN);
+    loop {
+        let mut all = Vec::new();
+        for node in controllers {
+            let answer = call(bench, *node, own_request::GET_CONTROLLERS, Vec::new()).await;
+            all.push(answer.and_then(|answer| from_slice::<Overview>(&answer.body).ok()).unwrap_or_default());
+        }
+        match agreement(world, controllers, &all) {
+            Some(agreed) => return Ok(agreed),
+            None if world.now() > deadline => {
+                let said: Vec<_> = all.iter().map(|it| (&it.leader, &it.controllers, &it.trouble)).collect();
+                return Err(Violation::new(LIVELY, format!("the controllers do not settle: {said:?}")));
+            }
+            None => world.sleep(PAUSE).await,
+        }
+    }
+}
+
+fn agreement(world: &World, nodes: &[NodeId], all: &[Overview]) -> Option<(NodeId, BTreeMap<NodeId, u64>)> {
+    let (leader, leading) = nodes.iter().zip(all).find(|(_, overview)| overview.leads)?;
+    let id = |node: &NodeId| {
+        let listed = leading.controllers.iter().find(|it| it.address == address(world, *node))?;
+        (listed.votes && listed.reached == Some(true)).then_some((*node, listed.id))
+    };
+    let group = |overview: &Overview| overview.groups.get(&broker_name(0)).and_then(|report| report.group.clone());
+    let agrees = |it: &Overview| {
+        let ids = |overview: &Overview| overview.controllers.iter().map(|it| it.id).collect::<Vec<_>>();
+        it.leader == leading.leader && ids(it) == ids(leading) && group(it).is_some() && group(it) == group(leading)
+    };
+    let ids = nodes.iter().map(id).collect::<Option<_>>()?;
+    (leading.controllers.len() == nodes.len() && all.iter().all(agrees)).then_some((*leader, ids))
+}
