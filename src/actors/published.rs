@@ -85,7 +85,7 @@ impl<T> Subscriber<T> {
         if !self.has_changed() {
             notified.await;
         }
-        self.mark_unchanged();
+        self.seen = self.inner.version.load(Ordering::Acquire);
     }
 
     /// The first result that `look` gives for the present value or a later one.
