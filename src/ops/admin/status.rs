@@ -33,7 +33,10 @@ impl Status<'_> {
         let space = |path: &std::path::Path| node.env.disk.space(path).ok();
         let status = self.replication.ha.status();
         let slaves: Vec<Copy> = status.slaves.into_iter().map(copy).collect();
-        let copies = Copies { needed: status.needed, in_sync: status.in_sync, slaves: &slaves };
+        // Sends wait for doubted and joining members too, but the set can do without them.
+        let needed =
+            node.member().and_then(|member| member.standing().group).map_or(status.needed, |it| it.min_in_sync);
+        let copies = Copies { needed, in_sync: status.in_sync, slaves: &slaves };
         let facts = RuntimeFacts {
             config: &settings.config,
             started: node.started,

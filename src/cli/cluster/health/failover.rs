@@ -41,8 +41,12 @@ pub fn of_group(controllers: &Controllers, name: &str, report: &GroupReport, all
         let [in_sync, slaves] = seat.slaves;
         let what =
             format!("member {} is the master, epoch {}, {in_sync} of {slaves} slaves in sync", seat.id, seat.epoch);
+        let living = group.set.iter().filter(|id| report.living.contains_key(id)).count();
         return Some(match in_sync {
             _ if !seat.lives => (State::Warning, format!("{what}; its heartbeats do not arrive")),
+            _ if living < group.min_in_sync => {
+                (State::Failed, format!("{what}; sends fail until {} members are in sync", group.min_in_sync))
+            }
             0 => (State::Warning, format!("{what}; no slave can take over")),
             _ => (State::Ok, what),
         });
