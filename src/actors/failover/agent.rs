@@ -86,6 +86,8 @@ pub(crate) struct Agent {
     /// When it last said whom it waits for, and when it last asked the NameServers for a master.
     pub(super) said: (Millis, String),
     pub(super) looked: Millis,
+    /// The last `News::returns`.
+    returns: u64,
     is_asking: bool,
     is_promoting: bool,
     /// The run has to end, once no promotion is under way.
@@ -118,6 +120,7 @@ impl Actor for FailoverAgent {
             missing_since: None,
             said: (began, String::new()),
             looked: Millis(i64::MIN / 2),
+            returns: 0,
             is_asking: false,
             is_promoting: false,
             is_over: false,
@@ -184,6 +187,10 @@ impl Agent {
 
     async fn look(&mut self) {
         let news = self.parts.failover.0.links.news.borrow().clone();
+        // Its NameServer is back too, without routes.
+        if std::mem::replace(&mut self.returns, news.returns) != news.returns {
+            self.parts.registrar.register();
+        }
         let start = self.application.member.start;
         let leader = news.leader.filter(|(of, _)| *of == start).map(|(_, answer)| answer);
         if let Some(refusal) = leader.as_ref().and_then(|answer| answer.refusal.as_ref()) {

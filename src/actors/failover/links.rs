@@ -31,6 +31,8 @@ pub(super) struct News {
     pub group: Option<Arc<Group>>,
     /// The start that the leader's last response was for, and that response without its group.
     pub leader: Option<(u64, HeartbeatAnswer)>,
+    /// How often a controller has responded again after it had not.
+    pub returns: u64,
 }
 
 struct Link {
@@ -142,7 +144,9 @@ impl Links {
                 Either::Left((Err(trouble), _)) => return trouble,
                 Either::Right(_) => continue,
             };
-            *lock(&link.trouble) = None;
+            if lock(&link.trouble).take().is_some() {
+                self.news.send_modify(|news| news.returns += 1);
+            }
             if let Some(group) = answer.group.take() {
                 self.take(group);
             }
