@@ -50,8 +50,7 @@ impl Front {
         let ((listener, old_clients), grpc, member) = match &backend.node.failover {
             None => {
                 let service = Arc::new(BrokerService::serving(Arc::clone(backend)).on_threads(Arc::clone(&threads)));
-                let grpc =
-                    grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads)).transpose()?;
+                let grpc = grpc.map(|grpc| GrpcPort::serve(backend, grpc, service.shared_budget(), threads));
                 (listen(env, backend, listener, service).await?, grpc, None)
             }
             Some(failover) => {
@@ -120,8 +119,7 @@ impl Front {
 impl Member {
     fn serve_grpc(&self, backend: &Arc<Backend>) -> Option<GrpcPort> {
         let listener = Box::new(lock(&self.grpc).clone()?);
-        let port = GrpcPort::serve(backend, listener, self.service.shared_budget(), Arc::clone(&self.threads));
-        Some(port.expect("a kept listener knows its address"))
+        Some(GrpcPort::serve(backend, listener, self.service.shared_budget(), Arc::clone(&self.threads)))
     }
 }
 

@@ -47,7 +47,6 @@ impl Stop {
 
 /// A running port. Dropping it closes all of its connections.
 pub(crate) struct GrpcPort {
-    address: SocketAddr,
     clock: Arc<dyn Clock>,
     stop: Arc<Stop>,
     /// Closes when the last of its tasks has ended.
@@ -78,17 +77,13 @@ impl GrpcPort {
         listener: Box<dyn Listener>,
         budget: Arc<Budget>,
         threads: Arc<SessionThreads>,
-    ) -> std::io::Result<GrpcPort> {
-        let (env, address) = (&backend.node.env, listener.local_addr()?);
+    ) -> GrpcPort {
+        let env = &backend.node.env;
         let (stop, logged, (running, _running)) =
             (Arc::<Stop>::default(), Mutex::new(LogLimit::new(LOG_EVERY)), mpsc::channel(1));
         let port = Port { backend: Arc::clone(backend), budget, threads, logged, stop: Arc::clone(&stop), _running };
         ractor::concurrency::spawn(Arc::new(port).accept(within_open_files(env, listener, SocketUse::Client)));
-        Ok(GrpcPort { address, clock: Arc::clone(&env.clock), stop, running })
-    }
-
-    pub(crate) fn address(&self) -> SocketAddr {
-        self.address
+        GrpcPort { clock: Arc::clone(&env.clock), stop, running }
     }
 
     /// Accepts no more, and ends each connection after the responses that it owes. Waits at most `limit` for that.
