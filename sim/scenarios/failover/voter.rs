@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::env::Disk;
-use metaq::proto::body::{from_slice, to_vec};
 use metaq::proto::controller::{ControllerChange, Order, Overview};
 use metaq::proto::remoting::{own_request, response, Command};
+use serde_json::{from_slice, to_vec};
 
 use super::bench::{Bench, WHOLE_WITHIN};
 use super::checkers::{LIVELY, VOTERS};
@@ -46,7 +46,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (leader, before) = settled(&bench, &controllers).await?;
     if random.chance(500) {
         // The rules refuse it only when its entry is applied.
-        let filler = to_vec(&Order::Forget { name: broker_name(0), id: 999 });
+        let filler = to_vec(&Order::Forget { name: broker_name(0), id: 999 }).expect("it is JSON");
         for _ in 0..FILLERS {
             call(&bench, leader, own_request::ORDER_GROUP, filler.clone()).await;
         }
@@ -77,9 +77,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
     let added = world.add_node("controller-added");
     controllers.push(added);
-    bench.machines().peers.insert(added, controllers.iter().map(|node| address(&world, *node)).collect());
+    let peers = controllers.iter().map(|node| address(&bench, *node)).collect();
+    bench.machines().peers.insert(added, peers);
     bench.launch(added);
-    change(&bench, &controllers, ControllerChange::Add(address(&world, added))).await?;
+    change(&bench, &controllers, ControllerChange::Add(address(&bench, added))).await?;
     settled(&bench, &controllers).await?;
 
     let removed = controllers.remove(random.below(3) as usize);
@@ -87,7 +88,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     if random.chance(500) {
         world.kill(removed);
     }
-    change(&bench, &everybody, ControllerChange::Remove(address(&world, removed))).await?;
+    change(&bench, &everybody, ControllerChange::Remove(address(&bench, removed))).await?;
     let (_, before) = settled(&bench, &controllers).await?;
 
     // Each comes back with the line that it had, also the one that was removed.
@@ -110,22 +111,24 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     bench.judge(&workload).await
 }
 
-fn address(world: &World, node: NodeId) -> String {
-    format!("{}:{NAMESERVER_PORT}", world.ip(node))
+/// As the peer lists spell it.
+fn address(bench: &Bench, node: NodeId) -> String {
+    let listed = bench.controllers.iter().zip(bench.nameservers()).find(|(first, _)| **first == node);
+    listed.map_or_else(|| format!("{}:{NAMESERVER_PORT}", bench.world.ip(node)), |(_, address)| address)
 }
 
 async fn call(bench: &Bench, node: NodeId, code: i32, body: Vec<u8>) -> Option<Command> {
-    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address(&bench.world, node));
+    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address(bench, node));
     remote.call(Command::request(code).with_body(body), Duration::from_secs(15)).await.ok()
 }
 
 /// Asks one controller after the other until one has made the change.
 async fn change(bench: &Bench, controllers: &[NodeId], change: ControllerChange) -> Verdict {
     let (world, deadline) = (&bench.world, bench.world.now() + WHOLE_WITHIN);
-    let mut remarks = BTreeMap::new();
+    let (body, mut remarks) = (to_vec(&change).expect("it is JSON"), BTreeMap::new());
     while world.now() < deadline {
         for node in controllers.iter().filter(|node| world.is_alive(**node)) {
-            match call(bench, *node, own_request::CHANGE_CONTROLLERS, to_vec(&change)).await {
+            match call(bench, *node, own_request::CHANGE_CONTROLLERS, body.clone()).await {
                 Some(Command { code: response::SUCCESS, .. }) => return Ok(()),
                 answer => drop(remarks.insert(world.name(*node), answer.and_then(|answer| answer.remark))),
             }
@@ -144,7 +147,7 @@ async fn settled(bench: &Bench, controllers: &[NodeId]) -> Result<(NodeId, BTree
             let answer = call(bench, *node, own_request::GET_CONTROLLERS, Vec::new()).await;
             all.push(answer.and_then(|answer| from_slice::<Overview>(&answer.body).ok()).unwrap_or_default());
         }
-        match agreement(world, controllers, &all) {
+        match agreement(bench, controllers, &all) {
             Some(agreed) => return Ok(agreed),
             None if world.now() > deadline => {
                 let said: Vec<_> = all.iter().map(|it| (&it.leader, &it.controllers, &it.trouble)).collect();
@@ -155,10 +158,10 @@ async fn settled(bench: &Bench, controllers: &[NodeId]) -> Result<(NodeId, BTree
     }
 }
 
-fn agreement(world: &World, nodes: &[NodeId], all: &[Overview]) -> Option<(NodeId, BTreeMap<NodeId, u64>)> {
+fn agreement(bench: &Bench, nodes: &[NodeId], all: &[Overview]) -> Option<(NodeId, BTreeMap<NodeId, u64>)> {
     let (leader, leading) = nodes.iter().zip(all).find(|(_, overview)| overview.leads)?;
     let id = |node: &NodeId| {
-        let listed = leading.controllers.iter().find(|it| it.address == address(world, *node))?;
+        let listed = leading.controllers.iter().find(|it| it.address == address(bench, *node))?;
         (listed.votes && listed.reached == Some(true)).then_some((*node, listed.id))
     };
     let group = |overview: &Overview| overview.groups.get(&broker_name(0)).and_then(|report| report.group.clone());
