@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::env::Disk;
-use metaq::proto::body::to_vec;
 use metaq::proto::controller::Order;
 use metaq::proto::message::record::BODY_CRC_AT;
 use metaq::proto::remoting::{own_request, response, Command};
@@ -78,7 +77,8 @@ impl Bench {
         let (world, deadline) = (&self.world, self.world.now() + limit);
         loop {
             for address in self.nameservers() {
-                let request = Command::request(own_request::ORDER_GROUP).with_body(to_vec(order));
+                let request = Command::request(own_request::ORDER_GROUP)
+                    .with_body(serde_json::to_vec(order).expect("it is JSON"));
                 let answer = Remote::new(world.env(self.clients.admin), address).call(request, limit).await;
                 if answer.is_ok_and(|answer| answer.code == response::SUCCESS) {
                     return true;
