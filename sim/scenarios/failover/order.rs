@@ -52,8 +52,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     caller.insist_until(lock("moves", 1), is_granted).await?;
     caller.insist_until(lock("stays", 2), is_granted).await?;
     let (workload, old) = (bench.begin(), caller.master());
-    // The next renewal needs a probe.
-    world.sleep(LEASE + Duration::from_millis(random.below(2_000))).await;
+    // The next renewal needs a probe, and the slaves have no offsets to fetch before they confirm it.
+    world.sleep(Duration::from_millis(7_000 + random.below(2_000))).await;
 
     let ((), trusted_until) = join(cut_off_behind_a_probe(&caller, old), renew_at(&caller, old)).await;
     let trusted_until = trusted_until?;
@@ -102,7 +102,7 @@ async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
 /// Renews a lock at the old master for longer than its lease. Returns until when the client trusts the lock.
 async fn renew_at(caller: &Caller, old: NodeId) -> Result<Duration, Violation> {
     let (world, mut remote) = (&caller.bench.world, caller.connect(old));
-    let (begun, mut trusted_until) = (world.now(), world.now() + TRUST - LEASE);
+    let (begun, mut trusted_until) = (world.now(), world.now());
     while world.now() < begun + LEASE + Duration::from_secs(1) {
         let asked = world.now();
         if remote.call(lock("stays", 2), Duration::from_secs(1)).await.is_ok_and(|answer| is_granted(&answer)) {

@@ -27,7 +27,7 @@ pub const WAITING: Scenario = Scenario {
     story: "masters are lost amid transactions, timers, delays and repeated sends; each takes effect once",
     draft: |draft| {
         load(cluster(draft), 4).delayed(200).timed(200, 500..=6_000).recalled(300);
-        draft.set("deduplicationWindowMs", 600_000).set("messageDelayLevel", "1s 2s 3s 5s");
+        draft.set("deduplicationWindowMs", 600_000).each_send(|send| send.delay_level = send.delay_level.min(2));
         let mut random = draft.random("losses");
         for from_ms in [1_000, 8_000] {
             let fault = if random.chance(500) { kill(MASTER, 2_500) } else { isolate(MASTER, 3_500) };
@@ -44,6 +44,10 @@ const TIMER_SEC: u64 = 3;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let bench = Bench::start(&world, &plan).await?;
+    // A time of delivery is read from the master's clock, so the checkers can call a message early only if all clocks agree.
+    let clocks: Vec<_> = bench.members[0].iter().map(|node| world.oscillator(*node)).collect();
+    let latest = clocks.iter().map(|clock| clock.now().0).max().unwrap_or_default();
+    clocks.iter().for_each(|clock| clock.shift(latest - clock.now().0));
     let (caller, mut random) = (Caller::start(&bench).await?, world.random("kinds"));
     let (workload, begun) = (bench.begin(), world.now());
     let (mut expected, mut open, mut last_send) = (BTreeMap::<u64, u32>::new(), Vec::<Prepared>::new(), None);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{ensure, Context, Result};
 use serde::de::DeserializeOwned;
 
 use super::users;
@@ -24,6 +24,22 @@ use crate::proto::PhysicalOffset;
 
 /// How long any response may take.
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS + 5_000);
+
+/// The broker responded, but not with success. Its connection is still good.
+#[derive(Debug, thiserror::Error)]
+#[error("request {asked} was refused with code {code}: {remark}")]
+pub(super) struct Refusal {
+    asked: i32,
+    code: i32,
+    remark: String,
+}
+
+impl Refusal {
+    /// Whether it concerns the question, as from a master that is still in its promotion. Then no table was fetched in vain.
+    pub(super) fn is_of_question(&self) -> bool {
+        self.asked == own_request::WAIT_TABLE_CHANGE
+    }
+}
 
 /// What a question brought. A table that cannot be read fails all of it: the slave must not report what it lacks.
 #[derive(Default)]
@@ -104,7 +120,7 @@ impl Fetch<'_> {
         let answer = self.connection.call(&*self.node.env.clock, command, RESPONSE_LIMIT).await?;
         match answer.code {
             response::SUCCESS => Ok(answer),
-            code => bail!("request {asked} was refused with code {code}: {}", answer.remark.unwrap_or_default()),
+            code => Err(Refusal { asked, code, remark: answer.remark.unwrap_or_default() }.into()),
         }
     }
 

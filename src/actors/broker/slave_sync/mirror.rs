@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::future::{select, Either};
 
-use super::fetch::{Fetch, Fetched};
+use super::fetch::{Fetch, Fetched, Refusal};
 use super::{users, MetadataSyncArguments, RELEASE_LOOK};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
@@ -30,11 +30,11 @@ use crate::store::Trouble;
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 /// A master that is still in its promotion refuses, and its sends wait for this slave.
 const RETRY_SOON: Duration = Duration::from_millis(25);
-/// After so many failures in a row the slave logs them, and asks less often.
+/// After so many refusals in a row the slave logs them, and asks less often.
 const QUIET_FAILURES: u32 = 40;
 const RETRY_LATER: Duration = Duration::from_millis(100);
-/// A slave that keeps failing behind the question would fetch whole tables all the time.
-const RETRY_AFTER_SAVE: Duration = Duration::from_millis(500);
+/// After any other failure, which costs a new connection or whole tables. An election ends the pause.
+const RETRY_ANEW: Duration = Duration::from_millis(500);
 
 pub(super) struct Mirror {
     parts: MetadataSyncArguments,
@@ -141,7 +141,8 @@ impl Mirror {
         let (mut failures, mut trouble) = (0, Trouble::default());
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
             let (outcome, pause) = match fetched {
-                Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_AFTER_SAVE),
+                Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
+                Err(error) if session.connection.is_none() => (Err(error), RETRY_ANEW),
                 Err(error) if failures < QUIET_FAILURES => (Err(error), RETRY_SOON),
                 Err(error) => (Err(error), RETRY_LATER),
             };
@@ -174,14 +175,16 @@ impl Mirror {
         let fetch =
             Fetch { node, connection: &connection, rests_until, has_new_start: session.numbered_at != Some(own_min) };
         let fetched = match select(pin!(fetch.run(&session.question)), pin!(self.release_when_safe())).await {
-            Either::Left((fetched, _)) => fetched?,
-            Either::Right((_, fetch)) => fetch.await?,
+            Either::Left((fetched, _)) => fetched,
+            Either::Right((_, fetch)) => fetch.await,
         };
-        if fetched.expired.is_some() {
-            session.numbered_at = Some(own_min);
+        match &fetched {
+            Ok(fetched) if fetched.expired.is_some() => session.numbered_at = Some(own_min),
+            Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_question) => return fetched,
+            _ => {}
         }
         session.connection = Some(connection);
-        Ok(fetched)
+        fetched
     }
 
     async fn take_and_save(&self, session: &mut Session, fetched: Fetched) -> Result<()> {
