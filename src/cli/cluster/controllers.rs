@@ -86,7 +86,7 @@ async fn change(cluster: &Cluster, all: &Controllers, address: &str, args: &Cont
     let change = if adds { ControllerChange::Add } else { ControllerChange::Remove };
     cluster.admin.change_controllers(leader, &change(address.to_owned())).await?;
     tell!("{done} the controller at {address}");
-    tell!("note: put the new list into each `--peers` and `-n`, and give it to the clients");
+    tell!("note: restart the other nodes with the new list, one at a time, and give it to the clients");
     Ok(true)
 }
 
@@ -94,6 +94,7 @@ pub(super) fn role(all: &Controllers, controller: &ControllerReport) -> &'static
     match controller.votes {
         _ if all.is_leader(controller) => "leader",
         true => "voter",
+        false if controller.id == 0 => "peer",
         false => "learner",
     }
 }
