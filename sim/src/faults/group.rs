@@ -30,7 +30,7 @@ pub enum GroupFault {
     DiskEmptied { machine: String, down_us: u64 },
     /// The process is killed, and a bit of the first record of its log flips.
     FirstRecordRots { machine: String, down_us: u64 },
-    /// The process is killed, and the oldest of several segments is gone.
+    /// The process is killed, and the oldest of several segments is gone. An operator empties the disk 2 s after its return.
     OldestSegmentLost { machine: String, down_us: u64 },
     /// NameServers are restarted with `--peers`, then slaves and masters with `--failover`.
     MoveIn { down_us: u64 },
