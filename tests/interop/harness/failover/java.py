@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ..drivers import Driver
 from ..process import wait_until
-from .trio import NAME, Member, Trio
+from .trio import NAME, QUEUES, Member, Trio
 
 CHECK = "failover-after"
 PAUSE_MAX_SECONDS = 10
@@ -37,8 +37,9 @@ class Client:
         self.child = java.start(trio.peers, "", name, directory, [CHECK], **place)
         self.since = 0.0
 
-    def times(self, event: str) -> list[float]:
-        return [int(millis) / 1000 for millis in re.findall(rf"^{event} (\d+) ", self.child.output(), re.MULTILINE)]
+    def times(self, event: str, detail: str = "") -> list[float]:
+        found = re.findall(rf"^{event} (\d+) {detail}", self.child.output(), re.MULTILINE)
+        return [int(millis) / 1000 for millis in found]
 
     def await_more(self, *events: str) -> None:
         now = time.time()
@@ -50,9 +51,9 @@ class Client:
 
         wait_until(more, 60, f"more messages to be {' and '.join(events)}")
 
-    def pause(self, event: str) -> float:
+    def pause(self, event: str, detail: str = "") -> float:
         """The longest time without this event."""
-        times = self.times(event)
+        times = self.times(event, detail)
         return max(times[n] - times[n - 1] for n in range(1, len(times)) if times[n] > self.since)
 
     def failures(self) -> list[str]:
@@ -86,7 +87,8 @@ class Scene:
             for member in self.trio.members:
                 if not member.runs:
                     member.recover()
-        sends, consumer = client.pause("sent"), client.pause("consumed")
+        sends = client.pause("sent")
+        consumer = max(client.pause("consumed", f"queue {queue}$") for queue in range(QUEUES))
         print(
             f"pause failover {name}: sends {sends:.1f} s, consumer in order {consumer:.1f} s, "
             f"{len(client.failures())} failed sends",

@@ -49,7 +49,7 @@ final class FailoverLoad {
                 }
                 next.merge(message.getQueueId(), offset + 1, Math::max);
                 if (consumed.add(Inbox.body(message))) {
-                    print("consumed", "");
+                    print("consumed", "queue " + message.getQueueId());
                 }
             }
             return ConsumeOrderlyStatus.SUCCESS;
