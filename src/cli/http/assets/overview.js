@@ -21,6 +21,7 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
 
 const LAGGING_MAX = 5;
 const NO_ACCESS = "no access";
+/** @type {Map<string, "" | "good" | "warn">} */
 const TONES = new Map([["up", "good"], ["joining", "warn"], [NO_ACCESS, ""]]);
 
 /** Messages a second between two polls. The brokers' own rates are averages that trail by ten seconds.
@@ -65,7 +66,7 @@ const disk = (ratio) => typeof ratio === "number" &&
  * @param {BrokerRow} row */
 function role({ role, id, memberId, epoch }) {
   if (!memberId) return role && badge(id ? `${role} ${id}` : role);
-  return h("span", "", badge(`${role ?? "member"} ${memberId}`), id === 0 && ` epoch ${epoch}`);
+  return h("span", { title: `Epoch ${epoch}` }, badge(`${role ?? "member"} ${memberId}`));
 }
 
 /** The button that a member of a group with failover has, if any.
