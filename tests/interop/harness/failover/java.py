@@ -20,6 +20,8 @@ CHECK = "failover-after"
 PAUSE_MAX_SECONDS = 10
 # The client waits 3 s after a pull that failed, and one may fail more than once.
 CONSUMER_PAUSE_MAX_SECONDS = 20
+# It can miss that a connection has closed, and then waits 30 s for a pull that a killed broker never answered.
+CONSUMER_PAUSE_AFTER_KILL_MAX_SECONDS = 40
 # Its route poll, and a request to a NameServer that is dead too.
 POLL_SECONDS = 40
 MORE = 20
@@ -101,7 +103,8 @@ class Scene:
 
     def master_returns(self, name: str, fault: Callable[[Member], None]) -> None:
         """The old master is back at its address, as a slave, as soon as it has a successor."""
-        with self.client(name, PAUSE_MAX_SECONDS, CONSUMER_PAUSE_MAX_SECONDS):
+        consumer_max = CONSUMER_PAUSE_AFTER_KILL_MAX_SECONDS if fault is Member.kill else CONSUMER_PAUSE_MAX_SECONDS
+        with self.client(name, PAUSE_MAX_SECONDS, consumer_max):
             master = self.trio.whole().master
             fault(master)
             self.trio.without(master)
