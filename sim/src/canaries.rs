@@ -245,7 +245,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::StaleRouteKept, "promotion_clients", &["a healed cluster works"]),
     row(Canary::AnySlaveConfirms, "failover_kill", &[failover::TRUSTED]),
     row(Canary::JoinerNotCounted, "failover_expand", &[failover::COUNTED]),
-    row(Canary::ShrinkAtOnce, "failover_split", &[failover::COUNTED]),
+    row(Canary::ShrinkAtOnce, "failover_split", &[failover::COUNTED, failover::TRUSTED, failover::FENCED]),
     row(Canary::ShrinkBelowMin, "failover_last", &[failover::MINIMUM]),
     row(Canary::CrashedTrusted, "failover_last", &[failover::TRUSTED]),
     row(Canary::FirstBackWins, "failover_all_down", &[failover::ELECTED]),

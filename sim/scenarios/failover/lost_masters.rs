@@ -104,12 +104,16 @@ fn chain(draft: &mut Draft) {
     let is_slow = random.chance(400);
     if is_slow {
         // The successor has a tail that is not confirmed, and the third member gets it slowly.
-        draft.set("haTransferBatchSize", 700).sizes(300..=600).failover().apart = true;
+        draft.set("haTransferBatchSize", 700).sizes(2_500..=3_500).failover().apart = true;
         let way = Way { from: SLAVE.to_owned(), to: LAST_SLAVE.to_owned(), for_us: 5_000_000 };
-        at(draft, when - 600, Fault::Wire(WireFault::Narrow(way, 3_000)));
-        at(draft, when - 600, cut(MASTER, LAST_SLAVE, 1_000));
-        at(draft, when - 600, WireFault::reset_connections(MASTER.to_owned(), LAST_SLAVE.to_owned()));
+        at(draft, when - 1_100, Fault::Wire(WireFault::Narrow(way, 40_000)));
+        at(draft, when - 1_100, cut(MASTER, LAST_SLAVE, 1_500));
+        at(draft, when - 1_100, WireFault::reset_connections(MASTER.to_owned(), LAST_SLAVE.to_owned()));
         at(draft, when - 450, clog(SLAVE, MASTER, 1_000));
+    }
+    if !is_slow && random.chance(500) {
+        // The successor may have a tail that the other trusted member lacks.
+        at(draft, when - random.between(100, 400), clog(MASTER, LAST_SLAVE, 1_000));
     }
     at(draft, when, kill(MASTER, if is_slow { 4_000 } else { random.between(10, 1_500) }));
     let mut steps_taken = 0;

@@ -68,8 +68,10 @@ impl State {
             }
             Err(error) => Err(error),
         };
-        // A master that says nothing lets consumers read what there is.
-        writer.set_confirm_limit(confirmed);
+        // A master that says nothing lets consumers read what there is. An elected member's tail waits for its in-sync set.
+        if writer.is_following() || !self.quorum.is_for_member() {
+            writer.set_confirm_limit(confirmed);
+        }
         self.must_sync |= self.flush == FlushMode::Sync && writer.end() > before;
         let _ = reply.send(Replicated { rest: bytes, result });
         self.after_write(myself)
