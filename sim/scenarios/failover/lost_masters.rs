@@ -22,7 +22,7 @@ fn killed(draft: &mut Draft) {
     at(
         draft,
         from - random.between(100, 400),
-        clog(MASTER, *random.pick(&[SLAVE, LAST_SLAVE]), random.between(50, 600)),
+        clog(MASTER, random.pick::<&str>(&[SLAVE, LAST_SLAVE]), random.between(50, 600)),
     );
     let moment = random.pick(&[Moment::Acknowledged, Moment::LogWrite, Moment::Consumed]).clone();
     after(draft, (from, 1_500), moment, 1, random.below(2_000), kill(MASTER, random.between(10, 3_000)));

@@ -155,7 +155,9 @@ impl Actor for FailoverAgent {
                 agent.begin_hand_over(None);
             }
             AgentMessage::Stop { file } => {
-                let _ = state.take().map(|agent| file.send(agent.file));
+                if let Some(agent) = state.take() {
+                    let _ = file.send(agent.file);
+                }
                 return Ok(());
             }
         }

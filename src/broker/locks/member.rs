@@ -86,7 +86,7 @@ impl QueueLocks {
             topics.entry(queue.topic.to_string()).or_default().push(queue.queue_id);
             left = left.saturating_sub(group.len() + lock.client.len() + queue.topic.len() + LOCK_BYTES);
             if left == 0 {
-                return (page, String::from_utf8(to_vec(&(&**group, &*queue.topic, queue.queue_id)).into()).ok());
+                return (page, String::from_utf8(to_vec(&(&**group, &*queue.topic, queue.queue_id))).ok());
             }
         }
         (page, None)

@@ -201,7 +201,7 @@ impl Bench {
                 let records: Vec<Record> = disk.ledger().records.iter().filter(copies).cloned().collect();
                 records.iter().any(|record| record.is_cached(&disk))
             };
-            if !is_parked && !is_kept() && !(self.watch().damaged == Some(node) && self.has_lost_data(node, at)) {
+            if !(is_parked || is_kept() || self.watch().damaged == Some(node) && self.has_lost_data(node, at)) {
                 return Err(Violation::new(PARKED, format!("{} has dropped message {message}", self.world.name(node))));
             }
         }
