@@ -24,6 +24,7 @@ use crate::proto::remoting::{own_request, request, response, version, Head, RawF
 /// Bytes of one client's requests that are held or on their way, above which no more are read.
 const REQUEST_BYTES_MAX: usize = 4 << 20;
 const REOPENING: &str = "the broker is opening its store again";
+const STOPPING: &str = "this broker is stopping and is not the master";
 
 /// Who is at the other end.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -150,6 +151,10 @@ impl MemberConnection {
             }
             _ => {}
         }
+        if !is_direct && self.is_told_to_leave(member) && Owed::of(head, frame).long_poll.is_some() {
+            ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, STOPPING));
+            return Ok(());
+        }
         let is_here = match kind {
             Kind::Own => true,
             Kind::Master => is_direct,
@@ -195,7 +200,7 @@ impl MemberConnection {
             put_signal(out, own_request::RELAY_RETURN);
             put(out, frame);
         } else if self.is_sent_away(member, head) {
-            reply.write(out, &Response::error(response::GO_AWAY, "this broker is stopping and is not the master"));
+            reply.write(out, &Response::error(response::GO_AWAY, STOPPING));
         } else if self.requests.gauge().is_full() {
             reply.write(out, &refusal(&BrokerError::Overload));
         } else {
@@ -208,10 +213,13 @@ impl MemberConnection {
 
     /// A client that knows GO_AWAY learns in time that the port will close, and that its request had no effect.
     fn is_sent_away(&self, member: &MemberService, head: &Head<'_>) -> bool {
-        member.is_stopping.load(Ordering::Relaxed)
-            && head.version > version::V5_3_1
-            && !head.is_oneway()
-            && !self.is_from_relay()
+        self.is_told_to_leave(member) && head.version > version::V5_3_1 && !head.is_oneway()
+    }
+
+    /// The port is about to close. Java's client can miss that, and would wait 30 s for a long poll. So long polls get an
+    /// error, after which it pauses.
+    fn is_told_to_leave(&self, member: &MemberService) -> bool {
+        member.is_stopping.load(Ordering::Relaxed) && !self.is_from_relay()
     }
 
     fn return_held(&mut self, out: &mut Vec<u8>) {
@@ -267,10 +275,13 @@ impl MemberConnection {
         } else if self.course == Course::Serve && self.upstream.is_closed() {
             self.serve_held(cx, output);
         }
-        let opens_from = self.open_link(member, now);
+        let (opens_from, is_told_to_leave) = (self.open_link(member, now), self.is_told_to_leave(member));
         if let Some(link) = self.upstream.usable() {
             while let Some(request) = self.held.pop() {
                 requests_in(&request.frame).for_each(|(_, frame)| link.send(&frame, request.owed, now));
+            }
+            if is_told_to_leave {
+                link.end_long_polls(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, STOPPING));
             }
         }
         progress |=

@@ -16,7 +16,7 @@ use super::held::{put, Request, ENTRY_BYTES};
 use crate::env::{Env, Stream};
 use crate::frontend::remoting::owed::Owed;
 use crate::net::{self, Charge, ConnectionHandle};
-use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Serialization};
+use crate::proto::remoting::{frame, own_request, response, Command, Head, RawFrame, Response, Serialization};
 
 /// The field of RELAY_OPEN that holds the client's `ip:port`.
 pub(super) const CLIENT_ADDRESS: &str = "clientAddr";
@@ -131,6 +131,16 @@ impl Link {
             self.calls.clear();
             put_signal(&mut self.unwritten, own_request::RELAY_LEAVE);
         }
+    }
+
+    /// Responds to the long polls that are at the master.
+    pub(super) fn end_long_polls(&mut self, out: &mut Vec<u8>, response: &Response) {
+        self.sent.retain(|_, owed| {
+            if owed.long_poll.is_some() {
+                owed.reply.write(out, response);
+            }
+            owed.long_poll.is_none()
+        });
     }
 
     pub(super) fn is_leaving(&self) -> bool {

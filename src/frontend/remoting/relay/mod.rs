@@ -119,6 +119,11 @@ impl MemberService {
             return;
         }
         self.is_stopping.store(true, Ordering::Relaxed);
+        // This ends the long polls that wait here.
+        if let Some(run) = self.run() {
+            run.service.end_run();
+        }
+        self.wake_all();
         self.env.clock.sleep(NOTICE).await;
         let (step, steps) = LEAVE_STEPS;
         for _ in (0..steps).take_while(|_| self.relays.load(Ordering::Relaxed) > 0) {
