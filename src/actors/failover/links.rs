@@ -150,9 +150,10 @@ impl Links {
             if let Some(group) = answer.group.take() {
                 self.take(group);
             }
+            // From followers too: the leader may be the one that this broker does not know.
+            self.learn(&answer.controllers);
             if answer.leads {
                 lock(&self.leader).clone_from(&link.address);
-                self.learn(&answer.controllers);
                 let said = Some((heartbeat.start, answer));
                 self.news.send_if_modified(|news| std::mem::replace(&mut news.leader, said.clone()) != said);
             }
