@@ -42,7 +42,7 @@ pub const SUBJECT: Subject = Subject {
         (lost_data::ALL_DOWN, 4),
         (lost_masters::CHAIN, 6),
         (lost_data::DISK, 4),
-        (voter::VOTER, 2),
+        (voter::VOTER, 1),
         (sets::HEADLESS, 4),
         (operations::ROLLING, 4),
         (stale_routes::STALE_ROUTES, 2),
