@@ -43,7 +43,7 @@ fn up_gives_its_nameserver_the_keys_that_it_has() {
     let mut server = up(directory.path(), &["--set", "orderMessageEnable=true"]);
     let nameserver = server.line("nameserver ");
     server.line("ready");
-    let shown = run(&["cluster", "config", "nameserver", "orderMessageEnable", "-n", &nameserver]);
+    let shown = run(&["cluster", "config", "nameserver", "-n", &nameserver]);
     assert!(shown.lines_with("orderMessageEnable").any(|line| line.contains("true")), "{shown:?}");
     server.signal(libc::SIGTERM);
     assert!(!server.ended().says("unknown setting"));

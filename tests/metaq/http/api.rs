@@ -58,7 +58,7 @@ fn every_described_list_responds() {
     let document: Value = serde_json::from_str(&up.port.get("/api/v1/openapi.json").body).unwrap();
     let paths = document["paths"].as_object().unwrap();
     let lists = paths.iter().filter(|(path, _)| !path.contains('{') && !["/session", "/messages"].contains(&&***path));
-    assert_eq!(lists.map(|(path, _)| assert!(up.port.data("GET", path, "").is_array(), "{path}")).count(), 9);
+    assert_eq!(lists.map(|(path, _)| assert!(up.port.data("GET", path, "").is_array(), "{path}")).count(), 10);
 }
 
 #[test]
