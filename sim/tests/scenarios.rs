@@ -23,6 +23,10 @@ const SEEDS_FOR_THE_MARK: u64 = 40;
 /// Without `METAQ_SIM_FULL`, a scenario begins with at most this many seeds.
 const QUICK_SEEDS: u64 = 1;
 
+/// Of the scenarios with controllers, only these run without `METAQ_SIM_FULL` or a filter: each takes seconds in a debug build.
+const QUICK_FAILOVER: &[&str] =
+    &["failover_kill", "failover_split", "failover_last", "failover_rolling", "failover_adopt", "failover_tables"];
+
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     // A former name selects its scenario too.
@@ -62,6 +66,9 @@ fn trials(has_filter: bool) -> anyhow::Result<Vec<Trial>> {
         Trial::test(scenario.name, test).with_kind(label)
     };
     let mut trials: Vec<Trial> = SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect();
+    if !has_filter && seeds_max == QUICK_SEEDS {
+        trials.retain(|trial| !trial.name().starts_with("failover_") || QUICK_FAILOVER.contains(&trial.name()));
+    }
     // A plan has its own seed and planted bugs.
     if chosen.is_none() && canary.is_none() && (has_filter || seeds_max > QUICK_SEEDS) {
         let plans = files::kept_plans()?;
