@@ -356,7 +356,8 @@ async fn serve_until_stopped(members: &[BrokerHandle], stop: impl Future<Output 
         }
         Either::Right(((why, ..), _)) => {
             tell!("error: the broker is stopping: {why}");
-            Ok(ExitCode::from(EXIT_BUG))
+            let is_refused = why.starts_with(crate::actors::failover::REFUSED);
+            Ok(ExitCode::from(if is_refused { super::EXIT_REFUSED } else { EXIT_BUG }))
         }
     }
 }

@@ -196,7 +196,7 @@ impl Agent {
         let start = self.application.member.start;
         let leader = news.leader.filter(|(of, _)| *of == start).map(|(_, answer)| answer);
         if let Some(refusal) = leader.as_ref().and_then(|answer| answer.refusal.as_ref()) {
-            self.parts.failover.fail(format!("the controllers refuse this broker: {refusal}"));
+            self.parts.failover.fail(format!("{}: {refusal}", super::REFUSED));
         }
         if let Some(group) = news.group.filter(|group| group.version > self.acted.0) {
             self.on_group(group).await;

@@ -21,6 +21,9 @@ use crate::config::broker::BrokerSettings;
 use crate::env::Env;
 use crate::proto::controller::{MasterRequest, Wish};
 
+/// Begins the reason of a failure that comes from a wrong set-up.
+pub(crate) const REFUSED: &str = "the controllers refuse this broker";
+
 /// How long the controllers get to confirm a probe: clients wait a second for their locks.
 const PROBE_LIMIT: Duration = Duration::from_millis(700);
 

@@ -86,12 +86,11 @@ fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
 async fn each_grpc_port_takes_sends_before_and_after_a_switch_over() {
     let mut trio = Trio::start(&[]);
     trio.send("first");
-    let (mut channels, mut sent) = (Vec::new(), BTreeSet::from(["first".to_owned()]));
-    for node in &trio.nodes {
-        channels.push(Channel::connect(&real::env(), &node.grpc, "c1").await.unwrap());
-    }
+    let mut sent = BTreeSet::from(["first".to_owned()]);
     for switches in [true, false] {
-        for channel in &channels {
+        for node in &trio.nodes {
+            // An old master asks its gRPC clients to reconnect.
+            let channel = Channel::connect(&real::env(), &node.grpc, "c1").await.unwrap();
             let body = sent.len().to_string();
             let response = channel.call(&sending(plain(&body)), LIMIT).await.unwrap();
             assert_eq!(response.status, Some(Status::ok()), "{body}");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::trio::{Trio, NAME};
+use super::trio::{until, Trio, NAME};
 use crate::cli::process::Process;
 
 /// The master first.
@@ -70,6 +70,11 @@ fn a_running_group_moves_in_and_out_and_keeps_its_messages() {
 
     let master = apart.trio.master();
     apart.trio.done(&["broker", "manual", NAME, "--yes"]);
+    // Members learn of it with their next heartbeat.
+    for node in &apart.trio.nodes {
+        let saved = || std::fs::read_to_string(node.data.join("config/member.json")).ok();
+        until("a member to save its role", || saved().filter(|saved| saved.contains("released")));
+    }
     for n in [(master + 1) % 3, (master + 2) % 3, master] {
         apart.restart_broker(n, &[]);
         apart.send(format!("broker {n} has no flag"));
