@@ -80,7 +80,12 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
             next += offsets.len() as u64;
             require(RELAYS, offsets == expected, || format!("a switch-over gave {offsets:?}, not {expected:?}"))
         };
-        let (moved, pulled) = join(during(&world, switch_to(&bench, heir), sends), long_poll(&mut puller)).await;
+        let switch = async {
+            // A long poll that comes after the switch-over would wait for all of its 15 s.
+            world.sleep(Duration::from_millis(200)).await;
+            switch_to(&bench, heir).await
+        };
+        let (moved, pulled) = join(during(&world, switch, sends), long_poll(&mut puller)).await;
         moved.and(pulled)?;
         is_known_once(&bench).await?;
     }
