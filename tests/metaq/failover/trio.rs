@@ -204,7 +204,8 @@ impl Trio {
     /// Sends to `Orders` until the message is acknowledged. An attempt that fails may store it too.
     #[track_caller]
     pub fn send(&self, body: &str) {
-        self.until(&["send", "Orders", body], |ran| ran.code == Some(0));
+        // The exit code is 0 also if a SYNC_MASTER stored it without a slave.
+        self.until(&["send", "Orders", body, "--json"], |ran| ran.out.contains(r#""durability":"stored""#));
     }
 
     /// The bodies in `Orders`.
