@@ -6,7 +6,7 @@ use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause,
 use super::{scenario, steps};
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, HERE, LAST_SLAVE, LEADER, MASTER, SLAVE};
-use crate::faults::{Calls, DiskFault, Fault, NetFault, Way, WireFault};
+use crate::faults::{Calls, DiskFault, Fault, NetFault, WireFault};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 
@@ -105,8 +105,7 @@ fn chain(draft: &mut Draft) {
     if is_slow {
         // The successor has a tail that is not confirmed, and the third member gets it slowly.
         draft.set("haTransferBatchSize", 700).sizes(2_500..=3_500).failover().apart = true;
-        let way = Way { from: SLAVE.to_owned(), to: LAST_SLAVE.to_owned(), for_us: 5_000_000 };
-        at(draft, when - 1_100, Fault::Wire(WireFault::Narrow(way, 40_000)));
+        draft.set("haFlowControlEnable", true).set("maxHaTransferByteInSecond", 20_000);
         at(draft, when - 1_100, cut(MASTER, LAST_SLAVE, 1_500));
         at(draft, when - 1_100, WireFault::reset_connections(MASTER.to_owned(), LAST_SLAVE.to_owned()));
         at(draft, when - 450, clog(SLAVE, MASTER, 1_000));

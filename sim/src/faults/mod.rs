@@ -33,8 +33,8 @@ pub use inside::SimFaults;
 pub use net::NetFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
+pub(crate) use wire::FramesOf;
 pub use wire::WireFault;
-pub(crate) use wire::{FramesOf, Way};
 
 use crate::marks;
 use crate::world::{NodeId, World};
