@@ -18,6 +18,8 @@ use crate::proto::remoting::{own_request, response, Command};
 
 /// How long a connection attempt may take, and how late the response to a heartbeat may be.
 const LIMIT: Duration = Duration::from_millis(1_500);
+/// A controller that is back listens for one time-out before it elects, and has to hear everybody by then.
+const RECONNECT_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The other controllers are asked too if the one that led last has not responded after this.
 const ASK_OTHERS_AFTER: Duration = Duration::from_millis(100);
 
@@ -117,16 +119,19 @@ impl Links {
     }
 
     async fn beat(self: &Arc<Self>, link: &Link) {
+        let mut pause = self.interval;
         while self.heartbeat.borrow().is_some() {
             let trouble = match connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT).await {
                 Ok(connection) => {
+                    pause = self.interval;
                     *lock(&link.connection) = Some(connection.clone());
                     self.beat_over(link, &OwnedConnection(connection)).await
                 }
                 Err(error) => error.to_string(),
             };
             (*lock(&link.connection), *lock(&link.trouble)) = (None, Some(trouble));
-            self.env.clock.sleep(self.interval).await;
+            self.env.clock.sleep(pause).await;
+            pause = (2 * pause).min(RECONNECT_PAUSE_MAX).max(self.interval);
         }
     }
 
