@@ -24,8 +24,6 @@ pub const CHANGES: Scenario = Scenario {
     story: "a table changes just before the master is killed; what was acknowledged is there at the next master",
     draft: |draft| {
         cluster(draft).set("autoCreateTopicEnable", true).set("useServerSideResetOffset", true);
-        // Heartbeats and Raft redial a controller that is down for 5 s more often than the check of reconnects allows.
-        draft.failover().apart = true;
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };

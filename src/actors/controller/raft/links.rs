@@ -16,10 +16,13 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(1);
 /// A connection that has answered nothing for this long is replaced: TCP may take minutes to notice a healed path.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
+/// A connection attempt that failed is the outcome of all calls for this long.
+const REDIAL_AFTER: Duration = Duration::from_millis(700);
 
 struct Link {
     /// Shared, so that a caller that gives up early does not end the handshake.
     connection: Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>>,
+    dialed: Duration,
     unanswered_since: Option<Duration>,
 }
 
@@ -67,7 +70,8 @@ impl Links {
     fn connection(&self, address: &str) -> Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>> {
         let (mut links, now) = (self.links(), self.env.clock.monotonic());
         let is_usable = |link: &&mut Link| {
-            link.connection.peek().is_none_or(|made| made.as_ref().is_ok_and(|made| !made.is_closed()))
+            let is_recent = now < link.dialed + REDIAL_AFTER;
+            link.connection.peek().is_none_or(|made| made.as_ref().map_or(is_recent, |made| !made.is_closed()))
                 && link.unanswered_since.is_none_or(|since| now < since + SILENCE_MAX)
         };
         if let Some(link) = links.get_mut(address).filter(is_usable) {
@@ -80,7 +84,10 @@ impl Links {
             made.map(|made| Arc::new(OwnedConnection(made))).map_err(|error| error.to_string())
         };
         let connection = connecting.boxed().shared();
-        links.insert(address.to_owned(), Link { connection: connection.clone(), unanswered_since: Some(now) });
+        links.insert(
+            address.to_owned(),
+            Link { connection: connection.clone(), dialed: now, unanswered_since: Some(now) },
+        );
         connection
     }
 }
