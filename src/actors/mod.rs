@@ -5,7 +5,7 @@
 //! | `NameServerActor` | `nameserver` | keeps the routes |
 //! | `ControllerActor` | `controller` | hears the brokers' heartbeats, and proposes elections to Raft |
 //! | `Broker` | `broker::role` | owns the role, and supervises every other actor of a broker |
-//! | `FailoverAgent` | `failover` | makes a broker what the controllers have decided |
+//! | `FailoverAgent` | `broker::failover_agent` | makes a broker what the controllers have decided |
 //! | `Replica` | `ha` | copies the master's log at a slave |
 //! | `TransactionChecker` | `broker::transaction_checker` | stores commits and rollbacks, sends back-checks |
 //! | `RebalanceActor` | `client::consumer` | gives a consumer its share of the queues |
@@ -26,6 +26,7 @@ pub mod broker;
 pub mod controller;
 pub mod failover;
 pub mod ha;
+mod locking;
 pub(crate) mod log_maintenance;
 pub mod log_writer;
 pub mod nameserver;

@@ -90,7 +90,7 @@ const BROKER: &[Refused] = &[
     unless("enableCreateSysGroup", ON, "switch to reject new system groups"),
     unless("allowRecallWhenBrokerNotWriteable", ON, "switch to reject recalls on a read-only broker"),
     // Roles and replication.
-    unless("enableControllerMode", OFF, "mode for Apache's controllers (use enableFailover, or --failover)"),
+    unless("enableControllerMode", OFF, "controller mode of Apache's kind (use enableFailover, or --failover)"),
     unless("enableDLegerCommitLog", OFF, "DLedger replication"),
     unless("enableSlaveActingMaster", OFF, "mode in which a slave acts as master"),
     unless("allAckInSyncStateSet", OFF, "sync state set (inSyncReplicas sets how many copies a send waits for)"),

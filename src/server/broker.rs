@@ -1,7 +1,7 @@
 //! A running broker: how it starts and stops.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::front::Front;
 use super::identity::OwnHosts;
 use super::run::{Run, Setup};
-use super::runs::{Facades, Runs, Watched};
+use super::runs::{Runs, Watched};
 use super::security;
 use crate::actors::failover::{Failover, FailoverStatus};
 use crate::actors::ha::{HaMasterHandle, HaStatus};
@@ -177,5 +177,23 @@ impl BrokerHandle {
 impl BrokerHandle {
     pub(super) fn backend(&self) -> Arc<Backend> {
         Arc::clone(&self.runs.present().backend)
+    }
+}
+
+/// The facades that were handed out by reference, one for each run in which somebody asked.
+#[derive(Default)]
+struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
+
+impl Facades {
+    fn of(&self, run: &Run) -> &Arc<Shared> {
+        let (mut list, wanted) = (self, run.backend.node.incarnation);
+        loop {
+            let new = || (wanted, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
+            let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));
+            if *incarnation == wanted {
+                return facade;
+            }
+            list = later;
+        }
     }
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use anyhow::{bail, Result};
 use futures::future::join_all;
 
+use crate::actors::broker::failover_agent::member_file::{MemberFile, Stage};
 use crate::actors::broker::members::ask;
 use crate::actors::broker::promotion_record::PromotionRecord;
-use crate::actors::failover::member_file::{MemberFile, Stage};
 use crate::actors::state::options::is_slave;
 use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::env::Env;

@@ -1,6 +1,6 @@
 //! The present run of a broker, and how one with failover gets from one run to the next.
 
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -9,7 +9,6 @@ use super::front::Front;
 use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
 use crate::actors::state::lock;
-use crate::compat::Shared;
 use crate::config::broker::BrokerRole;
 use crate::frontend::Backend;
 
@@ -110,23 +109,5 @@ pub(crate) struct Watched(pub(super) Weak<Runs>);
 impl Watched {
     pub(crate) fn upgrade(&self) -> Option<Arc<Backend>> {
         Some(Arc::clone(&self.0.upgrade()?.present().backend))
-    }
-}
-
-/// The facades that were handed out by reference, one for each run in which somebody asked.
-#[derive(Default)]
-pub(super) struct Facades(OnceLock<Box<(u64, Arc<Shared>, Facades)>>);
-
-impl Facades {
-    pub(super) fn of(&self, run: &Run) -> &Arc<Shared> {
-        let (mut list, wanted) = (self, run.backend.node.incarnation);
-        loop {
-            let new = || (wanted, Arc::new(Shared::over(&run.backend, &run.children.owner)), Facades::default());
-            let (incarnation, facade, later) = &**list.0.get_or_init(|| Box::new(new()));
-            if *incarnation == wanted {
-                return facade;
-            }
-            list = later;
-        }
     }
 }

@@ -3,6 +3,7 @@
 
 pub(crate) mod delayed;
 pub(crate) mod deliveries;
+pub(crate) mod failover_agent;
 mod flushed_progress;
 pub(crate) mod handle;
 pub(crate) mod log_repair;

@@ -9,8 +9,8 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::actors::state::lock;
 use crate::env::Env;
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
@@ -28,7 +28,7 @@ const LINKS_MAX: usize = 32;
 
 /// What the controllers have said.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct News {
+pub(crate) struct News {
     /// The highest version.
     pub group: Option<Arc<Group>>,
     /// The start that the leader's last response was for, and that response without its group.
@@ -51,7 +51,7 @@ impl Link {
 }
 
 /// See the module's text.
-pub(super) struct Links {
+pub(crate) struct Links {
     env: Env,
     interval: Duration,
     links: Mutex<Vec<Arc<Link>>>,
@@ -63,7 +63,7 @@ pub(super) struct Links {
 }
 
 impl Links {
-    pub(super) fn new(env: &Env, controllers: Vec<String>, interval: Duration) -> Arc<Links> {
+    pub(crate) fn new(env: &Env, controllers: Vec<String>, interval: Duration) -> Arc<Links> {
         Arc::new(Links {
             env: env.clone(),
             interval,
@@ -75,7 +75,7 @@ impl Links {
     }
 
     /// Sets what the next heartbeats say, and sends them at once if it `differs` enough from what they said.
-    pub(super) fn tell(self: &Arc<Self>, heartbeat: Heartbeat, differs: impl FnOnce(&Heartbeat, &Heartbeat) -> bool) {
+    pub(crate) fn tell(self: &Arc<Self>, heartbeat: Heartbeat, differs: impl FnOnce(&Heartbeat, &Heartbeat) -> bool) {
         let is_first = self.heartbeat.borrow().is_none();
         self.heartbeat.send_if_modified(|told| {
             let is_urgent = told.as_ref().is_some_and(|old| differs(old, &heartbeat));
@@ -87,7 +87,7 @@ impl Links {
         }
     }
 
-    pub(super) fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.heartbeat.send_if_modified(|told| told.take().is_some());
     }
 
@@ -113,7 +113,7 @@ impl Links {
     }
 
     /// The controllers that do not respond, each with the reason.
-    pub(super) fn troubles(&self) -> Vec<String> {
+    pub(crate) fn troubles(&self) -> Vec<String> {
         let trouble = |link: &Arc<Link>| Some(format!("{} ({})", link.address, lock(&link.trouble).as_ref()?));
         self.all().iter().filter_map(trouble).collect()
     }
@@ -177,7 +177,7 @@ impl Links {
 
     /// Asks the controller that led last, and soon the others: a request that arrives twice does no harm. The group in the
     /// response is news as well.
-    pub(super) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
+    pub(crate) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
         let leader = &lock(&self.leader).clone();
         let ask = |link: Arc<Link>| async move {
             if link.address != *leader {

@@ -1,14 +1,11 @@
-//! A broker's side of automatic failover.
+//! A broker's place in its group, and its connections to the controllers. The `FailoverAgent` acts on what they say.
 //!
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 
-pub(crate) mod agent;
-mod hand_over;
 mod links;
-pub(crate) mod member_file;
-mod reports;
 mod standing;
 
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,16 +28,25 @@ const PROBE_LIMIT: Duration = Duration::from_millis(700);
 #[derive(Clone)]
 pub(crate) struct Failover(Arc<Inner>);
 
-struct Inner {
-    name: String,
-    standing: Published<Standing>,
-    links: Arc<Links>,
+pub(crate) struct Inner {
+    /// The `brokerName`.
+    pub(super) name: String,
+    pub(super) standing: Published<Standing>,
+    pub(super) links: Arc<Links>,
     /// The `brokerId` of its settings, if that is above 0.
-    wanted_id: Option<u64>,
+    pub(super) wanted_id: Option<u64>,
     /// The run has to end.
-    reopen: Notify,
+    pub(super) reopen: Notify,
     /// Gets the reason when the broker cannot go on.
     failure: watch::Sender<Option<String>>,
+}
+
+impl Deref for Failover {
+    type Target = Inner;
+
+    fn deref(&self) -> &Inner {
+        &self.0
+    }
 }
 
 impl Failover {
@@ -59,20 +65,20 @@ impl Failover {
 
     /// A run begins under a new start. The group stays, so that sessions know where to relay.
     pub(crate) fn begin_run(&self, start: u64, phase: Phase) {
-        self.0.standing.send_modify(|standing| {
+        self.standing.send_modify(|standing| {
             let is_own = standing.is_elected();
             *standing = Standing { group: standing.group.take().filter(|_| !is_own), id: None, start, phase };
         });
     }
 
     pub(crate) fn set_phase(&self, phase: Phase) {
-        self.0.standing.send_modify(|standing| standing.phase = phase);
+        self.standing.send_modify(|standing| standing.phase = phase);
     }
 
     /// Completes when the present run has to end.
     pub(crate) async fn reopening(&self) {
         loop {
-            self.0.reopen.notified().await;
+            self.reopen.notified().await;
             if self.standing().phase == Phase::Reopening {
                 return;
             }
@@ -81,37 +87,37 @@ impl Failover {
 
     /// Ends the heartbeats.
     pub(crate) fn stop(&self) {
-        self.0.links.stop();
+        self.links.stop();
     }
 
     pub(crate) fn fail(&self, reason: String) {
-        if self.0.failure.borrow().is_none() {
+        if self.failure.borrow().is_none() {
             tracing::error!("{}", reason.escape_debug());
-            self.0.failure.send_replace(Some(reason));
+            self.failure.send_replace(Some(reason));
         }
     }
 
     /// As it is now.
     pub(crate) fn standing(&self) -> Standing {
-        self.0.standing.borrow().clone()
+        self.standing.borrow().clone()
     }
 
     /// Tells of each change.
     pub(crate) fn watch(&self) -> Subscriber<Standing> {
-        self.0.standing.subscribe()
+        self.standing.subscribe()
     }
 
     /// Whether a majority of the controllers confirms, after this call began, that this broker is the master.
     pub(crate) async fn probe_controllers(&self) -> bool {
         let Some(request) = self.request(Wish::Probe) else { return false };
-        let group = self.0.links.ask_leader(&request, PROBE_LIMIT).await;
+        let group = self.links.ask_leader(&request, PROBE_LIMIT).await;
         group.is_ok_and(|group| (group.master, group.epoch) == (Some(request.id), request.epoch))
     }
 
     /// `None` unless this broker is the master.
-    fn request(&self, wish: Wish) -> Option<MasterRequest> {
+    pub(super) fn request(&self, wish: Wish) -> Option<MasterRequest> {
         let standing = self.standing();
         let (id, epoch) = (standing.id.filter(|_| standing.is_elected())?, standing.epoch());
-        Some(MasterRequest { name: self.0.name.clone(), id, epoch, wish })
+        Some(MasterRequest { name: self.name.clone(), id, epoch, wish })
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use tokio::sync::Notify;
 
 use super::HaState;
-use crate::actors::state::lock;
+use crate::actors::locking::lock;
 use crate::env::Millis;
 use crate::proto::ha::member::Hello;
 use crate::proto::PhysicalOffset;

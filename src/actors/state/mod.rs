@@ -25,8 +25,7 @@ mod saved;
 mod settings;
 mod tables;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
+pub(crate) use super::locking::lock;
 pub(crate) use cold_reads::Lane;
 pub(crate) use flusher::{Done, FlusherHandle, NotApplied};
 pub use flusher::{FlusherMessage, SettingsError};
@@ -42,8 +41,3 @@ pub(crate) use replication::Replication;
 pub use saved::Saved;
 pub use settings::Settings;
 pub(crate) use tables::{LoadedTables, Tables};
-
-/// Rules stay consistent whatever panics, so a poisoned lock is no reason to stop.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}

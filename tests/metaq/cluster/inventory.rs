@@ -17,6 +17,8 @@ const REFUSED: &[i32] = &[
     request::GET_BROKER_CLUSTER_ACL_CONFIG,
     request::RESET_MASTER_FLUSH_OFFSET,
     request::POP_ROLLBACK,
+    // Only with failover.
+    request::GET_BROKER_EPOCH_CACHE,
 ];
 
 /// Requests that go to clients or NameServers: a broker answers nothing of them.
@@ -50,6 +52,10 @@ const OTHERS: &[i32] = &[
     request::GET_BROKER_MEMBER_GROUP,
     request::BROKER_HEARTBEAT,
     request::NOTIFY_MIN_BROKER_ID_CHANGE,
+    request::CONTROLLER_ELECT_MASTER,
+    request::CONTROLLER_GET_METADATA_INFO,
+    request::CONTROLLER_GET_SYNC_STATE_DATA,
+    request::CLEAN_BROKER_DATA,
 ];
 
 /// Every code of RocketMQ's is either answered or in one of the lists, so none is forgotten.

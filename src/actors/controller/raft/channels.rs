@@ -225,6 +225,8 @@ mod tests {
         assert!(matches!(watcher.changed().now_or_never(), Some(Ok(()))));
         assert!(matches!(watcher.changed().now_or_never(), Some(Err(_))));
         assert_eq!(*watcher.borrow_watched(), 1);
-        assert!(<Channels as Watch>::channel(0).0.send(1).is_err(), "nobody watches");
+        let (publisher, watcher) = <Channels as Watch>::channel(0);
+        drop(watcher);
+        assert!(publisher.send(1).is_err(), "nobody watches");
     }
 }

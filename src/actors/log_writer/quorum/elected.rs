@@ -10,8 +10,8 @@ use futures::future::{select, Either};
 use tokio::sync::Notify;
 
 use super::Quorum;
+use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::actors::state::lock;
 use crate::ha::in_sync::{InSyncSet, Own};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;

@@ -3,14 +3,11 @@
 use serde_json::{json, Value};
 
 use super::Call;
-use crate::proto::remoting::{response, Response};
+use crate::proto::remoting::Response;
 
-/// 1007
+/// 1007, with failover
 pub fn list(call: &Call) -> Response {
     let (node, backend) = (&call.backend.node, &call.backend);
-    if node.failover.is_none() {
-        return Response::error(response::REQUEST_CODE_NOT_SUPPORTED, "this broker runs without --failover");
-    }
     let (settings, epochs) = (node.settings(), backend.replication.ha.epochs());
     // RocketMQ gives the last epoch the largest end.
     let ends = epochs.list().iter().skip(1).map(|next| next.start.0).chain([i64::MAX as u64]);

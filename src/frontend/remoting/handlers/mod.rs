@@ -161,7 +161,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         own_request::LEAVE_MASTER => slaves::leave_master(&call).await,
         own_request::PROMOTE_BROKER => slaves::promote(&call).await,
         request::GET_BROKER_HA_STATUS => Ok(slaves::ha_status(&call)),
-        request::GET_BROKER_EPOCH_CACHE => Ok(epochs::list(&call)),
+        request::GET_BROKER_EPOCH_CACHE if call.backend.node.failover.is_some() => Ok(epochs::list(&call)),
         request::EXCHANGE_BROKER_HA_INFO => slaves::ha_info(&call),
         request::GET_TIMER_CHECK_POINT => Ok(timers::checkpoint(&call)),
         request::GET_TIMER_METRICS => Ok(timers::metrics(&call)),

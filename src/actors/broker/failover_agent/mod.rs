@@ -1,5 +1,9 @@
 //! The actor that makes one run of a broker what the controllers have decided, and tells them how it stands.
 
+mod hand_over;
+pub(crate) mod member_file;
+mod reports;
+
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,12 +12,12 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use super::member_file::{MemberFile, Stage};
-use super::{Failover, Phase};
+use self::member_file::{MemberFile, Stage};
 use crate::actors::address::Address;
 use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
+use crate::actors::failover::{Failover, Phase};
 use crate::actors::ha::{Followed, Leader};
 use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::env::Millis;
@@ -72,20 +76,20 @@ pub(crate) struct Parts {
 }
 
 pub(crate) struct Agent {
-    pub(super) parts: Parts,
-    pub(super) myself: AgentHandle,
-    pub(super) file: MemberFile,
-    pub(super) began: Millis,
-    pub(super) application: Application,
+    parts: Parts,
+    myself: AgentHandle,
+    file: MemberFile,
+    began: Millis,
+    application: Application,
     /// The version that it has acted on, and the epoch whose master it follows or is.
-    pub(super) acted: (u64, Option<i32>),
+    acted: (u64, Option<i32>),
     /// The disk has lost the log before this position.
-    pub(super) lost_before: u64,
-    pub(super) unconfirmed: Lack,
-    pub(super) missing_since: Option<Millis>,
+    lost_before: u64,
+    unconfirmed: Lack,
+    missing_since: Option<Millis>,
     /// When it last said whom it waits for, and when it last asked the NameServers for a master.
-    pub(super) said: (Millis, String),
-    pub(super) looked: Millis,
+    said: (Millis, String),
+    looked: Millis,
     /// The last `News::returns`.
     returns: u64,
     is_asking: bool,
@@ -93,7 +97,7 @@ pub(crate) struct Agent {
     /// The run has to end, once no promotion is under way.
     is_over: bool,
     /// The epoch that an operator last wanted ended, and who waits for a hand-over.
-    pub(super) hand_over: (i32, Vec<oneshot::Sender<()>>),
+    hand_over: (i32, Vec<oneshot::Sender<()>>),
 }
 
 impl Actor for FailoverAgent {
@@ -169,7 +173,7 @@ impl Actor for FailoverAgent {
 
 /// Has the agent look at once when there is news, and else twice between two heartbeats.
 async fn wake(parts: Parts, agent: AgentHandle) {
-    let (mut news, quorum) = (parts.failover.0.links.news.subscribe(), parts.replication.ha.quorum());
+    let (mut news, quorum) = (parts.failover.links.news.subscribe(), parts.replication.ha.quorum());
     let tick = Duration::from_millis(parts.node.extra().broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Look { done }).await.is_ok() {
         let (changed, wished, left) =
@@ -179,16 +183,16 @@ async fn wake(parts: Parts, agent: AgentHandle) {
 }
 
 impl Agent {
-    pub(super) fn phase(&self) -> Phase {
-        self.parts.failover.0.standing.borrow().phase
+    fn phase(&self) -> Phase {
+        self.parts.failover.standing.borrow().phase
     }
 
-    pub(super) fn set_phase(&self, phase: Phase) {
+    fn set_phase(&self, phase: Phase) {
         self.parts.failover.set_phase(phase);
     }
 
     async fn look(&mut self) {
-        let news = self.parts.failover.0.links.news.borrow().clone();
+        let news = self.parts.failover.links.news.borrow().clone();
         // Its NameServer is back too, without routes.
         if std::mem::replace(&mut self.returns, news.returns) != news.returns {
             self.parts.registrar.register();
@@ -196,7 +200,7 @@ impl Agent {
         let start = self.application.member.start;
         let leader = news.leader.filter(|(of, _)| *of == start).map(|(_, answer)| answer);
         if let Some(refusal) = leader.as_ref().and_then(|answer| answer.refusal.as_ref()) {
-            self.parts.failover.fail(format!("{}: {refusal}", super::REFUSED));
+            self.parts.failover.fail(format!("{}: {refusal}", crate::actors::failover::REFUSED));
         }
         if let Some(group) = news.group.filter(|group| group.version > self.acted.0) {
             self.on_group(group).await;
@@ -209,7 +213,7 @@ impl Agent {
         }
         self.watch_role().await;
         if self.is_over && !self.is_promoting {
-            self.parts.failover.0.reopen.notify_one();
+            self.parts.failover.reopen.notify_one();
         }
         self.report(leader.as_ref()).await;
     }
@@ -241,7 +245,7 @@ impl Agent {
             self.end_run(if was_manual { "the group was adopted" } else { "its mastership or its start has ended" })
                 .await;
         }
-        failover.0.standing.send_modify(|it| (it.group, it.id) = (Some(Arc::clone(&group)), Some(id)));
+        failover.standing.send_modify(|it| (it.group, it.id) = (Some(Arc::clone(&group)), Some(id)));
         replication.ha.quorum().on_group(&group);
         if self.phase() == Phase::Joining {
             tracing::info!(id, "joined the group");
@@ -311,7 +315,7 @@ impl Agent {
                 self.is_asking = true;
                 let myself = self.myself.clone();
                 ractor::concurrency::spawn(async move {
-                    match failover.0.links.ask_leader(&request, ALTER_LIMIT).await {
+                    match failover.links.ask_leader(&request, ALTER_LIMIT).await {
                         Ok(group) => tracing::info!(set = ?group.set, "the in-sync set has changed"),
                         Err(why) => tracing::debug!(why, "the in-sync set was not changed"),
                     }

@@ -1,10 +1,10 @@
 //! What the agent tells the controllers, and what it saves of their decisions.
 
-use super::agent::{Agent, Parts};
 use super::member_file::Stage;
-use super::Phase;
+use super::{Agent, Parts};
 use crate::actors::broker::members::members_of;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
+use crate::actors::failover::Phase;
 use crate::broker::role::MASTER_ID;
 use crate::ha::group::ReplicaGroup;
 use crate::proto::controller::{Application, Group, Heartbeat, HeartbeatAnswer, Member, Report};
@@ -42,7 +42,7 @@ impl Agent {
         self.application = Application {
             cluster: config.broker_cluster_name.clone(),
             member,
-            id: record.id.or(failover.0.wanted_id.filter(|_| node.role.broker_id() != MASTER_ID)),
+            id: record.id.or(failover.wanted_id.filter(|_| node.role.broker_id() != MASTER_ID)),
             clean_start: clean.map(|clean| clean.start),
             ..Application::default()
         };
@@ -114,11 +114,11 @@ impl Agent {
             epochs: (standing.phase == Phase::Slave && !follows).then(|| ha.epochs().encode()),
         };
         let Member { store, start, .. } = self.application.member;
-        let new = Heartbeat { name: failover.0.name.clone(), store, start, application, report, ..Default::default() };
+        let new = Heartbeat { name: failover.name.clone(), store, start, application, report, ..Default::default() };
         let urgent = |it: &Heartbeat| {
             (it.start, it.application.is_some(), it.report.ready, it.report.misses_master, it.report.epochs.is_some())
         };
-        failover.0.links.tell(new, |old, new| urgent(old) != urgent(new));
+        failover.links.tell(new, |old, new| urgent(old) != urgent(new));
         let oldest = log.store.min().0;
         if standing.id.is_some() && self.lost_before == 0 {
             // A save that fails is logged, and tried again.
@@ -131,7 +131,7 @@ impl Agent {
         if now.since(self.said.0) < SAY_AFTER_MS {
             return;
         }
-        let troubles = self.parts.failover.0.links.troubles();
+        let troubles = self.parts.failover.links.troubles();
         let awaited = match leader.and_then(|answer| answer.awaited.clone()) {
             Some(awaited) => awaited,
             None if troubles.is_empty() => "the controllers".to_owned(),

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures::future::select;
 
-use super::agent::{Agent, AgentMessage, Parts};
-use super::Phase;
+use super::{Agent, AgentMessage, Parts};
 use crate::actors::broker::slave_sync::stamps::copy_progress;
+use crate::actors::failover::Phase;
 use crate::proto::controller::Wish;
 
 /// How long what is under way gets to be confirmed. What is not by then fails, and is sent again.
@@ -31,7 +31,7 @@ impl Agent {
         ractor::concurrency::spawn(async move {
             select(pin!(drain(&parts)), parts.node.env.clock.sleep(DRAIN_LIMIT)).await;
             if let Some(request) = parts.failover.request(Wish::HandOver(to)) {
-                if let Err(why) = parts.failover.0.links.ask_leader(&request, ELECTION_LIMIT).await {
+                if let Err(why) = parts.failover.links.ask_leader(&request, ELECTION_LIMIT).await {
                     tracing::warn!(why, "the controllers have not confirmed the switch-over");
                 }
             }
