@@ -89,7 +89,7 @@ pub(crate) fn files(world: &World, node: NodeId) -> Result<Segments, String> {
 
 fn files_on(disk: &dyn Disk) -> io::Result<Segments> {
     let mut files = Segments::new();
-    for entry in disk.read_dir(Path::new(LOG))? {
+    for entry in disk.read_dir(Path::new(LOG))?.into_iter().filter(|entry| !entry.is_dir) {
         let file = disk.open(&Path::new(LOG).join(&entry.name), OpenMode::Read)?;
         let mut bytes = vec![0; file.len()? as usize];
         file.read_at(0, &mut bytes)?;

@@ -2,24 +2,23 @@
 //!
 //! That one wakes several receivers in an order drawn from the process's own random numbers, so a seed would not replay.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use tokio::sync::Notify;
 
-#[derive(Default)]
 struct Inner<T> {
     value: RwLock<T>,
     /// Raised under the value's write lock.
     version: AtomicU64,
+    publishers: AtomicUsize,
     changed: Notify,
 }
 
 /// The side that changes the value.
-#[derive(Default)]
 pub(crate) struct Published<T>(Arc<Inner<T>>);
 
-/// The side that waits. It never learns that the other side is gone.
+/// The side that waits.
 pub(crate) struct Subscriber<T> {
     inner: Arc<Inner<T>>,
     seen: u64,
@@ -32,6 +31,15 @@ impl<T> Inner<T> {
 }
 
 impl<T> Published<T> {
+    pub(crate) fn new(value: T) -> Published<T> {
+        let (value, version, publishers) = (RwLock::new(value), AtomicU64::new(0), AtomicUsize::new(1));
+        Published(Arc::new(Inner { value, version, publishers, changed: Notify::new() }))
+    }
+
+    pub(crate) fn has_subscribers(&self) -> bool {
+        Arc::strong_count(&self.0) > self.0.publishers.load(Ordering::Acquire)
+    }
+
     pub(crate) fn borrow(&self) -> RwLockReadGuard<'_, T> {
         self.0.read()
     }
@@ -41,14 +49,16 @@ impl<T> Published<T> {
         Subscriber { inner: Arc::clone(&self.0), seen: self.0.version.load(Ordering::Acquire) }
     }
 
-    /// Subscribers are told if `modify` returns `true`.
-    pub(crate) fn send_if_modified(&self, modify: impl FnOnce(&mut T) -> bool) {
+    /// Subscribers are told if `modify` returns `true`, and so is the caller.
+    pub(crate) fn send_if_modified(&self, modify: impl FnOnce(&mut T) -> bool) -> bool {
         let mut value = self.0.value.write().unwrap_or_else(PoisonError::into_inner);
-        if modify(&mut value) {
+        let is_modified = modify(&mut value);
+        if is_modified {
             self.0.version.fetch_add(1, Ordering::AcqRel);
             drop(value);
             self.0.changed.notify_waiters();
         }
+        is_modified
     }
 
     pub(crate) fn send_modify(&self, modify: impl FnOnce(&mut T)) {
@@ -56,6 +66,28 @@ impl<T> Published<T> {
             modify(value);
             true
         });
+    }
+}
+
+impl<T: Default> Default for Published<T> {
+    fn default() -> Self {
+        Published::new(T::default())
+    }
+}
+
+impl<T> Clone for Published<T> {
+    fn clone(&self) -> Self {
+        let inner = Arc::clone(&self.0);
+        inner.publishers.fetch_add(1, Ordering::AcqRel);
+        Published(inner)
+    }
+}
+
+impl<T> Drop for Published<T> {
+    fn drop(&mut self) {
+        if self.0.publishers.fetch_sub(1, Ordering::AcqRel) == 1 {
+            self.0.changed.notify_waiters();
+        }
     }
 }
 
@@ -79,13 +111,26 @@ impl<T> Subscriber<T> {
         value
     }
 
-    /// Completes once there is a value that it has not seen, which then counts as seen.
-    pub(crate) async fn changed(&mut self) {
-        let notified = self.inner.changed.notified();
-        if !self.has_changed() {
+    /// `true` once there is a value that it has not seen, which then counts as seen. `false` if no publisher is left.
+    pub(crate) async fn changed_or_ended(&mut self) -> bool {
+        loop {
+            // It gets every `notify_waiters` from here on, polled or not.
+            let notified = self.inner.changed.notified();
+            let has_ended = self.inner.publishers.load(Ordering::Acquire) == 0;
+            let version = self.inner.version.load(Ordering::Acquire);
+            let has_changed = std::mem::replace(&mut self.seen, version) != version;
+            if has_changed || has_ended {
+                return has_changed;
+            }
             notified.await;
         }
-        self.seen = self.inner.version.load(Ordering::Acquire);
+    }
+
+    /// The same, but it waits for ever if no publisher is left.
+    pub(crate) async fn changed(&mut self) {
+        if !self.changed_or_ended().await {
+            std::future::pending().await
+        }
     }
 
     /// The first result that `look` gives for the present value or a later one.

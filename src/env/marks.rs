@@ -24,6 +24,7 @@ pub const MARKS: &[&str] = &[
     "a promotion missed a slave that does not run",
     "a start parked what a promotion left behind",
     "a member opened its store again",
+    "a lost segment was put back",
     "a send waited for its sync too long",
     "a send waited for slaves too long",
     "a waiting pull was woken",

@@ -146,7 +146,8 @@ impl BrokerHandle {
         Some(FailoverStatus { standing, counted: ha.quorum().counted(), epochs: ha.epochs(), end, confirmed })
     }
 
-    /// All of its state behind one facade. With failover, that is the state until the broker next opens its store.
+    /// All of its state behind one facade. With failover, that is the state until the broker next opens its store,
+    /// and it stays in memory for as long as this handle.
     pub fn shared(&self) -> &Arc<Shared> {
         self.facades.of(&self.runs.present())
     }

@@ -28,6 +28,7 @@ mod dispatcher;
 pub mod epoch;
 pub mod error;
 mod expire;
+pub(crate) mod fetched;
 mod handle;
 pub(crate) mod holds;
 pub mod index;

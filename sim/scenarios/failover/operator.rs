@@ -182,17 +182,6 @@ impl Bench {
         }
         sometimes!("a member lost synced data");
         world.later(down, move |world| world.boot(node));
-        if matches!(fault, GroupFault::OldestSegmentLost { .. }) {
-            // Such a member is not trusted again, and its log asks for an empty folder.
-            let world = world.clone();
-            return self.proceed(async move {
-                world.sleep(down + Duration::from_secs(2)).await;
-                world.kill(node);
-                world.disk(node).wipe();
-                world.boot(node);
-                Ok(())
-            });
-        }
         true
     }
 

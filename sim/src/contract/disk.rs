@@ -30,6 +30,7 @@ contracts! {
     sync_is_fine: "syncing works, also without changes",
     sync_needs_a_directory: "a directory that is not there cannot be synced",
     rename_moves: "a renamed file has its new name only",
+    rename_leaves_a_directory: "a file is renamed into another directory",
     rename_replaces: "renaming replaces what was there",
     old_handles_stay: "a handle outlives a rename over its file",
     rename_needs_something: "what is not there cannot be renamed",
@@ -234,6 +235,15 @@ async fn rename_moves(place: Place) {
     place.server.disk.rename(&place.path("a"), &place.path("b")).unwrap();
     assert_eq!(error(&place, "a", OpenMode::Read), NotFound);
     assert_eq!(read(&place, "b"), b"moved");
+}
+
+async fn rename_leaves_a_directory(place: Place) {
+    place.server.disk.create_dir_all(&place.path("d")).unwrap();
+    write(&place, "d/a", b"moved");
+    place.server.disk.rename(&place.path("d/a"), &place.path("a")).unwrap();
+    assert_eq!(error(&place, "d/a", OpenMode::Read), NotFound);
+    place.server.disk.remove_dir_all(&place.path("d")).unwrap();
+    assert_eq!(read(&place, "a"), b"moved");
 }
 
 async fn rename_replaces(place: Place) {

@@ -1,8 +1,8 @@
 //! What the product may rely on at its doors, as checks that run on the simulated world and on the real one: loopback TCP,
 //! a real file system, the system's clock. A simulator that is kinder or stranger than the world proves nothing.
 //!
-//! Left out is what the product does not do and the two worlds do differently: renames between directories, opening a
-//! directory as a file, and a second lock of one process (a lock of the real world excludes other processes only).
+//! Left out is what the product does not do and the two worlds do differently: opening a directory as a file,
+//! and a second lock of one process (a lock of the real world excludes other processes only).
 
 mod clock;
 mod disk;

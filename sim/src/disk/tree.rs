@@ -203,12 +203,10 @@ impl Tree {
         let (from_parent, from_name) = self.parent(from)?;
         let (to_parent, to_name) = self.parent(to)?;
         if from_parent != to_parent {
-            return Err(io::Error::new(
-                io::ErrorKind::Unsupported,
-                "the simulated disk renames within a directory only",
-            ));
-        }
-        if from_name != to_name {
+            // Each half is durable once its own directory is synced, so a power cut may leave both names, or none.
+            self.change(to_parent, Change::Set(to_name, entry));
+            self.change(from_parent, Change::Remove(from_name));
+        } else if from_name != to_name {
             self.change(from_parent, Change::Rename(from_name, to_name, entry));
         }
         Ok(())

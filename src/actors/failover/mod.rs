@@ -75,19 +75,15 @@ impl Failover {
         self.standing.send_modify(|standing| standing.phase = phase);
     }
 
-    /// Completes when the present run has to end.
+    /// Completes when the present run has to end, or the broker has stopped.
     pub(crate) async fn reopening(&self) {
-        loop {
-            self.reopen.notified().await;
-            if self.standing().phase == Phase::Reopening {
-                return;
-            }
-        }
+        self.reopen.notified().await;
     }
 
-    /// Ends the heartbeats.
+    /// The broker has stopped: ends the heartbeats and the wait for a next run.
     pub(crate) fn stop(&self) {
         self.links.stop();
+        self.reopen.notify_one();
     }
 
     pub(crate) fn fail(&self, reason: String) {

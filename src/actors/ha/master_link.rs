@@ -19,6 +19,7 @@ use crate::ha::Pulse;
 use crate::proto::ha::switch::{MasterHandshake, SlaveHandshake};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::Epochs;
+use crate::store::fetched::Fetched;
 use crate::store::{FlushMode, ReplicateError};
 
 /// The longest record, or filler, that may come in pieces.
@@ -96,6 +97,32 @@ impl<'a> MasterLink<'a> {
             }
         }
         Ok(false)
+    }
+
+    /// Writes what the master has before `end` to `fetched`, and returns how many bytes that was. Nothing is appended.
+    pub(super) async fn fetch_before(mut self, end: u64, fetched: &Fetched) -> Result<u64, End> {
+        let task = self.task;
+        self.follower.begin(0, None, task.ha.store().options().segment_size, task.now(), &mut self.out);
+        let (mut at, mut written) = (0, 0);
+        loop {
+            let taken = self.follower.take(&mut self.log)?;
+            at = taken.begins_at.unwrap_or(at);
+            let len = end.saturating_sub(at).min(self.log.len() as u64);
+            if len > 0 {
+                fetched.write(at, self.log.bytes()[..len as usize].to_vec()).await.map_err(End::Fetched)?;
+                self.log.drop_front(len as usize);
+                (at, written) = (at + len, written + len);
+            }
+            if at >= end {
+                return Ok(written);
+            }
+            if task.is_stopped() {
+                return Err(End::Stopped);
+            }
+            if !taken.news {
+                self.turn().await?;
+            }
+        }
     }
 
     /// What the master says first.

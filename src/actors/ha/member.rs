@@ -28,6 +28,7 @@ pub(super) struct MemberState {
     /// When the master last sent anything over a connection that is open.
     heard: Mutex<Option<Millis>>,
     left_behind: AtomicBool,
+    has_fetched: AtomicBool,
     turned: Notify,
 }
 
@@ -78,6 +79,15 @@ impl HaState {
     /// Whether the master lacks records that are confirmed here. Only a start can cut those.
     pub(crate) fn is_left_behind(&self) -> bool {
         self.member().is_some_and(|member| member.left_behind.load(Ordering::Acquire))
+    }
+
+    pub(super) fn set_has_fetched(&self) {
+        self.member().inspect(|member| member.has_fetched.store(true, Ordering::Release));
+    }
+
+    /// Whether lost segments wait to be put back. Only a start can do that.
+    pub(crate) fn has_fetched(&self) -> bool {
+        self.member().is_some_and(|member| member.has_fetched.load(Ordering::Acquire))
     }
 
     /// [`HaState::begin_epoch`] with the number that the controllers have given out.

@@ -9,6 +9,7 @@
 
 mod alarm;
 mod damage;
+mod lost;
 mod master;
 mod master_link;
 mod meeting;

@@ -4,7 +4,7 @@
 //! again in the plain protocol.
 
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -165,7 +165,8 @@ impl Actor for Replica {
                 let damage = MasterDamage::default();
                 let followed = ha.followed();
                 let broker_id = followed.map_or(*broker_id, |followed| followed.hello.id);
-                let following = Following { ha, writer, broker_id, followed, master, stop, damage };
+                let lost_before = followed.map_or(0, |followed| followed.hello.lost_before).into();
+                let following = Following { ha, writer, broker_id, followed, master, stop, damage, lost_before };
                 let turn = Arc::clone(&state.turn);
                 ractor::concurrency::spawn(async move {
                     let _turn = turn.lock().await;
@@ -205,6 +206,8 @@ pub(super) enum End {
     Store(#[from] StoreError),
     #[error(transparent)]
     Epochs(#[from] ConfigSaveError),
+    #[error("cannot write a lost segment: {0}")]
+    Fetched(io::Error),
     #[error("a record has more than {RECORD_BYTES_MAX} bytes")]
     TooLarge,
     #[error("the log writer has stopped")]
@@ -223,6 +226,8 @@ pub(super) struct Following {
     pub master: Leader,
     stop: Arc<AtomicBool>,
     pub damage: MasterDamage,
+    /// The disk has lost the log before this position, and this master has not been asked for it. Else 0.
+    pub lost_before: AtomicU64,
 }
 
 impl Following {
@@ -311,6 +316,11 @@ impl Following {
             Protocol::Switch => {
                 let handshake = link.handshake().await?;
                 self.meet(&handshake).await?;
+                self.complete_epochs(&handshake).await?;
+                if self.lost_before.load(Ordering::Relaxed) > 0 {
+                    self.fetch_lost(link).await?;
+                    return Err(End::Closed);
+                }
             }
             Protocol::Plain => may_be_silent = self.meet_plainly().await?,
         }

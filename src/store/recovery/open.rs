@@ -22,6 +22,7 @@ use crate::store::damage::Damage;
 use crate::store::deleted_topics::{DeletedTopics, Ends};
 use crate::store::dispatcher::Dispatcher;
 use crate::store::error::{is_out_of_space, OpenError};
+use crate::store::fetched::Fetched;
 use crate::store::handle::{Counters, Store};
 use crate::store::index::IndexService;
 use crate::store::options::StoreOptions;
@@ -84,6 +85,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     let path = paths::checkpoint(&options.root);
     let (checkpoint_file, mut checkpoint) =
         CheckpointFile::open(&*env.disk, &path).map_err(OpenError::io("open", &path))?;
+    put_back_fetched(env, &options).await?;
     let (mut queue_table, table) = open_queue_table(env, &options.root)?;
     let mut deleted_topics = DeletedTopics::open(env, &options.root)?;
     let mut repairs = Vec::new();
@@ -164,6 +166,17 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
     let writer = LogWriter::new(Arc::clone(&store), state_files, checkpoint, last_record, recovered.unwritten);
     let dispatcher = Dispatcher::new(Arc::clone(&store), dispatch_from);
     Ok(Opened { store, writer, dispatcher, report })
+}
+
+/// Without its queue table, a start reads the whole log, and so gives the records of these segments their entries.
+async fn put_back_fetched(env: &Env, options: &StoreOptions) -> Result<(), OpenError> {
+    let fetched = Fetched::of(&env.disk, options);
+    if !fetched.is_there() {
+        return Ok(());
+    }
+    forget_queue_table(env, &options.root).await?;
+    let first = segments::survey(&*env.disk, options)?.first().copied().unwrap_or(0);
+    fetched.put_before(first).await.map_err(OpenError::io("put fetched segments into", &options.commit_log_dir))
 }
 
 fn check_options(options: &StoreOptions) -> Result<(), OpenError> {

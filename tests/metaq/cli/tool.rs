@@ -1,6 +1,7 @@
 //! A server of its own for tools, and what a tool said.
 
 use std::io::Write;
+use std::ops::Deref;
 use std::path::Path;
 use std::process::Stdio;
 
@@ -13,8 +14,16 @@ use super::{text, up_args};
 /// `metaq up`, which ends with the test.
 pub struct Server {
     _process: Process,
-    nameserver: String,
+    tools: Tools,
     _directory: Option<TempDir>,
+}
+
+/// Runs tools on one cluster.
+pub struct Tools {
+    /// Its NameServers.
+    pub peers: String,
+    /// Added to the arguments of each tool.
+    pub connection: Vec<String>,
 }
 
 /// A tool that ran to its end.
@@ -45,13 +54,24 @@ impl Server {
         let mut process = Process::start(args);
         let nameserver = process.line("nameserver ");
         process.line("ready");
-        Server { _process: process, nameserver: nameserver.replace("0.0.0.0", "127.0.0.1"), _directory: None }
+        let tools = Tools { peers: nameserver.replace("0.0.0.0", "127.0.0.1"), connection: Vec::new() };
+        Server { _process: process, tools, _directory: None }
     }
 
     pub fn nameserver(&self) -> &str {
-        &self.nameserver
+        &self.tools.peers
     }
+}
 
+impl Deref for Server {
+    type Target = Tools;
+
+    fn deref(&self) -> &Tools {
+        &self.tools
+    }
+}
+
+impl Tools {
     /// Runs a tool on this cluster.
     pub fn run(&self, args: &[&str]) -> Ran {
         self.run_with(args, "")
@@ -60,7 +80,7 @@ impl Server {
     /// Runs a tool with something on its standard input.
     pub fn run_with(&self, args: &[&str], input: &str) -> Ran {
         let mut command = metaq(args);
-        command.env("NAMESRV_ADDR", &self.nameserver);
+        command.args(&self.connection).env("NAMESRV_ADDR", &self.peers);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
@@ -93,6 +113,7 @@ impl Server {
                 return ran;
             }
             assert!(started.elapsed().as_secs() < 30, "{args:?} {ran:?}");
+            std::thread::sleep(std::time::Duration::from_millis(50));
         }
     }
 

@@ -38,6 +38,30 @@ fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
     }
 }
 
+#[test]
+fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_master() {
+    let mut trio = Trio::start(&["mappedFileSizeCommitLog=8192", "maxMessageSize=4096"]);
+    trio.done(&["topic", "create", "Orders"]);
+    trio.done(&["send", "Orders", "first", "--key", "k"]);
+    let lines: Vec<String> = (0..30).map(|n| format!("{n:01000}")).collect();
+    assert_eq!(trio.run_with(&["send", "Orders"], &lines.join("\n")).code, Some(0));
+    let (sent, n) = (trio.bodies(), (trio.master() + 1) % 3);
+    assert_eq!(sent.len(), 31);
+    trio.stop(n);
+    for base in [0, 8192] {
+        std::fs::remove_file(trio.nodes[n].data.join(format!("commitlog/{base:020}"))).unwrap();
+    }
+    trio.start_node(n);
+    let group = trio.whole();
+    let (id, _) = group.members.iter().find(|(_, member)| member.address == trio.nodes[n].broker).unwrap();
+    trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
+    assert_eq!((trio.master(), trio.bodies()), (n, sent));
+    trio.until(&["message", "find", "Orders", "--key", "k"], |ran| ran.out.contains("first"));
+    trio.stop(n);
+    let check = run(&["store", "check", trio.nodes[n].data.to_str().unwrap()]);
+    assert_eq!(check.code, Some(0), "{check:?}");
+}
+
 /// Sends with the default options until it is told to stop, and returns what it sent. No send may fail.
 #[tokio::main(flavor = "current_thread")]
 async fn load(nameservers: &str, count: &AtomicUsize, stop: &AtomicBool) -> BTreeSet<String> {

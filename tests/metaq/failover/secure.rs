@@ -40,7 +40,7 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
         ["--tls-ca", &certificate, "--user", user, "--secret-file", &put(user, secret)].map(str::to_owned).to_vec()
     };
     let admin = signed_by("admin", "of the admin");
-    trio.connection.clone_from(&admin);
+    trio.tools.connection.clone_from(&admin);
     trio.start_all();
     trio.send("before");
     let secret = trio.done(&["user", "create", "shop"]);
@@ -57,9 +57,9 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     };
     let old = master(&trio);
     trio.kill(old);
-    trio.connection.clone_from(&shop);
+    trio.tools.connection.clone_from(&shop);
     trio.send("by a user");
-    trio.connection.clone_from(&admin);
+    trio.tools.connection.clone_from(&admin);
     // For the test's own client, which has no TLS.
     trio.settings.push("tls.server.mode=permissive".to_owned());
     trio.start_node(old);
@@ -68,11 +68,11 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
 
     // Only a user with the right gives orders to the controllers.
     for connection in [signed_by("nobody", "a guess"), shop] {
-        trio.connection = connection;
+        trio.tools.connection = connection;
         let refused = trio.run(&["broker", "manual", NAME, "--yes"]);
         assert!(refused.code == Some(1) && refused.err.contains("NO_PERMISSION"), "{refused:?}");
     }
-    trio.connection = admin;
+    trio.tools.connection = admin;
     trio.done(&["broker", "promote", NAME, "--yes"]);
     assert_eq!(trio.bodies(), ["before", "by a user", "relayed"].map(str::to_owned).into());
 }

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::ops::Deref;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use metaq::proto::controller::{Group, Overview};
 use metaq::proto::remoting::own_request;
-use serde_json::{json, Value};
+use serde_json::json;
 use tempfile::TempDir;
 
-use crate::cli::process::{metaq, Process};
-use crate::cli::tool::Ran;
+use crate::cli::process::Process;
+use crate::cli::tool::Tools;
 use crate::cluster::support::free_port;
 
 /// The broker name of the group.
@@ -37,13 +38,18 @@ pub struct Node {
 /// Its processes end with the test.
 pub struct Trio {
     pub nodes: [Node; 3],
-    /// All NameServers.
-    pub peers: String,
+    pub tools: Tools,
     /// `key=value`, for the next starts.
     pub settings: Vec<String>,
-    /// Added to the arguments of each tool.
-    pub connection: Vec<String>,
     pub directory: TempDir,
+}
+
+impl Deref for Trio {
+    type Target = Tools;
+
+    fn deref(&self) -> &Tools {
+        &self.tools
+    }
 }
 
 impl Trio {
@@ -70,7 +76,7 @@ impl Trio {
         });
         let peers = nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
         let settings = SMALL.iter().chain(settings).map(|setting| setting.to_string()).collect();
-        Trio { nodes, peers, settings, connection: Vec::new(), directory }
+        Trio { nodes, tools: Tools { peers, connection: Vec::new() }, settings, directory }
     }
 
     pub fn start_all(&mut self) {
@@ -163,42 +169,6 @@ impl Trio {
             self.nodes.iter().position(|node| node.process.is_some() && node.broker == *address)
         };
         running(&self.group_when("a master", |group| running(group).is_some())).unwrap()
-    }
-
-    /// Runs a tool on this cluster.
-    pub fn run(&self, args: &[&str]) -> Ran {
-        let output = metaq(args).args(&self.connection).env("NAMESRV_ADDR", &self.peers).output().unwrap();
-        let text = |bytes| String::from_utf8(bytes).unwrap();
-        Ran { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
-    }
-
-    /// Runs a tool that has to succeed, and returns what it printed.
-    #[track_caller]
-    pub fn done(&self, args: &[&str]) -> String {
-        let ran = self.run(args);
-        assert_eq!(ran.code, Some(0), "{args:?} {ran:?}");
-        ran.out
-    }
-
-    /// The same with `--json`.
-    #[track_caller]
-    pub fn json(&self, args: &[&str]) -> Value {
-        let out = self.done(&[args, &["--json"]].concat());
-        serde_json::from_str(&out).unwrap_or_else(|error| panic!("{args:?} {error}: {out}"))
-    }
-
-    /// Runs a tool until its result is `so`.
-    #[track_caller]
-    pub fn until(&self, args: &[&str], so: impl Fn(&Ran) -> bool) -> Ran {
-        let started = Instant::now();
-        loop {
-            let ran = self.run(args);
-            if so(&ran) {
-                return ran;
-            }
-            assert!(started.elapsed() < LIMIT, "{args:?} {ran:?}");
-            std::thread::sleep(Duration::from_millis(100));
-        }
     }
 
     /// Sends to `Orders` until the message is acknowledged. An attempt that fails may store it too.

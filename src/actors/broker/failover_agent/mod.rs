@@ -325,6 +325,7 @@ impl Agent {
             Phase::Slave if replication.ha.is_left_behind() && may_retry => {
                 self.end_run("the master lacks records that were confirmed here").await;
             }
+            Phase::Slave if replication.ha.has_fetched() => self.end_run("it has fetched its lost segments").await,
             _ => {}
         }
     }

@@ -23,8 +23,8 @@ impl Agent {
         if record.id.is_some() && store.min().0 > record.oldest {
             self.lost_before = store.min().0;
             tracing::warn!(
-                "the log began at {} and now begins at {}; this member is not trusted while the master has what it \
-                 lacks. To copy it again, start with an empty folder",
+                "the log began at {} and now begins at {}; this member is trusted again once it has fetched the \
+                 lost segments from the master",
                 record.oldest,
                 self.lost_before
             );
@@ -83,7 +83,7 @@ impl Agent {
     pub(super) async fn report(&mut self, leader: Option<&HeartbeatAnswer>) {
         let standing = self.parts.failover.standing();
         if self.file.record().is_released() {
-            return self.parts.failover.stop();
+            return self.parts.failover.links.stop();
         }
         let must_apply = standing.id.is_none() || leader.is_some_and(|answer| answer.apply);
         let application = if must_apply { Some(self.application().await) } else { None };

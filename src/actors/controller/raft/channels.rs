@@ -1,16 +1,17 @@
-//! openraft's channels and lock. They are tokio's, which need no runtime, except for the watch channel: tokio's wakes
-//! its receivers in an order drawn from a generator that no seed controls.
+//! openraft's channels and lock. They are tokio's, which need no runtime, except for the watch channel, which is
+//! [`Published`].
 
 use std::future::Future;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::RwLockReadGuard;
 
 use openraft_rt::watch::{RecvError, SendError as WatchSendError};
 use openraft_rt::{
     Mpsc, MpscReceiver, MpscSender, MpscWeakSender, Oneshot, OneshotSender, SendError, TryRecvError, Watch,
     WatchReceiver, WatchSender,
 };
-use tokio::sync::{mpsc, oneshot, Notify};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::actors::published::{Published, Subscriber};
 
 pub(super) struct Channels;
 
@@ -89,122 +90,51 @@ impl<T: Send + 'static> openraft_rt::Mutex<T> for Lock<T> {
     }
 }
 
-struct Watched<T> {
-    value: RwLock<T>,
-    /// Raised under the value's write lock.
-    version: AtomicU64,
-    senders: AtomicUsize,
-    changed: Notify,
-}
-
-impl<T> Watched<T> {
-    fn read(&self) -> RwLockReadGuard<'_, T> {
-        self.value.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn modify(&self, modify: impl FnOnce(&mut T) -> bool) -> bool {
-        let mut value = self.value.write().unwrap_or_else(PoisonError::into_inner);
-        let is_modified = modify(&mut value);
-        if is_modified {
-            self.version.fetch_add(1, Ordering::SeqCst);
-            drop(value);
-            self.changed.notify_waiters();
-        }
-        is_modified
-    }
-}
-
-pub(super) struct Publisher<T>(Arc<Watched<T>>);
-
-pub(super) struct Watcher<T> {
-    watched: Arc<Watched<T>>,
-    seen: u64,
-}
-
 impl Watch for Channels {
-    type Sender<T: Send + Sync> = Publisher<T>;
-    type Receiver<T: Send + Sync> = Watcher<T>;
+    type Sender<T: Send + Sync> = Published<T>;
+    type Receiver<T: Send + Sync> = Subscriber<T>;
     type Ref<'a, T: Send + 'a> = RwLockReadGuard<'a, T>;
 
-    fn channel<T: Send + Sync>(value: T) -> (Publisher<T>, Watcher<T>) {
-        let (value, version, senders) = (RwLock::new(value), AtomicU64::new(0), AtomicUsize::new(1));
-        let watched = Arc::new(Watched { value, version, senders, changed: Notify::new() });
-        (Publisher(Arc::clone(&watched)), Watcher { watched, seen: 0 })
+    fn channel<T: Send + Sync>(value: T) -> (Published<T>, Subscriber<T>) {
+        let published = Published::new(value);
+        let subscriber = published.subscribe();
+        (published, subscriber)
     }
 }
 
-impl<T: Send + Sync> WatchSender<Channels, T> for Publisher<T> {
+impl<T: Send + Sync> WatchSender<Channels, T> for Published<T> {
     fn send(&self, value: T) -> Result<(), WatchSendError<T>> {
-        if Arc::strong_count(&self.0) <= self.0.senders.load(Ordering::SeqCst) {
+        if !self.has_subscribers() {
             return Err(WatchSendError(value));
         }
-        self.0.modify(|old| {
-            *old = value;
-            true
-        });
+        self.send_modify(|old| *old = value);
         Ok(())
     }
 
     fn send_if_modified<F: FnOnce(&mut T) -> bool>(&self, modify: F) -> bool {
-        self.0.modify(modify)
+        Published::send_if_modified(self, modify)
     }
 
     fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
-        self.0.read()
+        self.borrow()
     }
 
-    fn subscribe(&self) -> Watcher<T> {
-        Watcher { watched: Arc::clone(&self.0), seen: self.0.version.load(Ordering::SeqCst) }
-    }
-}
-
-impl<T> Clone for Publisher<T> {
-    fn clone(&self) -> Self {
-        let watched = Arc::clone(&self.0);
-        watched.senders.fetch_add(1, Ordering::SeqCst);
-        Publisher(watched)
+    fn subscribe(&self) -> Subscriber<T> {
+        Published::subscribe(self)
     }
 }
 
-impl<T> Drop for Publisher<T> {
-    fn drop(&mut self) {
-        if self.0.senders.fetch_sub(1, Ordering::SeqCst) == 1 {
-            self.0.changed.notify_waiters();
-        }
-    }
-}
-
-impl<T: Send + Sync> WatchReceiver<Channels, T> for Watcher<T> {
+impl<T: Send + Sync> WatchReceiver<Channels, T> for Subscriber<T> {
     async fn changed(&mut self) -> Result<(), RecvError> {
-        loop {
-            // It gets every `notify_waiters` from here on, polled or not.
-            let changed = self.watched.changed.notified();
-            let is_closed = self.watched.senders.load(Ordering::SeqCst) == 0;
-            let version = self.watched.version.load(Ordering::SeqCst);
-            if std::mem::replace(&mut self.seen, version) != version {
-                return Ok(());
-            }
-            if is_closed {
-                return Err(RecvError(()));
-            }
-            changed.await;
-        }
+        self.changed_or_ended().await.then_some(()).ok_or(RecvError(()))
     }
 
     fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
-        self.watched.read()
+        self.borrow()
     }
 
     fn borrow_and_update(&mut self) -> RwLockReadGuard<'_, T> {
-        let value = self.watched.read();
-        self.seen = self.watched.version.load(Ordering::SeqCst);
-        value
-    }
-}
-
-impl<T> Clone for Watcher<T> {
-    fn clone(&self) -> Self {
-        Watcher { watched: Arc::clone(&self.watched), seen: self.seen }
+        Subscriber::borrow_and_update(self)
     }
 }
 
@@ -217,13 +147,13 @@ mod tests {
     #[test]
     fn a_watcher_sees_each_change_once_and_then_the_end() {
         let (publisher, mut watcher) = <Channels as Watch>::channel(0);
-        assert!(watcher.changed().now_or_never().is_none());
+        assert!(WatchReceiver::changed(&mut watcher).now_or_never().is_none());
         assert!(!publisher.send_if_different(0));
         assert!(publisher.clone().send(1).is_ok());
-        assert!(publisher.subscribe().changed().now_or_never().is_none());
+        assert!(WatchReceiver::changed(&mut publisher.subscribe()).now_or_never().is_none());
         drop(publisher);
-        assert!(matches!(watcher.changed().now_or_never(), Some(Ok(()))));
-        assert!(matches!(watcher.changed().now_or_never(), Some(Err(_))));
+        assert!(matches!(WatchReceiver::changed(&mut watcher).now_or_never(), Some(Ok(()))));
+        assert!(matches!(WatchReceiver::changed(&mut watcher).now_or_never(), Some(Err(_))));
         assert_eq!(*watcher.borrow_watched(), 1);
         let (publisher, watcher) = <Channels as Watch>::channel(0);
         drop(watcher);

@@ -191,7 +191,7 @@ impl Voter {
     pub(super) async fn ended(&self) -> End {
         let mut metrics = self.raft.server_metrics();
         // The channel closes when Raft's task ends.
-        let failed = async { while metrics.changed().await.is_ok() {} };
+        let failed = async { while metrics.changed_or_ended().await {} };
         select(pin!(failed), pin!(self.renewing.notified())).await;
         let failure = self.metrics(|metrics| metrics.running_state.as_ref().err().map(text));
         let renewal = self.notes().renewal;

@@ -156,8 +156,7 @@ impl MemberService {
 
 /// One task waits for all sessions.
 async fn wake_at_changes(service: Weak<MemberService>, mut standing: Subscriber<Standing>) {
-    loop {
-        standing.changed().await;
+    while standing.changed_or_ended().await {
         let Some(service) = service.upgrade() else { return };
         service.wake_all();
     }

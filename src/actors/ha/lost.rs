@@ -1,0 +1,43 @@
+//! A member whose disk has lost its oldest segments gets them from the master again.
+
+use std::sync::atomic::Ordering;
+
+use super::master_link::MasterLink;
+use super::replica::{End, Following};
+use crate::proto::ha::switch::MasterHandshake;
+use crate::store::epoch::Epochs;
+use crate::store::fetched::Fetched;
+
+impl Following {
+    /// Uses up a link whose master has this log. One master is asked until it has answered once.
+    pub(super) async fn fetch_lost(&self, link: MasterLink<'_>) -> Result<(), End> {
+        let fetched = Fetched::of(&self.ha.env().disk, self.ha.store().options());
+        match link.fetch_before(self.lost_before.load(Ordering::Relaxed), &fetched).await {
+            Ok(0) => {}
+            Ok(bytes) => {
+                tracing::info!(bytes, "fetched the lost segments from the master");
+                self.ha.set_has_fetched();
+            }
+            Err(end) => {
+                // What stays is removed by the next start.
+                let _ = fetched.discard();
+                let End::Fetched(error) = end else { return Err(end) };
+                tracing::error!(%error, "cannot write the lost segments: this member follows, but is not trusted");
+            }
+        }
+        self.lost_before.store(0, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// The epochs of segments that were put back may have been forgotten as expired. The master has them.
+    pub(super) async fn complete_epochs(&self, master: &MasterHandshake) -> Result<(), End> {
+        let own = self.ha.epochs();
+        let first = own.list().first().filter(|first| self.followed.is_some() && first.start > self.ha.store().min());
+        let Some(earlier @ 1..) = master.epochs.iter().position(|epoch| Some(epoch) == first) else { return Ok(()) };
+        let mut epochs = Epochs::default();
+        for epoch in master.epochs[..earlier].iter().chain(own.list()) {
+            epochs.push(*epoch);
+        }
+        Ok(self.ha.save_epochs(epochs).await?)
+    }
+}

@@ -1,0 +1,87 @@
+//! Segments that a disk has lost and a master has sent again. They wait in a folder inside the commit log's, and the next
+//! start puts them in front of the log: a running store cannot grow at its beginning.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::options::StoreOptions;
+use super::paths;
+use crate::env::{offload, Disk, OpenMode};
+
+/// The segment that is being written. It gets its name once it is whole and synced.
+const UNFINISHED: &str = "unfinished";
+
+/// The folder of one store.
+#[derive(Clone)]
+pub(crate) struct Fetched {
+    disk: Arc<dyn Disk>,
+    log_dir: PathBuf,
+    segment_size: u64,
+}
+
+impl Fetched {
+    pub(crate) fn of(disk: &Arc<dyn Disk>, options: &StoreOptions) -> Fetched {
+        Fetched { disk: Arc::clone(disk), log_dir: options.commit_log_dir.clone(), segment_size: options.segment_size }
+    }
+
+    fn folder(&self) -> PathBuf {
+        self.log_dir.join("fetched")
+    }
+
+    /// Takes the bytes that the log has at `at`. They come in order, from the start of a segment on.
+    pub(crate) async fn write(&self, at: u64, bytes: Vec<u8>) -> io::Result<()> {
+        let this = self.clone();
+        offload(&*self.disk, async move {
+            let mut done = 0;
+            while done < bytes.len() {
+                done += this.write_within_segment(at + done as u64, &bytes[done..]).await?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Returns how many bytes the segment has taken.
+    async fn write_within_segment(&self, at: u64, bytes: &[u8]) -> io::Result<usize> {
+        let (folder, within) = (self.folder(), at % self.segment_size);
+        let (path, len) = (folder.join(UNFINISHED), (self.segment_size - within).min(bytes.len() as u64));
+        self.disk.create_dir_all(&folder)?;
+        let file = self.disk.open(&path, if within == 0 { OpenMode::Truncate } else { OpenMode::Write })?;
+        file.write_at(within, &bytes[..len as usize])?;
+        if within + len == self.segment_size {
+            file.sync().await?;
+            self.disk.rename(&path, &folder.join(paths::file_name(at - within)))?;
+        }
+        Ok(len as usize)
+    }
+
+    pub(super) fn is_there(&self) -> bool {
+        self.disk.exists(&self.folder())
+    }
+
+    /// Moves the segments that lead up to the one at `first` into the log, and removes the others. The newest goes first, so
+    /// that a crash leaves no gap.
+    pub(super) async fn put_before(&self, mut first: u64) -> io::Result<()> {
+        while let Some(base) = first.checked_sub(self.segment_size) {
+            let name = paths::file_name(base);
+            if !self.disk.exists(&self.folder().join(&name)) {
+                break;
+            }
+            self.disk.rename(&self.folder().join(&name), &self.log_dir.join(&name))?;
+            self.disk.sync_dir(&self.log_dir).await?;
+            crate::sometimes!("a lost segment was put back");
+            tracing::info!(segment = name, "put a lost segment back into the commit log");
+            first = base;
+        }
+        self.discard()
+    }
+
+    /// Removes the folder with all that it holds.
+    pub(crate) fn discard(&self) -> io::Result<()> {
+        if self.is_there() {
+            self.disk.remove_dir_all(&self.folder())?;
+        }
+        Ok(())
+    }
+}
