@@ -89,6 +89,13 @@ impl Contacts {
         group.members.iter().filter_map(|(id, member)| Some((*id, report(member.start)?))).collect()
     }
 
+    /// Whether no other start of this store was heard later. One that has lost its power counts as living for a time-out.
+    pub(super) fn is_last_heard(&self, name: &str, start: u64, now: Millis) -> bool {
+        let Some(own) = self.get(name, start) else { return false };
+        let mut of_store = self.all[name].values().filter(|it| it.heartbeat.store == own.heartbeat.store);
+        of_store.all(|it| it.heard <= own.heard || !self.lives(it, now))
+    }
+
     /// The living starts that ask to be committed, oldest first.
     pub(super) fn applicants(&self, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
         let living = self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(|it| self.lives(it, now));

@@ -61,8 +61,10 @@ impl Ballot<'_> {
     pub(super) fn anybody(&self) -> Option<u64> {
         let ready = || self.living.keys().copied().filter(|id| self.is_ready(*id));
         let newest = |ids: &mut dyn Iterator<Item = u64>| ids.max_by_key(|id| self.living[id].end);
+        // Of equal logs, that of a member of the set: another may lack the tables.
+        let (inside, outside): (Vec<u64>, Vec<u64>) = ready().partition(|id| self.group.set.contains(id));
         self.successor()
-            .or_else(|| best_log(ready().filter_map(|id| Some((id, self.log_of(id)?)))))
+            .or_else(|| best_log(inside.into_iter().chain(outside).filter_map(|id| Some((id, self.log_of(id)?)))))
             .or_else(|| newest(&mut ready().filter(|id| self.group.set.contains(id))))
             .or_else(|| newest(&mut ready()))
     }
@@ -122,7 +124,7 @@ impl Ballot<'_> {
     }
 }
 
-/// Of equal logs, that of the lowest id.
+/// Of equal logs, the first.
 fn best_log(logs: impl Iterator<Item = (u64, Lineage)>) -> Option<u64> {
     logs.reduce(|best, next| if next.1.compare(&best.1).is_gt() { next } else { best }).map(|(id, _)| id)
 }

@@ -248,7 +248,7 @@ fn elect(group: &mut Group, id: u64, forced: bool) -> Result<(), Refusal> {
         group.doubted.remove(&id);
         if forced {
             // The others may have what this log lacks, so none of them is a copy of it.
-            (group.set, group.doubted) = ([id].into(), BTreeSet::new());
+            (group.set, group.doubted, group.forced_epoch) = ([id].into(), BTreeSet::new(), epoch);
         }
     }
     group.min_in_sync = min_in_sync;

@@ -124,7 +124,8 @@ impl Judge {
     fn start(&self, name: &str, group: &Group, now: Millis) -> Option<Step> {
         let mut applicants = self.contacts.applicants(name, now).into_iter().map(|(application, _)| application);
         let is_new = |it: &&Application| group.members.values().all(|member| member.start != it.member.start);
-        let next = applicants.find(|it| is_new(it) && self.check_start(name, group, it, now).is_ok());
+        let is_last = |it: &&Application| self.contacts.is_last_heard(name, it.member.start, now);
+        let next = applicants.find(|it| is_new(it) && is_last(it) && self.check_start(name, group, it, now).is_ok());
         next.map(|application| Step::Start(Box::new(application.clone())))
     }
 

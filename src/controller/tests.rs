@@ -146,3 +146,17 @@ fn a_store_of_another_cluster_is_refused() {
     let answer = bench.judge.answer(&bench.groups, &bench.brokers[3], true, bench.now);
     assert!(answer.refusal.unwrap().contains("another cluster"));
 }
+
+#[test]
+fn a_start_that_lost_its_power_does_not_displace_the_next_one() {
+    let mut bench = Bench::settled();
+    bench.kill(3);
+    bench.start(3, 30, None);
+    // Its connection stays open.
+    let dead = bench.brokers.pop().unwrap();
+    bench.judge.on_heartbeat(99, &dead, bench.now).unwrap();
+    let version = bench.group().version;
+    bench.start(3, 31, None);
+    bench.pass(1_000);
+    assert_eq!((bench.group().members[&3].start, bench.group().version), (31, version + 1));
+}

@@ -36,6 +36,8 @@ pub struct Group {
     pub masterless_since: u64,
     /// The last epoch whose master may have lacked acknowledged messages. Tails of older epochs are quarantined.
     pub unsure_epoch: i32,
+    /// The last epoch whose master was elected by force. A log of an older one may be quarantined whole.
+    pub forced_epoch: i32,
     /// No member has had this id or a higher one.
     pub next_id: u64,
     /// The group is back to promotion by hand. Nothing changes any more.

@@ -84,7 +84,7 @@ impl BrokerHandle {
         let failover = settings.extra.enable_failover.then(|| Failover::new(env, &settings, failure.clone()));
         let membership = Arc::new(membership);
         let setup = Setup { env: env.clone(), hosts, address, advertised, protection, membership, failover, failure };
-        let (run, file) = Run::start(&setup, settings.config, settings.extra, false).await?;
+        let (run, file) = Run::start(&setup, settings.config, settings.extra, None).await?;
         let front = Front::open(env, &run.backend, listener, grpc).await?;
         run.announce(file).await?;
         Ok(BrokerHandle { runs: Runs::new(setup, front, run), facades: Facades::default() })

@@ -45,8 +45,8 @@ pub(super) enum Start {
     Manual,
     /// With failover. It cuts an unconfirmed tail once it follows.
     Member,
-    /// The same, after the last run has found that the master lacks records that are confirmed here.
-    LeftBehind,
+    /// The same, after the last run has found that the master lacks confirmed records from this position on.
+    LeftBehind(PhysicalOffset),
 }
 
 /// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
@@ -158,8 +158,8 @@ async fn park_surplus(
     let Some(master) = members::lineage_of_master(env, config).await else { return Ok(false) };
     let own = EpochFile::open(&env.disk, root)?.epochs().up_to(store.end());
     let Some(at) = own.left_behind_by(&master).filter(|at| *at >= store.min()) else { return Ok(false) };
-    // A member never gives up a whole log by itself.
-    if start == Start::LeftBehind && at.0 == 0 {
+    // Another master may have answered, for which nobody has decided that the whole log is to go.
+    if at.0 == 0 && matches!(start, Start::LeftBehind(from) if from.0 > 0) {
         return Ok(false);
     }
     crate::sometimes!("a start parked what a promotion left behind");

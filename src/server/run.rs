@@ -35,6 +35,7 @@ use crate::broker::Effect;
 use crate::config::broker::{BrokerConfig, ExtraConfig};
 use crate::env::Env;
 use crate::frontend::Backend;
+use crate::proto::PhysicalOffset;
 use crate::store::Opened;
 
 /// What all runs of a broker start from.
@@ -65,7 +66,7 @@ impl Run {
         setup: &Setup,
         mut config: BrokerConfig,
         extra: ExtraConfig,
-        is_left_behind: bool,
+        left_behind: Option<PhysicalOffset>,
     ) -> Result<(Run, Option<MemberFile>)> {
         let Setup { hosts, address, advertised, .. } = setup;
         let (env, address, advertised) = (&setup.env.with_own_failures(), *address, *advertised);
@@ -77,10 +78,10 @@ impl Run {
             resume_role(env, &mut config, &own).await;
         }
         let role = role_of(&mut config);
-        let start = match (is_member, is_left_behind) {
+        let start = match (is_member, left_behind) {
             (false, _) => Start::Manual,
-            (true, false) => Start::Member,
-            (true, true) => Start::LeftBehind,
+            (true, None) => Start::Member,
+            (true, Some(from)) => Start::LeftBehind(from),
         };
         let opened = opening::open(env, &config, advertised, start).await?;
         let (files, Opened { store, mut writer, dispatcher, .. }) = opened;

@@ -58,7 +58,7 @@ impl Runs {
             (config.broker_role, config.broker_id) = (BrokerRole::AsyncMaster, 0);
         }
         let (next, file) =
-            Run::start(&self.setup, config, (*node.extra()).clone(), run.replication.ha.is_left_behind()).await?;
+            Run::start(&self.setup, config, (*node.extra()).clone(), run.replication.ha.left_behind()).await?;
         next.backend.node.set_stored_settings(stored);
         let next = Arc::new(next);
         *lock(&self.present) = Arc::clone(&next);

@@ -118,7 +118,12 @@ impl Bench {
             Some((*node, status.epochs.up_to(metaq::proto::PhysicalOffset(status.end))))
         };
         let logs: Vec<(NodeId, Lineage)> = self.members[broker].iter().filter_map(log).collect();
-        if let Some((node, _)) = logs.iter().max_by(|a, b| a.1.compare(&b.1)) {
+        // Of equal logs, that of a member of the set: another may lack the tables.
+        let set = self.group(broker).map(|group| group.set.clone()).unwrap_or_default();
+        let is_in_set =
+            |node| self.status(node).and_then(|status| status.standing.id).is_some_and(|id| set.contains(&id));
+        if let Some((node, _)) = logs.iter().max_by(|a, b| a.1.compare(&b.1).then(is_in_set(a.0).cmp(&is_in_set(b.0))))
+        {
             self.promote(*node, true).await;
         }
     }

@@ -62,6 +62,10 @@ pub(crate) struct Record {
 }
 
 impl Record {
+    pub fn has_bytes_of(&self, other: &Record) -> bool {
+        self.bytes == other.bytes
+    }
+
     pub fn property(&self, name: &str) -> Option<&str> {
         properties::find(&self.properties, name)
     }

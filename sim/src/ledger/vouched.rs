@@ -106,7 +106,9 @@ impl Ledger {
             let extent = queues.get(&(record.topic.clone(), record.queue_id));
             let is_listed = extent.is_some_and(|[min, next, _]| (*min..*next).contains(&record.offset));
             let has_files = || !tap.drive.peek_names(&queue_directory(tap, record)).is_empty();
-            entry_is_durable(tap, record, is_listed && !has_deleted_topics && has_files(), &claim)?;
+            // The disk may have lost the record's segment.
+            let must_exist = is_listed && !has_deleted_topics && has_files() && record.is_cached(&tap.drive);
+            entry_is_durable(tap, record, must_exist, &claim)?;
         }
         Ok(())
     }

@@ -90,6 +90,8 @@ pub type Observer = Arc<dyn Fn(Observation) + Send + Sync>;
 pub enum Observation {
     /// What a voter has read from its files.
     Started { voter: u64, term: u64, voted_for: Option<u64>, last_index: Option<u64> },
+    /// It is asked for a vote. Requests that overlap may be seen to be granted in any order.
+    Asked { voter: u64, term: u64, candidate: u64 },
     /// It grants a vote.
     Voted { voter: u64, term: u64, candidate: u64 },
     /// It tells the leader of `term` that it has the entries up to `index`.

@@ -35,9 +35,9 @@ impl Following {
             Parting::At(_) if epochs.last().is_none() => self.compare_tails(Protocol::Switch).await,
             Parting::At(at) => match self.take_back(Epochs::clone(&epochs), at).await {
                 // Nobody has decided that this whole log is to go.
-                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.followed.is_some() => Err(foreign()),
+                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
-                    self.ha.set_left_behind();
+                    self.ha.set_left_behind(at);
                     Err(End::Refused(format!(
                         "the promoted master lacks this log's records from {} on: restart this slave, and it \
                      quarantines that tail in parked/ and follows",
@@ -62,6 +62,13 @@ impl Following {
             ))),
             Parting::Foreign => Err(foreign()),
         }
+    }
+
+    /// A member gives up all that it has only for a master that was elected by force since.
+    fn keeps_whole_log(&self) -> bool {
+        let store = self.ha.store();
+        let last = self.ha.epochs().up_to(store.end()).last_epoch();
+        self.followed.is_some_and(|followed| store.min().0 > 0 || last.is_none_or(|last| last >= followed.forced_epoch))
     }
 
     /// An Apache master sends heartbeats only to a slave that asks for what it does not have, so it is asked what it has first.

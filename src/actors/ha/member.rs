@@ -18,6 +18,8 @@ pub(crate) struct Followed {
     pub hello: Hello,
     /// A tail of this epoch or a later one that the master lacks was never acknowledged.
     pub unsure_epoch: i32,
+    /// A person has decided that the master goes on without what older epochs have.
+    pub forced_epoch: i32,
 }
 
 #[derive(Default)]
@@ -27,7 +29,7 @@ pub(super) struct MemberState {
     followed: Mutex<Option<Followed>>,
     /// When the master last sent anything over a connection that is open.
     heard: Mutex<Option<Millis>>,
-    left_behind: AtomicBool,
+    left_behind: Mutex<Option<PhysicalOffset>>,
     has_fetched: AtomicBool,
     turned: Notify,
 }
@@ -72,13 +74,13 @@ impl HaState {
         }
     }
 
-    pub(super) fn set_left_behind(&self) {
-        self.member().inspect(|member| member.left_behind.store(true, Ordering::Release));
+    pub(super) fn set_left_behind(&self, from: PhysicalOffset) {
+        self.member().inspect(|member| *lock(&member.left_behind) = Some(from));
     }
 
-    /// Whether the master lacks records that are confirmed here. Only a start can cut those.
-    pub(crate) fn is_left_behind(&self) -> bool {
-        self.member().is_some_and(|member| member.left_behind.load(Ordering::Acquire))
+    /// From where on the master lacks records that are confirmed here. Only a start can cut those.
+    pub(crate) fn left_behind(&self) -> Option<PhysicalOffset> {
+        *lock(&self.member()?.left_behind)
     }
 
     pub(super) fn set_has_fetched(&self) {

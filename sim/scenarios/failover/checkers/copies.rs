@@ -65,9 +65,7 @@ impl Bench {
             candidates.extend(self.world.disk(*node).ledger().records.iter().rev().find(is_it).cloned());
         }
         let holders = |record: &Record| self.members[broker].iter().filter(|node| self.holds(**node, record)).count();
-        let is_one = candidates
-            .windows(2)
-            .all(|pair| (key(&pair[0]), pair[0].store_time) == (key(&pair[1]), pair[1].store_time));
+        let is_one = candidates.windows(2).all(|pair| pair[0].has_bytes_of(&pair[1]));
         let record = if is_one { candidates.pop() } else { candidates.into_iter().max_by_key(holders) };
         record.map_or(Ok(()), |record| self.confirm(broker, record, None))
     }

@@ -7,10 +7,13 @@ use metaq::actors::controller::Observation;
 use crate::scenarios::failover::steps;
 use crate::world::NodeId;
 
+/// A term and a candidate.
+type Ballot = (u64, u64);
+
 /// What one voter has answered.
 #[derive(Clone, Copy, Default)]
 struct Answered {
-    /// The term and the candidate of its last vote. Votes are ordered by both.
+    /// The term and the candidate of its highest vote. Votes are ordered by both.
     voted: Option<(u64, u64)>,
     /// The leader's term and the index of the last entry that it has confirmed.
     stored: Option<(u64, u64)>,
@@ -21,6 +24,8 @@ struct Answered {
 pub struct Voters {
     machines: BTreeMap<u64, NodeId>,
     answered: BTreeMap<u64, Answered>,
+    /// For each voter and ballot that it is asked for: the highest vote that it had granted by then.
+    asked: BTreeMap<(u64, Ballot), Option<Ballot>>,
     last_candidate: Option<(u64, u64)>,
 }
 
@@ -38,8 +43,14 @@ impl Voters {
                 let answered = self.answered.get(&voter).copied().unwrap_or_default();
                 answered.is_covered_by(term, voted_for, last_index).map(|()| None)
             }
+            Observation::Asked { voter, term, candidate } => {
+                self.asked.insert((voter, (term, candidate)), self.answered.entry(voter).or_default().voted);
+                Ok(None)
+            }
             Observation::Voted { voter, term, candidate } => {
-                let before = self.answered.entry(voter).or_default().voted.replace((term, candidate));
+                let voted = &mut self.answered.entry(voter).or_default().voted;
+                let before = self.asked.get(&(voter, (term, candidate))).copied().unwrap_or(*voted);
+                *voted = (*voted).max(Some((term, candidate)));
                 self.last_candidate = self.last_candidate.max(Some((term, candidate)));
                 match before.filter(|before| *before > (term, candidate)) {
                     Some(before) => Err(format!("it grants the vote {:?} after {before:?}", (term, candidate))),

@@ -271,7 +271,11 @@ impl Agent {
         tracing::info!(master = master.address, epoch = group.epoch, "following the elected master");
         let start = self.application.member.start;
         let hello = Hello { epoch: group.epoch, id, start, lost_before: self.lost_before };
-        replication.ha.set_followed(Followed { hello, unsure_epoch: group.unsure_epoch });
+        replication.ha.set_followed(Followed {
+            hello,
+            unsure_epoch: group.unsure_epoch,
+            forced_epoch: group.forced_epoch,
+        });
         let address = Some(master.address.clone());
         replication.replica.follow(Some(Leader { ha_address: master.ha_address.clone(), address }));
         slave_sync.follow(master.address.clone());
@@ -322,7 +326,7 @@ impl Agent {
                     myself.tell(AgentMessage::Asked);
                 });
             }
-            Phase::Slave if replication.ha.is_left_behind() && may_retry => {
+            Phase::Slave if replication.ha.left_behind().is_some() && may_retry => {
                 self.end_run("the master lacks records that were confirmed here").await;
             }
             Phase::Slave if replication.ha.has_fetched() => self.end_run("it has fetched its lost segments").await,

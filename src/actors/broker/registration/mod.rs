@@ -7,6 +7,9 @@
 //! the rest of making one. The whole table goes to a NameServer at first, every 30 s, under a new broker id, when a topic was
 //! deleted, when too much changed, and after anything went wrong; it repairs whatever a NameServer has missed.
 //!
+//! With failover, clients depend on finding a new master within seconds. So a master also registers its changes, usually
+//! none, every 3 s, which shows a connection that has died silently, and no member waits long for a response.
+//!
 //! It decides nothing about the role: it reports each response to the `Broker` actor.
 //!
 //! The list of NameServers follows `namesrvAddr` as requests change it.
@@ -15,7 +18,7 @@ mod request;
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
@@ -39,6 +42,11 @@ use crate::proto::remoting::Command;
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
 /// A NameServer that does not answer is asked again after this, sooner than at the next period.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
+
+/// With failover: how often a master registers, and how long a member without topics waits for the response.
+const REFRESH_EVERY: Duration = Duration::from_secs(3);
+/// What each topic adds to that wait.
+const TIME_FOR_A_TOPIC: Duration = Duration::from_millis(1);
 
 /// How often the same is said about another broker of this one's name.
 const SAY_EVERY: Duration = Duration::from_secs(300);
@@ -173,6 +181,9 @@ impl Actor for Registrar {
         let settings = node.settings();
         let period = Duration::from_millis(settings.config.register_name_server_period.clamp(10_000, 60_000));
         myself.send_interval(period, || RegistrarMessage::Tick);
+        if node.failover.is_some() {
+            ractor::concurrency::spawn(refresh(Arc::downgrade(&node), myself.clone()));
+        }
         Ok(State {
             node,
             tables,
@@ -236,7 +247,26 @@ impl Actor for Registrar {
     }
 }
 
+async fn refresh(node: Weak<Node>, registrar: ActorRef<RegistrarMessage>) {
+    while let Some(pause) = node.upgrade().map(|node| node.env.clock.sleep(REFRESH_EVERY)) {
+        pause.await;
+        let is_master = node.upgrade().is_some_and(|node| node.member().is_some() && node.role.takes_writes());
+        if is_master && registrar.cast(RegistrarMessage::Register { done: None }).is_err() {
+            return;
+        }
+    }
+}
+
 impl State {
+    /// How long the response to a registration may take.
+    fn limit(&self) -> Duration {
+        let limit = Duration::from_millis(self.node.settings().config.register_broker_timeout_ms).min(self.period);
+        match self.node.member() {
+            Some(_) => limit.min(REFRESH_EVERY + TIME_FOR_A_TOPIC * self.tables.topics().len() as u32),
+            None => limit,
+        }
+    }
+
     fn register_all(&mut self, myself: &ActorRef<RegistrarMessage>) {
         self.update_list(myself);
         for index in self.nameservers.keys().copied().collect::<Vec<_>>() {
@@ -288,7 +318,7 @@ impl State {
     }
 
     fn register(&mut self, myself: &ActorRef<RegistrarMessage>, index: usize) {
-        let limit = Duration::from_millis(self.node.settings().config.register_broker_timeout_ms).min(self.period);
+        let limit = self.limit();
         let Some(nameserver) = self.nameservers.get_mut(&index) else { return };
         // It has no id yet, or is about to start anew.
         let phase = self.node.failover.as_ref().map(|failover| failover.standing().phase);

@@ -81,10 +81,13 @@ impl Voter {
                     last_log_id: last.map(Into::into),
                     leadership_transfer: invited,
                 };
+                let (voter, term, candidate) = (self.id, ballot.term, ballot.candidate);
+                if !trial {
+                    self.site.observe(|| Observation::Asked { voter, term, candidate });
+                }
                 let answer = if trial { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
                 let answer = answer.map_err(text)?;
                 if answer.vote_granted && !trial {
-                    let (voter, term, candidate) = (self.id, ballot.term, ballot.candidate);
                     self.site.observe(|| Observation::Voted { voter, term, candidate });
                 }
                 let last = answer.last_log_id.map(Into::into);
