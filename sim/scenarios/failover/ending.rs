@@ -10,7 +10,7 @@ use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
 use crate::checkers::{one_lock_holder, Violation};
 use crate::client::{Producer, Routes};
 use crate::cluster::TOPIC;
-use crate::history::Event;
+use crate::history::{Event, Timed};
 use crate::inspect::same_log;
 use crate::judge::judge_promised;
 use crate::plan::{broker_name, Expect, Send};
@@ -28,6 +28,7 @@ const QUIET: Duration = Duration::from_millis(2_500);
 const PATIENCE: Duration = Duration::from_secs(5);
 /// A consumer's pull at a lost master takes 8 s to fail, and a delayed message waits up to 30 s.
 const DELIVERY: Duration = Duration::from_secs(60);
+const READINGS_MAX: u32 = 3;
 
 impl Bench {
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
@@ -116,21 +117,41 @@ impl Bench {
             sometimes!("faults of several members took confirmed messages");
             world.history().add(NodeId::WORLD, Event::MayLose);
         }
-        self.cluster().find_all().await;
-        let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
-        let (mut all, mut plan) = (world.history().events(), (**plan).clone());
+        let read_from = self.read_back().await;
+        let is_current =
+            |(at, event): &Timed| *at >= read_from || !matches!(event, Event::Found(..) | Event::DeadLetter(..));
+        let promised: Vec<Timed> = self.promised().0.into_iter().filter(is_current).collect();
+        let mut all: Vec<Event> =
+            world.history().timed().into_iter().filter(is_current).map(|(_, event)| event).collect();
+        let mut plan = (**plan).clone();
         if has_losses {
             // Offsets were given out twice, so consumers may have passed over the second message.
             all.retain(|event| !matches!(event, Event::Began(..) | Event::Consumed(..)));
             plan.clients.retain(|client| !client.sends().is_empty());
         }
-        judge_promised(&plan, &all, self.promised().0, workload.acknowledged())?;
+        judge_promised(&plan, &all, promised, workload.acknowledged())?;
         world.history().shown_to(one_lock_holder)?;
         match self.elections() {
             1.. if plan.expect.contains(&Expect::NoElection) => {
                 Err(Violation::new(STAYS, "there was an election, but no fault befell the master"))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Reads all queues, and again if consumers got something meanwhile: a send that a partition has held back can arrive
+    /// long after its producer gave up. Returns when the last reading began.
+    async fn read_back(&self) -> Duration {
+        let mut readings = 0;
+        loop {
+            let began = self.world.now();
+            self.cluster().find_all().await;
+            let _ = self.wait(DELIVERY, LIVELY, || self.all_is_consumed()).await;
+            readings += 1;
+            let is_late = |(at, event): &Timed| *at >= began && matches!(event, Event::Consumed(..));
+            if readings == READINGS_MAX || !self.world.history().timed().iter().any(is_late) {
+                return began;
+            }
         }
     }
 

@@ -177,7 +177,10 @@ impl Bench {
             if !is_risk && !set.iter().all(has_lost) {
                 continue;
             }
-            let holders = self.members[broker].iter().filter(|node| record.is_on_device(&self.world.disk(**node)));
+            // After a power cut, the next start drops what lies behind a hole in the log.
+            let may_drop = |node: NodeId| !self.world.is_alive(node) && self.has_lost_data(node, record.written_at);
+            let holders = self.members[broker].iter();
+            let holders = holders.filter(|node| record.is_on_device(&self.world.disk(**node)) && !may_drop(**node));
             let cut: Vec<_> = holders.map(|node| (*node, record.message, self.world.now())).collect();
             let copies = &mut self.watch().groups[broker].copies;
             copies.void.insert(key);

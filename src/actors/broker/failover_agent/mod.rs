@@ -96,6 +96,8 @@ pub(crate) struct Agent {
     is_promoting: bool,
     /// The run has to end, once no promotion is under way.
     is_over: bool,
+    /// It ends because its promotion failed. The next run may be elected and fail again.
+    has_failed: bool,
     /// The epoch that an operator last wanted ended, and who waits for a hand-over.
     hand_over: (i32, Vec<oneshot::Sender<()>>),
 }
@@ -128,6 +130,7 @@ impl Actor for FailoverAgent {
             is_asking: false,
             is_promoting: false,
             is_over: false,
+            has_failed: false,
             hand_over: (0, Vec::new()),
         };
         agent.prepare_application();
@@ -191,6 +194,10 @@ impl Agent {
         self.parts.failover.set_phase(phase);
     }
 
+    fn may_retry(&self) -> bool {
+        self.parts.node.now().since(self.began) >= RETRY_AFTER_MS
+    }
+
     async fn look(&mut self) {
         let news = self.parts.failover.links.news.borrow().clone();
         // Its NameServer is back too, without routes.
@@ -212,7 +219,7 @@ impl Agent {
             self.begin_hand_over(Some(to));
         }
         self.watch_role().await;
-        if self.is_over && !self.is_promoting {
+        if self.is_over && !self.is_promoting && (!self.has_failed || self.may_retry()) {
             self.parts.failover.reopen.notify_one();
         }
         self.report(leader.as_ref()).await;
@@ -299,7 +306,7 @@ impl Agent {
             // The next start ends its mastership, and finds the files as a crash would have left them.
             Err(why) => {
                 tracing::error!(why, "the promotion failed: opening the store again");
-                self.is_over = true;
+                (self.is_over, self.has_failed) = (true, true);
                 self.set_phase(Phase::Reopening);
             }
         }
@@ -308,7 +315,7 @@ impl Agent {
     /// What a master asks for, and what ends a run although the controllers have said nothing.
     async fn watch_role(&mut self) {
         let Parts { failover, node, replication, .. } = self.parts.clone();
-        let may_retry = node.now().since(self.began) >= RETRY_AFTER_MS;
+        let may_retry = self.may_retry();
         match self.phase() {
             Phase::Master | Phase::HandingOver if node.role.is_fenced() && may_retry => {
                 self.end_run("a NameServer knows a later master").await;
