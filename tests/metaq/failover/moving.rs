@@ -48,7 +48,9 @@ impl Apart {
 
 #[test]
 fn a_running_group_moves_in_and_out_and_keeps_its_messages() {
-    let mut apart = Apart { trio: Trio::new(&[]), brokers: [None, None, None], sent: BTreeSet::new() };
+    // Without failover, a restarted NameServer has no routes until the next period.
+    let trio = Trio::new(&["registerNameServerPeriod=10000"]);
+    let mut apart = Apart { trio, brokers: [None, None, None], sent: BTreeSet::new() };
     let peers = apart.trio.peers.clone();
     (0..3).for_each(|n| apart.restart_nameserver(n, &[]));
     (0..3).for_each(|n| apart.restart_broker(n, &ROLES[n]));

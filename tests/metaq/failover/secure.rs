@@ -49,7 +49,9 @@ fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
 
     let members = |trio: &Trio| {
         let list = ["cluster", "list", "--format", "{id} {address} {inSet} {doubted}"];
-        trio.until(&list, |ran| ran.out.lines().filter(|line| line.ends_with(" yes no")).count() == 3).out
+        let is_whole = |out: &str| out.lines().filter(|line| line.ends_with(" yes no")).count() == 3;
+        // A NameServer that has just restarted may not have heard from the master yet.
+        trio.until(&list, |ran| is_whole(&ran.out) && ran.out.lines().any(|line| line.starts_with("0 "))).out
     };
     let master = |trio: &Trio| {
         let listed = members(trio);
