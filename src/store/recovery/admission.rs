@@ -44,10 +44,13 @@ pub(super) fn check(disk: &Arc<dyn Disk>, options: &StoreOptions, owner: LogOwne
 
     let Some(limit) = log_limit else {
         let table_end = table_end().unwrap_or(0);
+        // Recovery empties a first segment whose records were never synced, and may crash before it cuts the queues.
+        let was_emptied =
+            !is_closed && disk.exists(&directory.join(paths::file_name(0))) && !has_synced_a_record(&**disk, root);
         // A log without a file ends where its first will begin: at 0, or where a slave's master begins.
         let had_log = !table_end.is_multiple_of(options.segment_size)
             // A slave removes its queues and its log when both have expired on the master, and may crash meanwhile.
-            || queues_end > table_end && !(is_ours && owner == LogOwner::Slave)
+            || queues_end > table_end && !(is_ours && (owner == LogOwner::Slave || was_emptied))
             || !is_ours && (has_synced_a_record(&**disk, root) || owner == LogOwner::Master && has_offsets(disk, root));
         return if had_log { Err(OpenError::LogMissing { directory: directory.clone() }) } else { Ok(()) };
     };
