@@ -42,6 +42,8 @@ const FIXED: &[&str] = &[
     "brokerIP1",
     "brokerIP2",
     "bindAddress",
+    "advertisedPort",
+    "serviceAddress",
     "metricsExporterType",
     "metricsPromExporterHost",
     "metricsPromExporterPort",

@@ -22,6 +22,7 @@ mod promote;
 mod secure;
 mod send;
 mod serve;
+mod serve_addresses;
 mod serve_grpc;
 mod serve_peers;
 mod settings;
@@ -43,6 +44,7 @@ use clap::{Args, CommandFactory, Parser, Subcommand};
 
 use self::console::tell;
 use self::http::HttpArgs;
+use self::serve_addresses::AddressArgs;
 use self::serve_peers::PeersArgs;
 use self::settings::Given;
 
@@ -108,6 +110,8 @@ enum Command {
         #[arg(long)]
         secure: bool,
         #[command(flatten)]
+        addresses: AddressArgs,
+        #[command(flatten)]
         grpc: serve_grpc::GrpcArgs,
         #[command(flatten)]
         http: HttpArgs,
@@ -130,6 +134,11 @@ enum Command {
         /// enableFailover
         #[arg(long)]
         failover: bool,
+        /// As with Apache's `mqbroker`: serve gRPC clients, on port 8081 unless --grpc or grpcServerPort names another
+        #[arg(long)]
+        enable_proxy: bool,
+        #[command(flatten)]
+        addresses: AddressArgs,
         #[command(flatten)]
         grpc: serve_grpc::GrpcArgs,
         #[command(flatten)]
@@ -190,7 +199,7 @@ pub struct UpArgs {
 #[derive(Debug, Args)]
 pub struct NameserverArgs {
     /// Settings file with RocketMQ's namesrv.conf keys
-    #[arg(short = 'c', long = "config", value_name = "FILE")]
+    #[arg(short = 'c', long = "config", alias = "configFile", value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// Listen address (default: `bindAddress` and `listenPort`, which default to 0.0.0.0:9876)
     #[arg(long, value_name = "HOST:PORT")]
@@ -202,7 +211,7 @@ pub struct NameserverArgs {
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Print all settings with their values and exit
-    #[arg(short = 'p', long)]
+    #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
 }
 
@@ -214,10 +223,10 @@ pub struct BrokerArgs {
     #[command(subcommand)]
     pub command: Option<promote::BrokerCommand>,
     /// Settings file with RocketMQ's broker.conf keys
-    #[arg(short = 'c', long = "config", value_name = "FILE")]
+    #[arg(short = 'c', long = "config", alias = "configFile", value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// NameServer addresses, separated by `;` (default: `namesrvAddr`, then NAMESRV_ADDR)
-    #[arg(short = 'n', long = "namesrv", value_name = "HOST:PORT")]
+    #[arg(short = 'n', long = "namesrv", alias = "namesrvAddr", value_name = "HOST:PORT")]
     pub nameservers: Option<String>,
     /// Store directory (default: `storePathRootDir`, then ./store if it holds a store, then $HOME/store)
     #[arg(long, value_name = "DIR")]
@@ -232,7 +241,7 @@ pub struct BrokerArgs {
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Print all settings with their values and exit
-    #[arg(short = 'p', long)]
+    #[arg(short = 'p', long, alias = "printConfigItem")]
     pub print: bool,
 }
 
@@ -254,10 +263,16 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { args, peers, secure, grpc, http } => serve::up(args, &peers, secure, grpc, http),
+        Command::Up { mut args, peers, secure, addresses, grpc, http } => {
+            addresses.add_to(&mut args.set);
+            serve::up(args, &peers, secure, grpc, http)
+        }
         Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
-        Command::Broker { args, failover, grpc, http } => serve::broker(args, failover, grpc, http),
+        Command::Broker { mut args, failover, enable_proxy, addresses, grpc, http } => {
+            addresses.add_to(&mut args.set);
+            serve::broker(args, failover, grpc.on_by_default(enable_proxy), http)
+        }
         Command::Console(args) => http::run_console(args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),

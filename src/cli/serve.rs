@@ -184,7 +184,8 @@ fn member_config(
     let mut settings = settings::member(config, &data, sets, has_peers)?;
     settings::override_bind_address(&mut settings.extra.bind_address, "--broker", address);
     let config = &mut settings.config;
-    config.listen_port = member_port(address, id)?;
+    config.listen_port = member_port(address.port(), id)?;
+    settings.extra.advertised_port = member_port(settings.extra.advertised_port, id)?;
     if !is_master {
         config.broker_id = if id == 0 { FIRST_MASTER_AS_SLAVE } else { u64::from(id) };
         config.broker_role = BrokerRole::Slave;
@@ -199,10 +200,10 @@ fn member_config(
     Ok(settings)
 }
 
-/// Port 0 is any that is free.
-fn member_port(address: SocketAddr, id: u16) -> Result<u16> {
+/// The port of a member, from that of member 0. Port 0 names none, and stays.
+fn member_port(first: u16, id: u16) -> Result<u16> {
     let above = |port: u16| port.checked_add(PORTS_BETWEEN * id);
-    match address.port() {
+    match first {
         0 => Ok(0),
         port => above(port).ok_or_else(|| UsageError(format!("there is no port for slave {id} above {port}")).into()),
     }
@@ -368,6 +369,10 @@ fn print_broker(broker: &BrokerHandle) {
         None => String::new(),
     };
     say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.node().route_address());
+    let service_address = &broker.node().extra().service_address;
+    if !service_address.is_empty() {
+        say!("service     {service_address}, which clients' routes give for the whole group");
+    }
 }
 
 pub(super) fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {

@@ -21,11 +21,22 @@ pub(super) struct GrpcArgs {
     /// the broker's host for `up`, otherwise off)
     #[arg(long, value_name = "HOST:PORT")]
     grpc: Option<String>,
+    /// A broker must have the port, also if neither flag nor setting names one.
+    #[arg(skip)]
+    is_on_by_default: bool,
 }
 
 impl GrpcArgs {
+    /// With `--enable-proxy`, or without.
+    pub(super) fn on_by_default(self, is_on_by_default: bool) -> GrpcArgs {
+        GrpcArgs { is_on_by_default, ..self }
+    }
+
     /// Lets the flag override `grpcServerPort`, and returns the flag's address.
     pub(super) fn apply(&self, extra: &mut ExtraConfig) -> Result<Option<SocketAddr>> {
+        if self.is_on_by_default && extra.grpc_server_port == 0 {
+            extra.grpc_server_port = DEFAULT_PORT;
+        }
         let Some(flag) = self.grpc.as_deref() else { return Ok(None) };
         let address = (flag != "off").then(|| resolve(flag)).transpose()?;
         extra.grpc_server_port = address.map_or(0, |address| address.port());

@@ -12,7 +12,7 @@ use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
 use super::timing::{within, Deadline};
-use crate::proto::body::route::FAILOVER_EPOCHS;
+use crate::proto::body::route::{FAILOVER_EPOCHS, MEMBER_ADDRESSES};
 use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
@@ -82,10 +82,12 @@ impl Shared {
         }))
     }
 
-    /// The route of a topic, straight from a NameServer.
+    /// The route of a topic, straight from a NameServer. It has the brokers' own addresses: this client follows an election
+    /// sooner than a load balancer does, and its commands ask particular members.
     pub async fn fetch_route(&self, topic: &str) -> Result<TopicRouteData, Error> {
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-        let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header);
+        let command =
+            Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
         let answer = match self.topic_has_failover(topic) {
             true => self.ask_for_newest(command).await,
             false => self.ask_nameservers(command).await,

@@ -149,6 +149,7 @@ impl Shared {
         let node = Node::new(NodeArguments {
             env,
             advertised,
+            listen_port: advertised.port(),
             ha_address,
             role,
             settings,

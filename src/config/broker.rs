@@ -12,6 +12,7 @@ use crate::proto::message::DelayLevels;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
 
 pub use super::keys::SetError;
+pub(crate) use changes::MOVED_TO;
 pub use changes::{Update, UpdateError, Warning};
 pub use extra::{BrokerSettings, ExtraConfig};
 
@@ -57,13 +58,14 @@ settings! {
     /// first two without a restart.
     broker_role: BrokerRole = BrokerRole::AsyncMaster;
     /// Address advertised to clients. If empty, the listen address, or one of the machine's addresses if that is a
-    /// wildcard.
+    /// wildcard. Without failover, a change by request reaches the routes at once.
     #[serde(rename = "brokerIP1")]
     broker_ip1: String = String::new();
     /// Address advertised to slaves. If empty, `brokerIP1`.
     #[serde(rename = "brokerIP2")]
     broker_ip2: String = String::new();
-    /// Port for clients. The VIP channel of old clients uses this port - 2.
+    /// Port for clients. The VIP channel of old clients uses this port - 2. Without failover and `advertisedPort`, routes
+    /// name a port that a request sets at once, and the broker listens there from its next start.
     listen_port: u16 = 10911;
     /// Port for replication. 0 means `listenPort` + 1.
     ha_listen_port: u16 = 0;

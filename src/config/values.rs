@@ -77,6 +77,7 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "storePathRootDir" | "kvConfigPath" | "configStorePath" if value.is_empty() => "a path is expected",
         "namesrvAddr" if !addresses(value).all(is_host_and_port) => "HOST:PORT is expected, several separated by `;`",
         "haMasterAddress" if !value.is_empty() && !is_host_and_port(value) => "HOST:PORT is expected",
+        "serviceAddress" if !value.is_empty() => return reachable_address(value).map(drop).map_err(str::to_owned),
         "bindAddress" if !is_host(value) => "an IP address or a host name is expected, without a port",
         "brokerIP1" | "brokerIP2" if !value.is_empty() && !is_host(value) => {
             "an IP address or a host name is expected, without a port"
@@ -107,16 +108,13 @@ pub(super) fn is_thread_count(value: &str) -> bool {
     value.trim() == "auto" || value.trim().parse::<u16>().is_ok_and(|count| (1..=256).contains(&count))
 }
 
-/// The further check of a value that a request changes. A start looks up these hosts and binds to `bindAddress`. A request
-/// cannot try that, so it may only save what cannot fail there.
+/// The further check of a value that a request changes. A start binds to `bindAddress`. A request cannot try that, so it
+/// may only save what cannot fail there.
 pub(super) fn check_requested(key: &str, value: &str) -> Result<(), String> {
     let value = value.trim();
     let reason = match key {
         "bindAddress" if !ip(value).is_some_and(|ip| ip.is_unspecified() || ip.is_loopback()) => {
             "a request can only set a loopback or wildcard address; set others in the settings file"
-        }
-        "brokerIP1" | "brokerIP2" if !value.is_empty() && ip(value).is_none() => {
-            "a request can only set an IP address; set a host name in the settings file"
         }
         _ => return Ok(()),
     };
@@ -151,6 +149,20 @@ pub(crate) fn addresses(list: &str) -> impl Iterator<Item = &str> {
 
 pub(super) fn is_host_and_port(address: &str) -> bool {
     address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|port| port > 0))
+}
+
+/// Host and port of an address that clients are to connect to. The error is the reason.
+pub(crate) fn reachable_address(address: &str) -> Result<(&str, u16), &'static str> {
+    let parts = address.rsplit_once(':').filter(|_| is_host_and_port(address));
+    let (host, port) =
+        parts.and_then(|(host, port)| Some((host, port.parse().ok()?))).ok_or("HOST:PORT is expected")?;
+    if ip(host).is_some_and(|ip| ip.is_unspecified()) {
+        Err("clients cannot connect to a wildcard address")
+    } else if host.contains(':') && !host.starts_with('[') {
+        Err("an IPv6 address needs brackets and a port, as in [fd00::5]:10911")
+    } else {
+        Ok((host, port))
+    }
 }
 
 fn is_host(host: &str) -> bool {

@@ -329,6 +329,8 @@ pub enum Canary {
     LeaseFromAnswer,
     /// The loss of a slave leads to an election.
     SlaveLossElects,
+    /// A master that is cut off from its group still tells load balancers to lead clients to it.
+    CutOffMasterPassesProbe,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -137,8 +137,13 @@ impl Replicas {
 
     /// Whether enough nodes for a send to be replicated have said anything within these milliseconds.
     pub fn hears_enough(&self, within_ms: u64, now: Millis) -> bool {
+        1 + self.heard(within_ms, now) >= self.needed
+    }
+
+    /// The number of slaves that count and have said anything within these milliseconds.
+    pub(crate) fn heard(&self, within_ms: u64, now: Millis) -> usize {
         let heard = |slave: &&Slave| slave.counts && slave.acked.is_some() && now.since(slave.heard) <= within_ms;
-        1 + self.slaves.values().filter(heard).count() >= self.needed
+        self.slaves.values().filter(heard).count()
     }
 
     /// All slaves, for people to look at.

@@ -33,6 +33,8 @@ pub(super) struct Member {
     pub address: String,
     /// `ip:port` that slaves dial to replicate.
     pub ha_address: String,
+    /// `host:port` that clients are to dial for its whole group.
+    pub service_address: Option<String>,
     /// The cluster it registered under.
     pub cluster: String,
     /// The connection it was heard on last.
@@ -83,6 +85,12 @@ impl Group {
     /// The cluster of the whole group: that of its master, else of its first slave.
     pub fn cluster(&self) -> &str {
         self.members.values().next().map_or("", |member| &member.cluster)
+    }
+
+    /// The service address of its master, else of the first slave that has one. So it stays while members are restarted to
+    /// add the setting, whichever of them is elected.
+    pub fn service_address(&self) -> Option<&str> {
+        self.members.values().find_map(|member| member.service_address.as_deref())
     }
 
     /// The processes are told that the one with the smallest id is gone.

@@ -44,6 +44,7 @@ impl RouteTable {
 
 #[cfg(test)]
 mod tests {
+    use super::super::registration::Traits;
     use super::super::{Queues, Registered, Registration};
     use super::*;
     use crate::env::{ConnectionId, Millis};
@@ -76,8 +77,8 @@ mod tests {
             complete: true,
             filter_servers: &[],
         };
-        let registered =
-            table.register_member(Millis(0), ConnectionId(connection), &new, has_failover, &mut Vec::new());
+        let traits = Traits { has_failover, service_address: None };
+        let registered = table.register_member(Millis(0), ConnectionId(connection), &new, traits, &mut Vec::new());
         table.check();
         registered.unwrap()
     }

@@ -13,6 +13,7 @@ mod registration;
 mod requests;
 mod routes;
 mod server;
+mod service_addresses;
 mod topics;
 mod unrouted;
 mod views;
@@ -24,8 +25,8 @@ pub use kv::{KvConfig, KvError, KvTable, KV_TEXT_BYTES_MAX, ORDER_TOPIC_CONFIG};
 pub use registration::{
     Master, RegisterError, Registered, Registration, BROKER_TIMEOUT_MS, FILTER_SERVERS_MAX, NAME_BYTES_MAX,
 };
-pub(crate) use requests::HAS_FAILOVER;
 pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRANKED_BY};
+pub(crate) use requests::{HAS_FAILOVER, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
 pub use topics::{Queues, PERM_READ, PERM_WRITE};

@@ -50,6 +50,15 @@ pub struct Registration<'a> {
     pub filter_servers: &'a [String],
 }
 
+/// What metaq's brokers say beside a [`Registration`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Traits<'a> {
+    /// Controllers elect the master of its name.
+    pub has_failover: bool,
+    /// Its `serviceAddress`.
+    pub service_address: Option<&'a str>,
+}
+
 /// The master that a slave should follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Master {
@@ -101,7 +110,7 @@ impl RouteTable {
         new: &Registration<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        self.register_member(now, connection, new, false, effects)
+        self.register_member(now, connection, new, Traits::default(), effects)
     }
 
     /// [`RouteTable::register`]. With failover, an address moves between id 0 and its member id, and a master of an
@@ -111,13 +120,16 @@ impl RouteTable {
         now: Millis,
         connection: ConnectionId,
         new: &Registration<'_>,
-        has_failover: bool,
+        Traits { has_failover, service_address }: Traits<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        if let Err(refusal) = self.admit(new) {
+        if let Err(refusal) = self.admit(new, service_address) {
             // One topic too many must not cost a living broker all the others.
             self.heard(now, connection, new.broker, new.address);
             return Err(refusal);
+        }
+        if let Some(service_address) = service_address {
+            self.warn_of_conflicts(new, service_address);
         }
         let name = self.name_of(new.broker);
         let group = self.brokers.entry(name.clone()).or_default();
@@ -182,7 +194,7 @@ impl RouteTable {
             true => member.connection,
             false => member.connection.max(connection),
         });
-        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new)).is_none();
+        let fresh = group.members.insert(new.broker_id, member_of(now, connection, new, service_address)).is_none();
         if fresh {
             tracing::info!(broker = new.broker, id = new.broker_id, address = new.address, "broker registered");
         }
@@ -192,14 +204,19 @@ impl RouteTable {
         let is_prime_slave = new.acting_master.is_some() && group.min_id() == Some(new.broker_id);
         let master = master_for(new.broker_id, group);
         if new.broker_id == MASTER_ID || is_prime_slave {
-            self.take_topics(&name, new, fresh);
+            // Behind a service address, sends reach the next master before this NameServer hears of it.
+            let takes_sends = new.broker_id == MASTER_ID || has_failover && group.service_address().is_some();
+            self.take_topics(&name, new, fresh, takes_sends);
         }
         Ok(Registered { master, displaced, outranked_by: None })
     }
 
     /// Refuses what is illegal or too much, before anything is changed.
-    fn admit(&self, new: &Registration<'_>) -> Result<(), RegisterError> {
+    fn admit(&self, new: &Registration<'_>, service_address: Option<&str>) -> Result<(), RegisterError> {
         check_names(new)?;
+        if service_address.is_some_and(|address| !legal_name(address)) {
+            return Err(RegisterError::IllegalName("serviceAddress"));
+        }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
         if !known && new.topics.len() == 1 {
             return Err(RegisterError::SingleTopicFirst);
@@ -214,7 +231,7 @@ impl RouteTable {
         Ok(())
     }
 
-    fn take_topics(&mut self, name: &Arc<str>, new: &Registration<'_>, fresh: bool) {
+    fn take_topics(&mut self, name: &Arc<str>, new: &Registration<'_>, fresh: bool, takes_sends: bool) {
         let is_master = new.broker_id == MASTER_ID;
         for (topic, queues) in new.topics {
             // One odd topic is no reason to lose the broker's routes.
@@ -225,7 +242,7 @@ impl RouteTable {
             if self.canaries.has(Canary::ChangedQueuesIgnored) && !fresh && self.topics.contains(topic, name) {
                 continue;
             }
-            let perm = if is_master { queues.perm } else { queues.perm & !PERM_WRITE };
+            let perm = if takes_sends { queues.perm } else { queues.perm & !PERM_WRITE };
             self.topics.accept(topic, name, Queues { perm, ..*queues }, fresh);
         }
         // A slave's table may lag behind its master's, so what it does not name is not gone.
@@ -295,10 +312,11 @@ fn master_for(broker_id: i64, group: &Group) -> Option<Master> {
     Some(Master { address: master.address.clone(), ha_address: master.ha_address.clone() })
 }
 
-fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>) -> Member {
+fn member_of(now: Millis, connection: ConnectionId, new: &Registration<'_>, service_address: Option<&str>) -> Member {
     Member {
         address: new.address.to_owned(),
         ha_address: new.ha_address.to_owned(),
+        service_address: service_address.map(str::to_owned),
         cluster: new.cluster.to_owned(),
         connection,
         last_seen: now,

@@ -9,7 +9,7 @@ use crate::proto::remoting::requests::{
 use crate::proto::remoting::{response, ExtFields, FieldError, Response};
 
 use super::kv::ORDER_TOPIC_CONFIG;
-use super::registration::{Master, Registered, Registration};
+use super::registration::{Master, Registered, Registration, Traits};
 use super::server::json;
 use super::topics::Queues;
 use super::{Effect, NameServer};
@@ -27,6 +27,9 @@ pub const OUTRANKED_BY: &str = "outrankingBrokerAddr";
 
 /// Ext field of REGISTER_BROKER, unknown to RocketMQ: `true` states that controllers elect the master of this name.
 pub(crate) const HAS_FAILOVER: &str = "failover";
+
+/// Ext field of REGISTER_BROKER, unknown to RocketMQ: the `host:port` that clients are to use for this broker name.
+pub(crate) const SERVICE_ADDRESS: &str = "serviceAddress";
 
 impl NameServer {
     pub(super) fn register_broker(
@@ -64,9 +67,11 @@ impl NameServer {
             complete: ext.bool(COMPLETE_TOPIC_TABLE) == Some(true),
             filter_servers: &registered.filter_server_list,
         };
-        let has_failover = ext.bool(HAS_FAILOVER) == Some(true);
+        let service_address = ext.str(SERVICE_ADDRESS);
+        let traits =
+            Traits { has_failover: ext.bool(HAS_FAILOVER) == Some(true), service_address: service_address.as_deref() };
         let Registered { master, displaced, outranked_by } =
-            match self.routes.register_member(now, connection, &registration, has_failover, effects) {
+            match self.routes.register_member(now, connection, &registration, traits, effects) {
                 Ok(registered) => registered,
                 Err(error) => return refused(error.to_string()),
             };

@@ -135,6 +135,9 @@ impl NameServer {
         if settings.order_message_enable {
             route.order_topic_conf = self.kv.get(ORDER_TOPIC_CONFIG, &topic).map(str::to_owned);
         }
+        if ext.bool(body::route::MEMBER_ADDRESSES) != Some(true) {
+            self.routes.show_service_addresses(&mut route);
+        }
         let epochs = self.routes.epochs(&route);
         if epochs.is_empty() {
             return Ok(json(&route));

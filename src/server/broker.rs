@@ -56,13 +56,13 @@ impl BrokerHandle {
     ) -> Result<Self> {
         let env = &env.with_own_failures();
         settings.check().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
+        settings.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         if settings.extra.enable_failover {
             settings.prepare_failover().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         }
         let (env, protection, membership) = security::open(env, &settings).await?;
         let (env, BrokerSettings { config, extra, .. }) = (&env, &mut settings);
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
-        config.check_role().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
         if config.broker_name.is_empty() {
             config.broker_name = match env.net.own_name() {
@@ -80,7 +80,10 @@ impl BrokerHandle {
             }
             (given, _) => given,
         };
-        let (advertised, failure) = (hosts.advertised(env, address), watch::Sender::default());
+        let (mut advertised, failure) = (hosts.advertised(env, address), watch::Sender::default());
+        if extra.advertised_port != 0 {
+            advertised.set_port(extra.advertised_port);
+        }
         let failover = settings.extra.enable_failover.then(|| Failover::new(env, &settings, failure.clone()));
         let membership = Arc::new(membership);
         let setup = Setup { env: env.clone(), hosts, address, advertised, protection, membership, failover, failure };

@@ -1,4 +1,4 @@
-//! Lets the simulator's checkers look at a broker's POP state.
+//! Lets the simulator's checkers look at a broker's POP state, and at what it tells load balancers.
 
 use super::runs::Watched;
 use super::BrokerHandle;
@@ -14,6 +14,14 @@ impl BrokerHandle {
     #[doc(hidden)]
     pub fn pop_probe(&self) -> PopProbe {
         PopProbe(self.watched())
+    }
+
+    /// Whether `/masterz` would pass.
+    #[cfg(feature = "sim")]
+    pub fn passes_master_probe(&self) -> impl std::future::Future<Output = bool> + use<> {
+        use crate::actors::broker::role::serving::check_master;
+        let broker = self.backend();
+        async move { check_master(&broker.node, &broker.tables, &broker.replication).await.is_ok() }
     }
 }
 

@@ -74,6 +74,12 @@ impl Run {
         let (file, stage) = membership::settle(env, &mut config, setup.failover.is_some()).await?;
         let is_member = membership::is_member(stage);
         if !is_member {
+            // Apache's controller mode gives all brokers the same role, so the settings do not say whose log counts.
+            anyhow::ensure!(
+                config.check_role().is_ok(),
+                "the controllers have not adopted this store, so it needs the role that it had: start the master with \
+                 --broker-id 0, and each slave with an id of its own"
+            );
             let own = as_written(&config.broker_ip1, advertised);
             resume_role(env, &mut config, &own).await;
         }
@@ -138,6 +144,7 @@ impl Run {
         let node = Node::new(NodeArguments {
             env: env.clone(),
             advertised,
+            listen_port: address.port(),
             ha_address,
             role,
             settings,

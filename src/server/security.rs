@@ -25,7 +25,7 @@ pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, P
         bail!("settings: with authenticationEnabled, a slave needs innerClientAuthenticationCredentials or innerCredentialsFile");
     }
     let folder = Path::new(&config.store_path_root_dir);
-    let names = vec![config.broker_ip1.clone(), config.broker_ip2.clone(), extra.bind_address.clone()];
+    let names = settings.host_names();
     let opened = Security::open(env, security, Site { folder, names, member_cas: &access.ha_trust_cert_path }).await?;
     let control = AccessControl::open(&opened, access, &config.broker_cluster_name, folder)?;
     let membership = Membership::new(&opened, &control, access).map_err(|reason| anyhow!(reason))?;
@@ -44,7 +44,7 @@ pub(crate) async fn share_with_nameserver(
     let mut security = SecurityConfig { config_file: String::new(), ..with_tls_file(env, &settings.security)? };
     security.client_tls |= security.mode() == "enforcing";
     if security.client_tls && security.server_cert_path.is_empty() {
-        let names = vec![settings.config.broker_ip1.clone()];
+        let names = settings.host_names();
         ensure_self_signed(env.clone(), data.to_owned(), names).await.map_err(|reason| anyhow!(reason))?;
         let files = self_signed::files_in(data);
         security.server_cert_path = files.certificate.display().to_string();

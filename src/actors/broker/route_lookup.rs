@@ -10,6 +10,7 @@ use super::members::{connect_to, LIMIT};
 use crate::actors::state::{lock, Node};
 use crate::env::Env;
 use crate::net::OwnedConnection;
+use crate::proto::body::route::MEMBER_ADDRESSES;
 use crate::proto::body::{from_slice, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
@@ -47,7 +48,8 @@ impl RouteLookup {
     async fn ask(&self, env: &Env, address: &str, topic: &str) -> Told {
         let Some(connection) = self.connection(env, address).await else { return Told::Nothing };
         let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
-        let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header);
+        let command =
+            Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header).with(MEMBER_ADDRESSES, "true");
         let Ok(answer) = connection.0.call(&*env.clock, command, LIMIT).await else {
             // A peer that lost power leaves the connection open and silent.
             lock(&self.connections).remove(address);

@@ -19,8 +19,9 @@ use crate::proto::message::unique_key::UniqueKeys;
 /// One run of one broker.
 pub(crate) struct Node {
     pub env: Env,
-    /// The address that clients connect to; it is part of message ids.
+    /// The address that clients were to connect to at the start; it is part of message ids.
     pub advertised: SocketAddr,
+    listen_port: u16,
     /// The address that slaves replicate from.
     pub ha_address: SocketAddr,
     /// Master or slave. Only the `Broker` actor changes it.
@@ -56,6 +57,7 @@ pub(crate) struct Node {
 pub(crate) struct NodeArguments {
     pub env: Env,
     pub advertised: SocketAddr,
+    pub listen_port: u16,
     pub ha_address: SocketAddr,
     pub role: Role,
     pub settings: Settings,
@@ -82,8 +84,8 @@ impl Protection {
 
 impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
-        let NodeArguments { env, advertised, ha_address, role, settings, extra, modules, protection, failover } =
-            arguments;
+        let NodeArguments { env, advertised, listen_port, ha_address, role, .. } = arguments;
+        let NodeArguments { settings, extra, modules, protection, failover, .. } = arguments;
         let (config, incarnation) = (&settings.config, env.rng.next_u64());
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
@@ -102,6 +104,7 @@ impl Node {
             failover,
             env,
             advertised,
+            listen_port,
             ha_address,
             role,
             incarnation,
@@ -123,14 +126,31 @@ impl Node {
         self.env.clock.monotonic_ms()
     }
 
+    /// Whether a request changes the advertised addresses at once. With failover it does not: the controllers have them
+    /// for the whole of a start.
+    pub(crate) fn moves_by_request(&self) -> bool {
+        self.failover.is_none()
+    }
+
     /// This broker's address in routes, by which other members know it too.
     pub(crate) fn route_address(&self) -> String {
-        as_written(&self.settings().config.broker_ip1, self.advertised)
+        let Settings { config, stored, .. } = &*self.settings();
+        if !self.moves_by_request() {
+            return as_written(&config.broker_ip1, self.advertised);
+        }
+        let port = match self.extra.read().unwrap_or_else(PoisonError::into_inner).1.advertised_port {
+            0 if [0, config.listen_port].contains(&stored.listen_port) => self.listen_port,
+            // As with Apache's broker. That is how Testcontainers tells a broker its mapped port.
+            0 => stored.listen_port,
+            port => port,
+        };
+        as_written(&stored.broker_ip1, SocketAddr::new(self.advertised.ip(), port))
     }
 
     /// The address that slaves are told to replicate from.
     pub(crate) fn route_ha_address(&self) -> String {
-        let config = &self.settings().config;
+        let settings = self.settings();
+        let config = if self.moves_by_request() { &settings.stored } else { &settings.config };
         as_written(if config.broker_ip2.is_empty() { &config.broker_ip1 } else { &config.broker_ip2 }, self.ha_address)
     }
 

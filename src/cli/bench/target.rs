@@ -11,6 +11,7 @@ use super::wire::Wire;
 use crate::env::real::poll::Poller;
 use crate::env::real::process;
 use crate::env::Clock;
+use crate::proto::body::route::MEMBER_ADDRESSES;
 use crate::proto::body::{self, TopicRouteData};
 use crate::proto::remoting::requests::{GetMaxOffset, GetRouteInfoByTopic, OffsetResponse};
 use crate::proto::remoting::{frame, request, response, Command, Serialization};
@@ -90,7 +91,7 @@ fn route_of_default(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str) -> R
 /// The route of a topic; `None` if there is none.
 fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) -> Result<Option<TopicRouteData>> {
     let ask = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: None };
-    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask);
+    let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask).with(MEMBER_ADDRESSES, "true");
     let mut failure = None;
     for nameserver in nameservers.split(';').filter(|address| !address.is_empty()) {
         let answer = resolve(nameserver).and_then(|address| call(clock, wire, address, &command));

@@ -45,8 +45,8 @@ const HEADING: &str = "HTTP";
 /// The HTTP options of a server.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct HttpArgs {
-    /// Serve the console, the API, /metrics, /healthz and /readyz at this address, or `off` (default: 127.0.0.1:8082 for `up`
-    /// and `console`, otherwise off)
+    /// Serve the console, the API, /metrics, /healthz, /readyz and /masterz at this address, or `off` (default:
+    /// 127.0.0.1:8082 for `up` and `console`, otherwise off)
     #[arg(long, value_name = "HOST:PORT", help_heading = HEADING)]
     http: Option<String>,
     /// Without access control, accept changes from other machines too
@@ -75,7 +75,7 @@ impl Host {
         Ok(Host {
             security: security.clone(),
             folder: config.store_path_root_dir.as_str().into(),
-            names: vec![config.broker_ip1.clone(), config.broker_ip2.clone(), extra.bind_address.clone()],
+            names: settings.host_names(),
             protection: Protection::of(access),
             exporter: extra.exports_metrics().then(|| exporter_address(extra, address)).transpose()?,
         })

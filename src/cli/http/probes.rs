@@ -1,4 +1,4 @@
-//! `/metrics`, `/healthz` and `/readyz`: the state of this process's own servers. They need no login.
+//! `/metrics`, `/healthz`, `/readyz` and `/masterz`: the state of this process's own servers. They need no login.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use hyper::StatusCode;
 use super::probes_failover::{add_controller, controller_failure, member_failure};
 use super::reply::{reply, Problem, Reply};
 use super::Site;
+use crate::actors::broker::role::serving::check_master;
 use crate::cli::cluster::own_failure;
 use crate::client::{Client, Scope};
 use crate::env::real::{self, process};
@@ -21,6 +22,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// How long the servers' thread may take to run a task.
 const STALL_LIMIT: Duration = Duration::from_secs(5);
+const STALLED: &str = "the server's thread does not respond";
 
 const READY: (&str, &str) = ("metaq_ready", "1 if /readyz responds with 200.");
 const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves that this NameServer knows.");
@@ -29,11 +31,27 @@ const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves t
 pub(super) async fn liveness(site: &Site) -> Reply {
     let is_alive = site.servers.get().is_none()
         || matches!(select(site.runtime.spawn(async {}), site.env.clock.sleep(STALL_LIMIT)).await, Either::Left(_));
-    verdict((!is_alive).then(|| "the server's thread does not respond".to_owned()))
+    verdict((!is_alive).then(|| STALLED.to_owned()))
 }
 
 pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
     in_turn(site, |site| verdict(failure(site))).await
+}
+
+/// Passes only where the master serves. It asks on the servers' thread, so a master that hangs fails it.
+pub(super) async fn mastership(site: &Site) -> Reply {
+    let brokers: Vec<_> = brokers(site).collect();
+    let asked = site.runtime.spawn(async move {
+        let mut failure = "no broker runs here".to_owned();
+        for broker in brokers {
+            failure = check_master(&broker.node, &broker.tables, &broker.replication).await.err()?.to_string();
+        }
+        Some(failure)
+    });
+    verdict(match select(asked, site.env.clock.sleep(STALL_LIMIT)).await {
+        Either::Left((Ok(failure), _)) => failure,
+        Either::Left((Err(_), _)) | Either::Right(_) => Some(STALLED.to_owned()),
+    })
 }
 
 pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {

@@ -1,6 +1,6 @@
 //! Tells a flag that was given from its default value.
 
-use std::ops::Deref;
+use std::ops::{Deref, DerefMut};
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
@@ -24,6 +24,12 @@ impl<A> Deref for Given<A> {
 
     fn deref(&self) -> &A {
         &self.args
+    }
+}
+
+impl<A> DerefMut for Given<A> {
+    fn deref_mut(&mut self) -> &mut A {
+        &mut self.args
     }
 }
 

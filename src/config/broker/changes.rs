@@ -53,6 +53,7 @@ pub(crate) const RUNTIME_KEYS: &[&str] = &[
     "cleanFileForciblyEnable",
     "regionId",
     "namesrvAddr",
+    "serviceAddress",
     "registerBrokerTimeoutMills",
     "compressedRegister",
     "syncFlushTimeout",
@@ -69,6 +70,9 @@ pub(crate) const RUNTIME_KEYS: &[&str] = &[
 /// Keys that say where the store is and how it is cut into files: with another value the next start would not find it.
 pub(crate) const STORE_KEYS: [&str; 4] =
     ["storePathRootDir", "storePathCommitLog", "mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
+
+/// In the response to a request that has changed the broker's advertised address, this precedes the new one.
+pub(crate) const MOVED_TO: &str = "routes now name this broker as ";
 
 /// Something in a settings text that was not taken.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -16,6 +16,14 @@ settings! {
     /// Address that all of its ports listen on.
     bind_address: String = "0.0.0.0".to_owned();
 
+    /// Port advertised to clients and other brokers, if a mapping leads from it to `listenPort`. 0: `listenPort`. Without
+    /// failover, a change by request reaches the routes at once. `--advertise` sets it. metaq only.
+    advertised_port: u16 = 0;
+
+    /// `host:port` of a load balancer or a moving address that leads to the brokers of this name. Clients' routes give it in
+    /// place of the master's address. `--service-address` sets it. metaq only.
+    service_address: String = String::new();
+
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
     /// wait. metaq only.
     unwritten_bytes_per_broker: usize = 256 << 20;
@@ -48,8 +56,8 @@ settings! {
     /// How far ahead, in ms, the delivery time of a message from a gRPC client may be. `timerMaxDelaySec` applies too.
     max_delay_time_mills: u64 = 86_400_000;
 
-    /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz` and `/readyz` on `metricsPromExporterPort`. `DISABLE`
-    /// does not.
+    /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz`, `/readyz` and `/masterz` on
+    /// `metricsPromExporterPort`. `DISABLE` does not.
     metrics_exporter_type: String = "DISABLE".to_owned();
 
     /// Address that the exporter listens on. Empty: `bindAddress`.
@@ -87,6 +95,11 @@ impl ExtraConfig {
     /// Whether `defaultMessageRequestMode` is `POP`.
     pub(crate) fn pops_by_default(&self) -> bool {
         self.default_message_request_mode.trim().eq_ignore_ascii_case("POP")
+    }
+
+    /// The host of `serviceAddress`, without the brackets of an IPv6 address; empty if there is none.
+    pub(crate) fn service_host(&self) -> &str {
+        self.service_address.rsplit_once(':').map_or("", |(host, _)| host.trim_matches(['[', ']']))
     }
 
     /// What `sessionThreads` comes to on so many cores.
@@ -165,6 +178,23 @@ impl BrokerSettings {
     pub fn check(&self) -> Result<(), String> {
         self.config.check()?;
         self.extra.check()
+    }
+
+    /// [`BrokerConfig::check_role`]. With failover a slave needs no id, unless its store turns out to be no member's.
+    pub(crate) fn check_role(&self) -> Result<(), String> {
+        if self.extra.enable_failover {
+            Ok(())
+        } else {
+            self.config.check_role()
+        }
+    }
+
+    /// The hosts that a self-signed certificate has to name. Those that are not set are empty.
+    pub(crate) fn host_names(&self) -> Vec<String> {
+        let BrokerSettings { config, extra, .. } = self;
+        [config.broker_ip1.as_str(), &config.broker_ip2, &extra.bind_address, extra.service_host()]
+            .map(str::to_owned)
+            .into()
     }
 
     /// The controllers of a broker with failover, each `host:port`.

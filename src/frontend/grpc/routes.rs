@@ -1,5 +1,8 @@
 //! Routes and assignments. Every broker in them has the endpoints that the client used, since any port serves the cluster.
 
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
 use futures::future::join_all;
 
 use super::calls::Call;
@@ -17,7 +20,8 @@ const ADDRESSES_MAX: usize = 32;
 /// What a topic without `message.type` lists. Java 5.0.8 fails on a route with later types.
 const MIXED: [i32; 4] = [message_type::NORMAL, message_type::FIFO, message_type::DELAY, message_type::TRANSACTION];
 
-/// Those that the client names, which also holds behind port mappings and load balancers. Else where it has connected.
+/// Those that the client names, which also holds behind port mappings and load balancers. Else the port where it
+/// has connected, at the group's service host if there is one.
 fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status> {
     match named.filter(|named| !named.addresses.is_empty()) {
         Some(named)
@@ -28,9 +32,17 @@ fn endpoints(call: &Call, named: Option<Endpoints>) -> Result<Endpoints, Status>
         }
         Some(named) => Ok(named),
         None => {
-            let (ip, port) = (call.connection.local.ip().to_canonical(), call.connection.local.port());
-            let scheme = if ip.is_ipv4() { address_scheme::IPV4 } else { address_scheme::IPV6 };
-            Ok(Endpoints { scheme, addresses: vec![Address { host: ip.to_string(), port: port.into() }] })
+            let local = call.connection.local;
+            let host = match call.node().extra().service_host() {
+                "" => local.ip().to_canonical().to_string(),
+                host => host.to_owned(),
+            };
+            let scheme = match host.parse() {
+                Ok(IpAddr::V4(_)) => address_scheme::IPV4,
+                Ok(IpAddr::V6(_)) => address_scheme::IPV6,
+                Err(_) => address_scheme::DOMAIN_NAME,
+            };
+            Ok(Endpoints { scheme, addresses: vec![Address { host, port: local.port().into() }] })
         }
     }
 }
@@ -76,7 +88,9 @@ pub(super) async fn query_route(mut call: Call, request: QueryRouteRequest) -> R
     let mut message_queues = Vec::new();
     for holder in holders {
         let (readable, writable) = (holder.readable(), holder.writable());
-        for id in holder.brokers.broker_addrs.keys() {
+        // SDKs use only the master's queues, and keep a route for longer than an election takes.
+        let awaited = holder.awaits_election(call.node()).then_some(&0);
+        for id in holder.brokers.broker_addrs.keys().chain(awaited).collect::<BTreeSet<_>>() {
             let broker =
                 Broker { name: holder.queues.broker_name.clone(), id: *id as i32, endpoints: endpoints.clone() };
             message_queues.extend((0..readable.max(writable).max(1)).map(|id| MessageQueue {

@@ -22,6 +22,9 @@ pub struct TopicRouteData {
 /// failover.
 pub(crate) const FAILOVER_EPOCHS: &str = "failoverEpochs";
 
+/// Ext field of 105, unknown to RocketMQ: `true` asks for the brokers' own addresses, also where a group has a service address.
+pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
+
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

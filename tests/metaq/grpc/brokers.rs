@@ -9,6 +9,14 @@ fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> 
 }
 
 #[tokio::test]
+async fn cu_7_a_client_that_names_no_endpoint_is_kept_at_the_service_host() {
+    let scene = Scene::start(Topics::Local, "serviceAddress=localhost:1\n").await;
+    let queue = scene.call(&routing(TOPIC)).await.message_queues.remove(0);
+    let endpoints = queue.broker.unwrap().endpoints.unwrap();
+    assert_eq!((endpoints.scheme, endpoints.addresses[0].host.as_str()), (address_scheme::DOMAIN_NAME, "localhost"));
+}
+
+#[tokio::test]
 async fn every_broker_of_a_route_has_the_endpoints_that_the_client_named() {
     let scene = Scene::start(Topics::Both, "").await;
     scene.topic("Wide", 2, "").await;

@@ -1,6 +1,9 @@
 //! Changes the settings of a running broker: saves them, then hands the new values to the parts that hold a copy.
 
 use std::path::Path;
+use std::time::Duration;
+
+use futures::future::{select, Either};
 
 use super::FlusherArguments;
 use crate::actors::broker::promotion_record::{PromotionRecord, SavedRole};
@@ -11,19 +14,33 @@ use crate::actors::state::options::{
 };
 use crate::actors::state::{Node, Settings, SettingsError, Tables};
 use crate::broker::Effect;
-use crate::config::broker::{BrokerRole, Update};
+use crate::config::broker::{BrokerRole, SetError, Update, UpdateError};
+use crate::config::values;
+
+/// The hosts that a broker advertises.
+const HOST_KEYS: [&str; 2] = ["brokerIP1", "brokerIP2"];
+/// How long a request waits for the address of one. No table is saved meanwhile.
+const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
 
 /// All changes of `text` or none. They are saved first, so that none is lost which was answered.
 pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
     let FlusherArguments { node, tables, replication, settings: file, .. } = parts;
-    let before = node.settings();
+    let (before, addresses_before) = (node.settings(), addresses(node));
     let mut stored = node.stored_settings();
     let mut update = stored.update(text)?;
+    check_hosts(node, &before, &update).await?;
     save(node, file, text, &update, stored.config.broker_role).await.map_err(SettingsError::NotSaved)?;
     node.set_stored_settings(stored);
     let after = node.settings();
     hand_out(parts, &after);
     register_changes(node, tables, &before, &after);
+    if addresses(node) != addresses_before {
+        tables.submit(vec![Effect::Register]);
+    }
+    if node.moves_by_request() {
+        let is_advertised = |key: &mut String| HOST_KEYS.contains(&key.as_str()) || key == "advertisedPort";
+        update.now.extend(update.at_next_start.extract_if(.., is_advertised));
+    }
     // A master changes its kind at once. Only a promotion or a start makes a slave of a master, or the reverse.
     if node.role.takes_writes() && after.stored.broker_role != BrokerRole::Slave {
         update.now.extend(update.at_next_start.extract_if(.., |key| key == "brokerRole"));
@@ -35,6 +52,28 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
         }
     }
     Ok(update)
+}
+
+/// What a registration says of where this broker is.
+fn addresses(node: &Node) -> [String; 3] {
+    [node.route_address(), node.route_ha_address(), node.extra().service_address.clone()]
+}
+
+/// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.
+async fn check_hosts(node: &Node, before: &Settings, update: &Update) -> Result<(), UpdateError> {
+    let known = ["", &before.stored.broker_ip1, &before.stored.broker_ip2];
+    for (key, host) in update.changes.iter().filter(|(key, _)| HOST_KEYS.contains(&key.as_str())) {
+        let host = host.trim();
+        if known.contains(&host) || values::ip(host).is_some() {
+            continue;
+        }
+        let found = select(node.env.net.resolve(host), node.env.clock.sleep(RESOLVE_LIMIT)).await;
+        if !matches!(found, Either::Left((Ok(ips), _)) if !ips.is_empty()) {
+            let reason = "the broker cannot resolve this name; give an IP address".to_owned();
+            return Err(SetError::bad_value(key, host, reason).into());
+        }
+    }
+    Ok(())
 }
 
 /// `role` is the one for the next start.

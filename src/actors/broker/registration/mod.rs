@@ -25,7 +25,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
-use self::request::{reach, register_on, report_fenced};
+use self::request::{goodbye, reach, register_on, report_fenced};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
@@ -34,8 +34,6 @@ use crate::env::LogLimit;
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
-use crate::proto::remoting::request::UNREGISTER_BROKER;
-use crate::proto::remoting::requests::UnregisterBroker;
 use crate::proto::remoting::Command;
 
 /// How long the goodbye of a stopping broker may take.
@@ -426,13 +424,7 @@ impl State {
     }
 
     fn goodbye(&self) -> Command {
-        let config = &self.node.settings().config;
-        Command::request(UNREGISTER_BROKER).with_ext(&UnregisterBroker {
-            broker_name: config.broker_name.as_str().into(),
-            broker_addr: self.node.route_address().into(),
-            cluster_name: config.broker_cluster_name.as_str().into(),
-            broker_id: self.node.role.broker_id() as i64,
-        })
+        goodbye(&self.node, &self.node.route_address(), self.node.role.broker_id())
     }
 
     async fn unregister(&self) {

@@ -8,18 +8,18 @@ use crate::actors::state::options::boot_options;
 use crate::actors::state::{Node, Tables};
 use crate::broker::topics::hide_switched_off;
 use crate::env::Millis;
-use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, HAS_FAILOVER, OUTRANKED_BY};
+use crate::nameserver::{Master, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, HAS_FAILOVER, OUTRANKED_BY, SERVICE_ADDRESS};
 use crate::net::{connect, ConnectionHandle, NoRequests, Output, OwnedConnection, Service};
 use crate::proto::body::small::KvTable;
 use crate::proto::body::unrouted::UnroutedBroker;
 use crate::proto::body::{from_slice, to_vec, RegisterBrokerBody};
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
-use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse};
+use crate::proto::remoting::requests::{RegisterBroker, RegisterBrokerResponse, UnregisterBroker};
 use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
 
 /// How long a connection attempt may take.
 const CONNECT_LIMIT: Duration = Duration::from_secs(3);
-/// How long the response to the report of a fenced master may take.
+/// How long the response to the report of a fenced master, or of a former address, may take.
 const REPORT_LIMIT: Duration = Duration::from_secs(3);
 
 /// What a NameServer was told of topics.
@@ -39,6 +39,8 @@ pub(super) struct ToldTopics {
 pub struct Accepted {
     /// Serves the next one.
     pub(super) connection: ConnectionHandle,
+    /// The address that it gave.
+    address: String,
     /// When it began.
     pub(super) began: Millis,
     /// The topics that are known there.
@@ -61,7 +63,13 @@ pub(super) async fn reach(
     known: Option<Accepted>,
 ) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
     if let Some(known) = known.filter(|known| !known.connection.is_closed()) {
-        return Ok((known.connection, Some(known.topics)));
+        if known.address == node.route_address() {
+            return Ok((known.connection, Some(known.topics)));
+        }
+        // The NameServer would take the former address for another broker of this name.
+        let goodbye = goodbye(node, &known.address, known.topics.broker_id);
+        let _ = known.connection.call(&*node.env.clock, goodbye, REPORT_LIMIT).await;
+        return Ok((known.connection, None));
     }
     let notices = Arc::new(Notices(on_notice));
     Ok((connect(&node.env, address, notices, CONNECT_LIMIT).await?, None))
@@ -75,8 +83,8 @@ pub(super) async fn register_on(
     limit: Duration,
 ) -> anyhow::Result<Accepted> {
     // Taken now, not when the registration was asked for: what arrives last is then the newest.
-    let began = node.now();
-    let (command, topics) = registration(node, tables, told);
+    let (began, address) = (node.now(), node.route_address());
+    let (command, topics) = registration(node, tables, &address, told);
     let answer = connection.call(&*node.env.clock, command, limit).await?;
     anyhow::ensure!(
         answer.code == response::SUCCESS,
@@ -89,7 +97,7 @@ pub(super) async fn register_on(
     let master = master_of(&answer)?;
     // A NameServer without such topics sends none. One that says something else is registered with all the same.
     let ordered = from_slice(&answer.body).unwrap_or_default();
-    Ok(Accepted { connection, began, topics, displaced, outranked_by, master, ordered })
+    Ok(Accepted { connection, address, began, topics, displaced, outranked_by, master, ordered })
 }
 
 /// The master that an answer names, to a slave.
@@ -104,7 +112,7 @@ fn master_of(answer: &Command) -> anyhow::Result<Option<Master>> {
 
 /// The request, and which topics are known after it: it brings those that changed since what was `told` under the same
 /// broker id and settings, if a registration can say that much, else all.
-fn registration(node: &Node, tables: &Tables, told: Option<ToldTopics>) -> (Command, ToldTopics) {
+fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTopics>) -> (Command, ToldTopics) {
     let settings = node.settings();
     let (config, broker_id) = (&settings.config, node.role.broker_id());
     let (permission, auto_create) = (config.route_permission(), config.auto_create_topic_enable);
@@ -126,7 +134,7 @@ fn registration(node: &Node, tables: &Tables, told: Option<ToldTopics>) -> (Comm
     let command = Command::request(request::REGISTER_BROKER)
         .with_ext(&RegisterBroker {
             broker_name: config.broker_name.as_str().into(),
-            broker_addr: node.route_address().into(),
+            broker_addr: address.into(),
             cluster_name: config.broker_cluster_name.as_str().into(),
             ha_server_addr: node.route_ha_address().into(),
             broker_id: broker_id as i64,
@@ -139,7 +147,22 @@ fn registration(node: &Node, tables: &Tables, told: Option<ToldTopics>) -> (Comm
         .with_body(body);
     let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
     let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
+    let command = match node.extra().service_address.as_str() {
+        "" => command,
+        service_address => command.with(SERVICE_ADDRESS, service_address),
+    };
     (command, ToldTopics { changes, broker_id, permission, auto_create })
+}
+
+/// The request that takes this broker, as it is registered, out of the routes.
+pub(super) fn goodbye(node: &Node, address: &str, broker_id: u64) -> Command {
+    let config = &node.settings().config;
+    Command::request(request::UNREGISTER_BROKER).with_ext(&UnregisterBroker {
+        broker_name: config.broker_name.as_str().into(),
+        broker_addr: address.into(),
+        cluster_name: config.broker_cluster_name.as_str().into(),
+        broker_id: broker_id as i64,
+    })
 }
 
 /// Tells a NameServer that this fenced master still runs. It does not register, so nothing else would show it.

@@ -6,6 +6,7 @@
 pub(crate) mod lease;
 mod owner;
 pub(crate) mod promotion;
+pub(crate) mod serving;
 pub(crate) mod startup;
 
 use std::collections::VecDeque;

@@ -123,6 +123,12 @@ impl Quorum {
         self.replicas().hears_enough(within_ms, now)
     }
 
+    /// Whether any slave but a learner has said anything within these milliseconds.
+    pub(crate) fn hears_a_slave(&self, within_ms: u64) -> bool {
+        let now = self.now();
+        self.replicas().heard(within_ms, now) > 0
+    }
+
     /// Slaves in sync and the master.
     pub fn in_sync(&self) -> usize {
         match self.0.elected.get() {

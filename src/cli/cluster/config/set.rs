@@ -12,7 +12,7 @@ use crate::cli::console::tell;
 use crate::cli::fail::Failure;
 use crate::cli::show::{Cell, ListArgs, Listing};
 use crate::client::Error;
-use crate::config::broker::BrokerSettings;
+use crate::config::broker::{BrokerSettings, MOVED_TO};
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::properties;
@@ -86,6 +86,9 @@ pub async fn set(cluster: Cluster, args: SetArgs) -> Result<ExitCode> {
         }
         // At once: the next server may fail.
         tell_effects(target, &changes, &effects);
+        if let Some(address) = remark.split("; ").find_map(|part| part.strip_prefix(MOVED_TO)) {
+            tell!("warning: clients are now sent to {address}, but the broker still listens where it did");
+        }
     }
     cluster.screen.list(&listing, &args.list)?;
     Ok(ExitCode::SUCCESS)

@@ -2,8 +2,8 @@
 
 use super::{json, Call, Refused};
 use crate::actors::state::SettingsError;
-use crate::broker::{attributes, BrokerError};
-use crate::config::broker::UpdateError;
+use crate::broker::{attributes, BrokerError, Effect};
+use crate::config::broker::{UpdateError, MOVED_TO};
 use crate::ops::admin::changes;
 use crate::proto::body::topic::TopicConfigList;
 use crate::proto::body::{
@@ -108,13 +108,22 @@ pub async fn group_forbidden(call: &Call) -> Result<Response, Refused> {
     Ok(json(&GroupForbidden { group, readable, topic }))
 }
 
-/// 25. Saved before it is answered.
+/// 25. Saved before it is answered, and a new address is in the routes by then.
 pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     let text = String::from_utf8_lossy(&call.command.body).into_owned();
-    match call.backend.tables.flusher.update_settings(text).await? {
+    let (node, tables) = (&call.backend.node, &call.backend.tables);
+    let old_address = node.route_address();
+    match tables.flusher.update_settings(text).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
-            let remark = Some(update.to_string()).filter(|remark| !remark.is_empty());
+            let (address, mut remarks) = (node.route_address(), vec![update.to_string()]);
+            if address != old_address {
+                // A NameServer that misses it is told again.
+                let _ = tables.apply(vec![Effect::Register]).await;
+                remarks.push(format!("{MOVED_TO}{address}"));
+            }
+            remarks.retain(|remark| !remark.is_empty());
+            let remark = Some(remarks.join("; ")).filter(|remark| !remark.is_empty());
             Ok(Response { remark, ..Response::success() })
         }
         Err(error @ SettingsError::Refused(UpdateError::Protected)) => {

@@ -6,11 +6,11 @@ use std::time::Duration;
 use metaq::env::real;
 use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::message::{parse, BodyCrc, Parsed};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{own_request, request, Command};
 use tempfile::TempDir;
 
-use super::{stop, text, NameServer, SMALL};
-use crate::cli::process::Process;
+use super::{stop, text, update, NameServer, ANY, SMALL};
+use crate::cli::process::{run, Process};
 use crate::cluster::support::{until, Broker, Client};
 
 #[tokio::test]
@@ -39,6 +39,62 @@ async fn opn_8_a_host_name_is_advertised_as_written() {
     slave.handle().registered().await;
     slave.stop().await;
     nameserver.wait_route("TBW102", &[]).await;
+}
+
+/// Id 0 in a client's route.
+async fn routed(nameserver: &NameServer) -> Option<String> {
+    nameserver.route("TBW102").await.broker_datas.pop()?.broker_addrs.remove(&0)
+}
+
+#[tokio::test]
+async fn fld_7_requests_move_the_advertised_address_and_no_port() {
+    let nameserver = NameServer::start().await;
+    let broker = Broker::start(&format!("namesrvAddr={}\n", nameserver.address)).await;
+    broker.handle().registered().await;
+    let (client, port) = (broker.client().await, broker.address().port());
+    // The first three are what Testcontainers sends.
+    for (change, address) in [
+        ("brokerIP1=localhost", format!("localhost:{port}")),
+        ("listenPort=7000", "localhost:7000".to_owned()),
+        ("brokerPermission=6", "localhost:7000".to_owned()),
+        ("advertisedPort=7100", "localhost:7100".to_owned()),
+    ] {
+        let remark = update(&client, change).await.unwrap_or_default();
+        assert_eq!(remark.contains("restart required"), change.starts_with("listenPort"), "{change}: {remark}");
+        assert_eq!(routed(&nameserver).await, Some(address), "{change}");
+    }
+    broker.client().await.send("Orders", "a", &[]).await;
+    let rivals = nameserver.client.get(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
+    assert_eq!(rivals.body, b"[]", "a former address is no other broker");
+
+    assert_eq!(update(&client, "serviceAddress=localhost:7200").await, None);
+    until(&broker.env, async || routed(&nameserver).await.filter(|address| address == "localhost:7200")).await;
+    broker.stop().await;
+    nameserver.wait_route("TBW102", &[]).await;
+}
+
+#[tokio::test]
+async fn fld_7_a_flag_gives_the_advertised_address() {
+    let (nameserver, directory) = (NameServer::start().await, TempDir::new().unwrap());
+    let place = ["broker", "-n", &nameserver.address, "--listen", ANY, "--data", text(directory.path())];
+    let sets = SMALL.lines().flat_map(|line| ["--set", line]);
+    let args: Vec<&str> = place.into_iter().chain(sets).chain(["--advertise", "127.0.0.2:7000"]).collect();
+    let mut broker = Process::start(&args);
+    let line = broker.line("broker ");
+    let listens = line.split([' ', ',']).next().unwrap().parse().unwrap();
+    assert_eq!(until(&real::env(), async || routed(&nameserver).await).await, "127.0.0.2:7000");
+    let sent = Client::connect(&real::env(), listens).await.send("Orders", "a", &[]).await;
+    assert_eq!(parse_offset_message_id(&sent.message_id).unwrap().0.to_string(), "127.0.0.2:7000");
+    stop(broker);
+
+    for (wrong, says) in
+        [("a", "HOST:PORT"), ("a:0", "HOST:PORT"), ("0.0.0.0:1", "wildcard"), ("fd00::5:1", "brackets")]
+    {
+        for flag in ["--advertise", "--service-address"] {
+            let refused = run(&["broker", "-p", flag, wrong]);
+            assert!(refused.code == Some(2) && refused.says(says), "{flag} {wrong}: {refused:?}");
+        }
+    }
 }
 
 #[tokio::test]
