@@ -47,12 +47,32 @@ const OTHER_WORDS: &[(&str, &str, &str)] = &[
     ("group", "seek", "move a group's offsets with `metaq group reset GROUP TOPIC --to PLACE`"),
     ("cluster", "describe", "show the brokers with `metaq cluster list`"),
     ("broker", "list", "show the brokers with `metaq cluster list`"),
+    ("", "mqnamesrv", "start a NameServer with `metaq nameserver`"),
+    ("", "mqbroker", "start a broker with `metaq broker`"),
+    ("", "proxy", NO_PROXY),
+    ("", "mqproxy", NO_PROXY),
+    ("", "controller", NO_CONTROLLER),
+    ("", "mqcontroller", NO_CONTROLLER),
+    ("broker", "-m", "print the settings with `-p`"),
+    ("broker", "--printImportantConfig", "print the settings with `-p`"),
+    ("broker", "--proxyMode", NO_PROXY),
+    ("broker", "--proxyConfigPath", NO_PROXY),
+    ("broker", "--brokerConfigPath", "name the settings file with `-c FILE`"),
 ];
+
+const NO_PROXY: &str =
+    "a broker serves gRPC clients itself: give it `--grpc HOST:PORT`, and its settings with `-c FILE`";
+const NO_CONTROLLER: &str = "controllers run in the NameServers: start three with `metaq nameserver --peers`";
+
+/// The options of Apache's proxy that have one dash and two letters, and their long names.
+const PROXY_OPTIONS: [(&str, &str); 3] =
+    [("-pc", "--proxyConfigPath"), ("-pm", "--proxyMode"), ("-bc", "--brokerConfigPath")];
 
 /// Parses `words`, of which the first is the program's name. A server's `--log-format` counts from here on.
 pub(super) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
     let (mut root, mut words) = (Cli::command(), words.into_iter().collect::<Vec<OsString>>());
     move_options_behind_command(&root, &mut words);
+    spell_out_proxy_options(&mut words);
     let mut matches = root.try_get_matches_from_mut(&words).map_err(|error| with_our_word(error, &words))?;
     choose_log_format(&matches);
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut root))
@@ -82,6 +102,15 @@ fn move_options_behind_command(root: &Command, words: &mut [OsString]) {
     }
 }
 
+/// Behind `--enable-proxy`, `-pc FILE` names the proxy's file. Clap would read it as `-p -c FILE`.
+fn spell_out_proxy_options(words: &mut [OsString]) {
+    if words.iter().any(|word| word == "--enable-proxy") {
+        for (short, long) in PROXY_OPTIONS {
+            words.iter_mut().filter(|word| *word == short).for_each(|word| *word = long.into());
+        }
+    }
+}
+
 /// The number of words of the option of `command` that begins with `word`, if it has one.
 fn option_len(command: &Command, word: &str) -> Option<usize> {
     let (option, has_value) = match word.strip_prefix("--") {
@@ -106,7 +135,9 @@ fn with_our_word(mut error: Error, words: &[OsString]) -> Error {
         word == unknown && (first == expected_first || *command == ANY)
     });
     let missing = || mqadmin::why_missing(unknown).filter(|_| first == "mqadmin");
-    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing) {
+    let is_setting = unknown.contains('=') && ["broker", "nameserver", "up"].iter().any(|server| first == server);
+    let setting = || is_setting.then(|| format!("give a setting with `--set {unknown}`"));
+    if let Some(tip) = known.map(|(_, _, tip)| (*tip).to_owned()).or_else(missing).or_else(setting) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
@@ -135,6 +166,12 @@ mod tests {
             ("metaq topic list --bootstrap-server a:1", "`-n HOST:PORT`"),
             ("metaq tail Orders --from-beginning", "`--from begin`"),
             ("metaq broker list", "`metaq cluster list`"),
+            ("metaq broker -n a:1 autoCreateTopicEnable=true", "`--set autoCreateTopicEnable=true`"),
+            ("metaq broker -n a:1 --enable-proxy -pc rmq-proxy.json", "`--grpc HOST:PORT`"),
+            ("metaq broker --enable-proxy -pm local", "`--grpc HOST:PORT`"),
+            ("metaq broker -m", "`-p`"),
+            ("metaq proxy -n a:1", "`--grpc HOST:PORT`"),
+            ("metaq controller -c controller.conf", "`metaq nameserver --peers`"),
             ("metaq mqadmin -n a:1 electMaster -a b:2", "`metaq broker promote`"),
         ] {
             let error = parsed(line).unwrap_err();

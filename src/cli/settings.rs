@@ -110,7 +110,7 @@ pub(super) fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings
     default_tls_file(&mut layers);
     default_acl_file(&mut layers, args.config.as_deref());
     layers.apply(|key, value| settings.set(key, value))?;
-    settings.config.check_role().map_err(UsageError)?;
+    settings.check_role().map_err(UsageError)?;
     Ok(settings)
 }
 

@@ -93,7 +93,7 @@ const BROKER: &[Refused] = &[
     unless("enableControllerMode", OFF, "controller mode of Apache's kind (use enableFailover, or --failover)"),
     unless("enableDLegerCommitLog", OFF, "DLedger replication"),
     unless("enableSlaveActingMaster", OFF, "mode in which a slave acts as master"),
-    unless("allAckInSyncStateSet", OFF, "sync state set (inSyncReplicas sets how many copies a send waits for)"),
+    unless("allAckInSyncStateSet", OFF, "sync state set without enableFailover (see inSyncReplicas)"),
     unless("duplicationEnable", OFF, "external replication"),
     unless("lockInStrictMode", OFF, "queue locks that a quorum of replicas grants"),
     unless("brokerConfigPaths", EMPTY, "broker container"),
@@ -119,6 +119,12 @@ const BROKER: &[Refused] = &[
     unless("timerStopDequeue", OFF, "switch that pauses the timer"),
     unless("filterServerNums", &["0"], "filter servers"),
 ];
+
+/// Whether a line of Apache's files for controller mode asks for what `enableFailover` does anyway: the controllers choose
+/// the id, and a send waits for the whole in-sync set.
+pub(crate) fn is_implied_by_failover(key: &str, value: &str) -> bool {
+    matches!((key, &*value.trim().to_ascii_lowercase()), ("brokerId", "-1") | ("allAckInSyncStateSet", "true"))
+}
 
 impl Server {
     /// The keys that are refused unless they have their default.

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::apache::Server;
+use super::apache::{is_implied_by_failover, Server};
 use super::{properties, security, values};
 
 /// Why a setting was not changed.
@@ -80,11 +80,22 @@ pub(crate) fn shown(text: &str) -> String {
 }
 
 /// The last entry of each key, which is the one that counts, in their order.
-pub(crate) fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
+fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) -> Vec<T> {
     let mut seen = BTreeSet::new();
     entries.reverse();
     entries.retain(|entry| seen.insert(key(entry).clone()));
     entries.reverse();
+    entries
+}
+
+/// The entries that count: the last of each key, but for those that `enableFailover=true` among them makes needless.
+pub(crate) fn that_count<T>(entries: Vec<T>, pair: impl Fn(&T) -> (&String, &String)) -> Vec<T> {
+    let mut entries = last_of_each(entries, |entry| pair(entry).0);
+    let is_failover =
+        |(key, value): (&String, &String)| key == "enableFailover" && value.trim().eq_ignore_ascii_case("true");
+    if entries.iter().map(&pair).any(is_failover) {
+        entries.retain(|entry| !is_implied_by_failover(pair(entry).0, pair(entry).1));
+    }
     entries
 }
 
@@ -93,7 +104,7 @@ pub(crate) fn last_of_each<T>(mut entries: Vec<T>, key: impl Fn(&T) -> &String) 
 /// # Errors
 /// If one asks for a feature that metaq lacks. That comes first: it explains why other values do not fit.
 pub(super) fn pairs(server: Server, text: &str) -> Result<Vec<(String, String)>, SetError> {
-    let pairs = last_of_each(properties::parse(text), |(key, _)| key);
+    let pairs = that_count(properties::parse(text), |(key, value)| (key, value));
     pairs.iter().try_for_each(|(key, value)| offered(server, key, value))?;
     Ok(pairs)
 }
@@ -138,6 +149,9 @@ pub(super) fn changed<S: Serialize + DeserializeOwned>(
     let refusable = || server.refused().map(|refused| refused.key);
     if refusable().chain(server.harmless()).any(|listed| listed == key) {
         return Ok(None);
+    }
+    if server == Server::Broker && is_implied_by_failover(key, value) {
+        return Err(SetError::bad_value(key, value, "only with enableFailover do controllers choose it".to_owned()));
     }
     let changed = with(settings, key, value).map_err(|error| match error {
         SetError::UnknownKey { key: shown, nearest: served } => {

@@ -133,7 +133,7 @@ impl Layers {
     /// Lists every value that was refused. Missing features come first: they explain why other values do not fit.
     pub(super) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
         let mut failed = Vec::new();
-        for entry in keys::last_of_each(self.entries, |entry| &entry.key) {
+        for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {
             match set(&entry.key, &entry.value) {
                 Ok(()) => {
                     if let Some(doubt) =

@@ -96,6 +96,28 @@ fn op_1_only_the_last_value_of_a_key_is_judged() {
 }
 
 #[test]
+fn fld_12_the_start_lines_of_apaches_guides_serve_grpc() {
+    for (content, more, port) in [
+        ("", &["--enable-proxy", "--namesrvAddr", "127.0.0.1:1"][..], "8081"),
+        ("grpcServerPort=7001", &["--enable-proxy"], "7001"),
+        ("", &["--enable-proxy", "--grpc", "127.0.0.1:7002"], "7002"),
+        ("", &[], "0"),
+    ] {
+        assert_eq!(value(&printed("broker", content, more), "grpcServerPort"), port, "{more:?}");
+    }
+}
+
+#[test]
+fn fld_12_apaches_file_for_controller_mode_needs_failover() {
+    let controlled = "brokerId = -1\nbrokerRole = SLAVE\nallAckInSyncStateSet=true\nnamesrvAddr = 127.0.0.1:1\n";
+    let shown = printed("broker", controlled, &["--failover"]);
+    assert_eq!((shown.code, shown.err.as_str()), (Some(0), ""));
+    assert_eq!(BrokerSettings::default().apply(&format!("{controlled}enableFailover = true")), Ok(Vec::new()));
+    let refused = printed("broker", controlled, &[]);
+    assert_eq!(refused.err.lines().filter(|line| line.contains("enableFailover")).count(), 2, "{refused:?}");
+}
+
+#[test]
 fn op_2_files_for_dledger_and_the_controller_are_refused_by_name() {
     let dledger = "brokerName=RaftNode00\nenableDLegerCommitLog=true\ndLegerGroup=RaftNode00\n\
                    dLegerPeers=n0-127.0.0.1:40911;n1-127.0.0.1:40912\ndLegerSelfId=n0\nsendMessageThreadPoolNums=16\n";
