@@ -255,6 +255,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
+    row(Canary::CutOffMasterPassesProbe, "failover_following", &[scenarios::failover::service_address::PROBED]),
     row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopLeaseEarly, "pop_power_cut", &[pop::INVISIBLE]),

@@ -182,7 +182,7 @@ impl Bench {
     pub(super) async fn routes_name_masters(&self) -> Verdict {
         let (world, deadline) = (&self.world, self.world.now() + RECOVERY);
         for address in self.nameservers() {
-            let mut routes = Routes::new(world.env(self.clients.admin), std::slice::from_ref(&address));
+            let mut routes = Routes::new(world.env(self.clients.admin), std::slice::from_ref(&address)).of_members();
             for broker in 0..self.members.len() {
                 loop {
                     let all = routes.route(TOPIC).await.map(|route| route.broker_datas).unwrap_or_default();

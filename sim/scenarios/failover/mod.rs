@@ -3,6 +3,7 @@
 //! Most scenarios are only a draft, which [`bench::play`] plays. Their faults name [roles](crate::faults::role), and may
 //! wait for one of the [`steps`]. One with clients of its own calls the four methods of [`bench::Bench`] itself.
 
+mod balancer;
 pub(crate) mod bench;
 mod caller;
 pub(crate) mod checkers;
@@ -16,6 +17,7 @@ mod lost_masters;
 mod new_topics;
 mod operations;
 pub(crate) mod order;
+pub(crate) mod service_address;
 mod sets;
 mod stale_routes;
 mod tables;
@@ -48,6 +50,8 @@ pub const SUBJECT: Subject = Subject {
         (stale_routes::STALE_ROUTES, 2),
         (stale_routes::STANDBY, 1),
         (stale_routes::LIBRARY, 2),
+        (service_address::FOLLOWING, 2),
+        (service_address::BALANCED, 2),
         (order::ORDER, 2),
         (tables::CHANGES, 3),
         (waiting::WAITING, 2),

@@ -31,13 +31,19 @@ pub struct Routes {
     /// The NameServer asked last; the next one is tried when it fails.
     current: usize,
     brokers: BTreeMap<String, Remote>,
+    wants_member_addresses: bool,
 }
 
 impl Routes {
     /// A client that asks these NameServers.
     pub fn new(env: Env, nameservers: &[String]) -> Routes {
         let nameservers = nameservers.iter().map(|address| Remote::new(env.clone(), address.clone())).collect();
-        Routes { env, nameservers, current: 0, brokers: BTreeMap::new() }
+        Routes { env, nameservers, current: 0, brokers: BTreeMap::new(), wants_member_addresses: false }
+    }
+
+    /// Asks for the brokers' own addresses, also where a group has a service address.
+    pub fn of_members(self) -> Routes {
+        Routes { wants_member_addresses: true, ..self }
     }
 
     /// The doors of the client's node.
@@ -51,6 +57,9 @@ impl Routes {
         for _ in 0..self.nameservers.len() {
             let mut ask = Command::request(request::GET_ROUTEINFO_BY_TOPIC);
             ask.ext.push("topic", topic);
+            if self.wants_member_addresses {
+                ask.ext.push("memberAddresses", "true");
+            }
             match self.nameservers[self.current].call(ask, CALL_LIMIT).await {
                 Ok(answer) if answer.code == response::SUCCESS => {
                     return json::from_slice(&answer.body)

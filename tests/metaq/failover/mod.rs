@@ -5,5 +5,6 @@ mod operating;
 mod moving;
 mod released;
 mod secure;
+mod service_address;
 pub mod trio;
 mod wrong;

@@ -1,0 +1,106 @@
+//! A TCP load balancer on a machine of its own, in front of the members of the first group.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::io;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::Arc;
+use std::task::{ready, Context, Poll};
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use metaq::env::{Env, Stream};
+
+use super::bench::{Bench, LOOK_EVERY};
+use crate::cluster::BROKER_PORT;
+use crate::world::NodeId;
+
+/// It tries the next member after this.
+const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+
+/// Gives each new connection to the next member that is up, and closes the connections to one that is marked down.
+pub struct Balancer {
+    bench: Bench,
+    env: Env,
+    is_up: BTreeMap<NodeId, AtomicBool>,
+    turn: AtomicUsize,
+}
+
+impl Balancer {
+    /// All members count as up.
+    pub fn start(bench: &Bench, node: NodeId) -> Arc<Balancer> {
+        let is_up = bench.members[0].iter().map(|member| (*member, AtomicBool::new(true))).collect();
+        let balancer =
+            Arc::new(Balancer { bench: bench.clone(), env: bench.world.env(node), is_up, turn: AtomicUsize::new(0) });
+        bench.world.spawn(node, Arc::clone(&balancer).accept(node));
+        balancer
+    }
+
+    pub fn mark(&self, member: NodeId, is_up: bool) {
+        self.is_up[&member].store(is_up, Ordering::Relaxed);
+    }
+
+    fn is_up(&self, member: NodeId) -> bool {
+        self.is_up[&member].load(Ordering::Relaxed)
+    }
+
+    async fn accept(self: Arc<Self>, node: NodeId) {
+        let address = SocketAddr::new(self.bench.world.ip(node).into(), BROKER_PORT);
+        let mut listener = self.env.net.listen(address).await.expect("the machine has no other program");
+        while let Ok((client, _)) = listener.accept().await {
+            self.bench.world.spawn(node, Arc::clone(&self).serve(client));
+        }
+    }
+
+    async fn serve(self: Arc<Self>, mut client: Box<dyn Stream>) {
+        let Some((member, mut server)) = self.connect().await else { return };
+        let (mut requests, mut responses) = (Vec::new(), Vec::new());
+        let closed = poll_fn(|cx| match forward(cx, &mut *client, &mut *server, &mut requests) {
+            Poll::Pending => forward(cx, &mut *server, &mut *client, &mut responses),
+            ended => ended,
+        });
+        let marked_down = async {
+            while self.is_up(member) {
+                self.env.clock.sleep(LOOK_EVERY).await;
+            }
+        };
+        select(pin!(closed), pin!(marked_down)).await;
+    }
+
+    async fn connect(&self) -> Option<(NodeId, Box<dyn Stream>)> {
+        let mut members = self.bench.members[0].clone();
+        let first = self.turn.fetch_add(1, Ordering::Relaxed) % members.len();
+        members.rotate_left(first);
+        members.retain(|member| self.is_up(*member));
+        for member in members {
+            let address = self.bench.address(member);
+            let connected = select(self.env.net.connect(&address), self.env.clock.sleep(CONNECT_LIMIT)).await;
+            if let Either::Left((Ok(server), _)) = connected {
+                return Some((member, server));
+            }
+        }
+        None
+    }
+}
+
+/// Copies until either stream ends.
+fn forward(
+    cx: &mut Context<'_>,
+    from: &mut dyn Stream,
+    to: &mut dyn Stream,
+    unwritten: &mut Vec<u8>,
+) -> Poll<io::Result<()>> {
+    loop {
+        if unwritten.is_empty() {
+            let mut chunk = [0; 4096];
+            match ready!(from.poll_read(cx, &mut chunk))? {
+                0 => return Poll::Ready(Ok(())),
+                len => unwritten.extend_from_slice(&chunk[..len]),
+            }
+        }
+        let written = ready!(to.poll_write(cx, unwritten))?;
+        unwritten.drain(..written);
+    }
+}

@@ -1,0 +1,148 @@
+//! Clients behind a load balancer, which their routes name as the group's service address.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use futures::FutureExt;
+use metaq::proto::body::{permission, TopicRouteData};
+
+use super::balancer::Balancer;
+use super::bench::Bench;
+use super::drafts::{at, cluster, cut, isolate, load};
+use crate::checkers::Violation;
+use crate::client::{Producer, Routes};
+use crate::cluster::{BROKER_PORT, TOPIC};
+use crate::draft::Draft;
+use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
+use crate::plan::{Plan, Send};
+use crate::scenarios::{Scenario, Verdict};
+use crate::world::{NodeId, World};
+
+const ROUTED: &str = "routes name the service address at all times";
+const GOES_ON: &str = "a client behind the service address goes on";
+pub const PROBED: &str = "a replaced master fails the probe";
+
+/// The longest time between two acknowledged sends. The faults last longer.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+const FAULT_MS: u64 = 11_000;
+/// As in the HAProxy file that the manual recommends.
+const PROBE_EVERY: Duration = Duration::from_millis(500);
+const PROBE_LIMIT: Duration = Duration::from_secs(1);
+const FAILURES_MAX: u32 = 2;
+
+pub const FOLLOWING: Scenario = Scenario {
+    play: |world, plan| play(world, plan, true).boxed_local(),
+    ..Scenario::new("failover_following", "a balancer follows the master, which only it and clients reach", cut_off)
+}
+.reaches("another master was elected");
+
+pub const BALANCED: Scenario = Scenario {
+    play: |world, plan| play(world, plan, false).boxed_local(),
+    ..Scenario::new("failover_balanced", "a balancer without checks uses all members, also a silent master", silent)
+}
+.reaches("another master was elected");
+
+fn cut_off(draft: &mut Draft) {
+    let when = load(cluster(draft), 3).random("story").between(500, 1_500);
+    draft.failover().apart = false;
+    [SLAVE, LAST_SLAVE].into_iter().for_each(|slave| at(draft, when, cut(MASTER, slave, FAULT_MS)));
+}
+
+fn silent(draft: &mut Draft) {
+    let when = load(cluster(draft), 3).random("story").between(500, 1_500);
+    at(draft, when, isolate(MASTER, FAULT_MS));
+}
+
+async fn play(world: World, plan: Arc<Plan>, follows_master: bool) -> Verdict {
+    let (node, mut plan) = (world.add_node("balancer"), (*plan).clone());
+    let address = format!("{}:{BROKER_PORT}", world.ip(node));
+    plan.failover.get_or_insert_default().members.insert("serviceAddress".to_owned(), address.clone());
+    let bench = Bench::start(&world, &Arc::new(plan)).await?;
+    let balancer = Balancer::start(&bench, node);
+    for member in bench.members[0].iter().filter(|_| follows_master) {
+        balancer.mark(*member, bench.master(0) == Some(*member));
+        world.spawn(node, probe(bench.clone(), Arc::clone(&balancer), *member));
+    }
+    for nameserver in bench.nameservers() {
+        world.spawn(node, watch_routes(world.clone(), node, nameserver, address.clone()));
+    }
+    let workload = bench.begin();
+    goes_on(&bench).await?;
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+/// Sends until the faults end. Like Java's client, it leaves a connection only if that closes or a request times out.
+async fn goes_on(bench: &Bench) -> Verdict {
+    let world = &bench.world;
+    let mut producer = Producer::new(world.clone(), bench.clients.admin, &bench.nameservers(), TOPIC);
+    let mut acknowledged = world.now();
+    while world.now() < world.began() + bench.plan.faults_end() {
+        let is_stored = producer.send(&Send { message: world.next_message(), bytes: 20, ..Send::default() }).await;
+        if world.now() > acknowledged + PAUSE_MAX {
+            return Err(Violation::new(GOES_ON, format!("no send was acknowledged for {PAUSE_MAX:?}")));
+        }
+        acknowledged = if is_stored { world.now() } else { acknowledged };
+        world.sleep(Duration::from_millis(200)).await;
+    }
+    Ok(())
+}
+
+/// The balancer's health check of one member.
+async fn probe(bench: Bench, balancer: Arc<Balancer>, member: NodeId) {
+    let (world, mut failures) = (&bench.world, 0);
+    loop {
+        let elected = bench.watch().last_election;
+        let is_replaced = bench.master(0) != Some(member) && world.now() > elected + PROBE_LIMIT;
+        let asked = bench.broker(member).map(|broker| world.spawn(member, broker.passes_master_probe()));
+        let passes = match asked {
+            Some(asked) => matches!(select(asked, world.sleep(PROBE_LIMIT)).await, Either::Left((Ok(true), _))),
+            None => false,
+        };
+        if passes && is_replaced && bench.master(0) != Some(member) {
+            world.violated(Violation::new(PROBED, format!("{} passes it", world.name(member))));
+        }
+        failures = if passes { 0 } else { failures + 1 };
+        if passes || failures >= FAILURES_MAX {
+            balancer.mark(member, passes);
+        }
+        world.sleep(PROBE_EVERY).await;
+    }
+}
+
+/// Judges every route that one NameServer gives.
+async fn watch_routes(world: World, node: NodeId, nameserver: String, address: String) {
+    let mut routes = Routes::new(world.env(node), std::slice::from_ref(&nameserver));
+    loop {
+        if let Some(route) = routes.route(TOPIC).await.ok().filter(|route| !names_only(route, &address)) {
+            world.violated(Violation::new(ROUTED, format!("{nameserver} gives {route:?}")));
+        }
+        world.sleep(Duration::from_millis(200)).await;
+    }
+}
+
+/// Whether a client can send to `address`, and knows no other.
+fn names_only(route: &TopicRouteData, address: &str) -> bool {
+    let ([broker], [queues]) = (&route.broker_datas[..], &route.queue_datas[..]) else { return false };
+    broker.broker_addrs == [(0, address.to_owned())].into() && permission::is_writable(queues.perm)
+}
+
+#[cfg(test)]
+mod tests {
+    use metaq::proto::body::{BrokerData, QueueData};
+
+    use super::*;
+
+    #[test]
+    fn a_route_must_be_writable_and_have_only_the_service_address() {
+        let passes = |addresses: &[(i64, &str)], perm| {
+            let broker_addrs = addresses.iter().map(|(id, address)| (*id, address.to_string())).collect();
+            let broker_datas = vec![BrokerData { broker_addrs, ..BrokerData::default() }];
+            let queue_datas = vec![QueueData { perm, ..QueueData::default() }];
+            names_only(&TopicRouteData { broker_datas, queue_datas, ..TopicRouteData::default() }, "lb")
+        };
+        assert!(passes(&[(0, "lb")], 6));
+        assert!(!passes(&[(0, "lb")], 4) && !passes(&[(0, "a")], 6) && !passes(&[(0, "lb"), (1, "a")], 6));
+    }
+}
