@@ -17,6 +17,20 @@ spec:
     - {name: grpc, port: 8081}
     - {name: metrics, port: 5557}
 ---
+# The service address of broker-a, which clients' routes give. It leads to any ready pod: a slave relays to the master.
+apiVersion: v1
+kind: Service
+metadata:
+  name: metaq-broker-a
+spec:
+  selector:
+    app.kubernetes.io/name: metaq
+    app.kubernetes.io/component: node
+  ports:
+    - {name: remoting, port: 10911}
+    - {name: vip-channel, port: 10909}
+    - {name: grpc, port: 8081}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -37,7 +51,7 @@ spec:
   replicas: 3
   # The first start needs all three at once. Updates still go one pod at a time.
   podManagementPolicy: Parallel
-  # Clients refresh their routes every 30 s. An update gives them that long before it stops the next pod.
+  # A pod's previous IP address stays in DNS caches for 30 s. An update waits that long before it stops the next pod.
   minReadySeconds: 35
   selector:
     matchLabels:
@@ -73,15 +87,17 @@ spec:
           args:
             - up
             - --data=/var/lib/metaq/node
-            # The broker advertises the pod's IP address. Its DNS name may still lead to the previous pod when it starts.
             - --broker=0.0.0.0:10911
-            - --set=brokerIP1=$(POD_IP)
+            - --advertise=$(POD_NAME).metaq.$(POD_NAMESPACE).svc.cluster.local:10911
+            - --service-address=metaq-broker-a.$(POD_NAMESPACE).svc.cluster.local:10911
             - --peers=metaq-0.metaq:9876;metaq-1.metaq:9876;metaq-2.metaq:9876
           envFrom:
             - configMapRef: {name: metaq}
           env:
-            - name: POD_IP
-              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
           ports:
             - {name: nameserver, containerPort: 9876}
             - {name: remoting, containerPort: 10911}
@@ -95,11 +111,13 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready means that this pod votes and is in the in-sync set, so the next one may stop.
+          # Ready means that this pod votes and is in the in-sync set, so the next one may stop. The probe has to fail for
+          # longer than an election takes before the pod leaves the service address.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
+            failureThreshold: 4
           resources:
             # The page cache counts as the pod's memory.
             requests: {cpu: "1", memory: 2Gi}
