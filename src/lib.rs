@@ -9,7 +9,8 @@
 //! use metaq::client::{Client, Message};
 //!
 //! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-//! let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+//! // Lines of broker.conf. With this one, a disk that is nearly full will do.
+//! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 //! let client = Client::new(&env, cluster.nameserver())?;
 //! client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 //! client.close().await;

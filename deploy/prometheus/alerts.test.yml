@@ -136,6 +136,11 @@ tests:
     input_series:
       - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-a",instance="a"}', values: 0.84x5}
       - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-b",instance="b"}', values: 0.8x5}
+      - {series: 'metaq_disk_free_bytes{cluster="c",node_id="broker-a",instance="a"}', values: 50x5}
+      - {series: 'metaq_disk_enough_bytes{cluster="c",node_id="broker-a",instance="a"}', values: 0x5}
+      - {series: 'metaq_disk_used_ratio{cluster="c",node_id="broker-c",instance="c"}', values: 0.95x5}
+      - {series: 'metaq_disk_free_bytes{cluster="c",node_id="broker-c",instance="c"}', values: 50x5}
+      - {series: 'metaq_disk_enough_bytes{cluster="c",node_id="broker-c",instance="c"}', values: 16x5}
     alert_rule_test:
       - {alertname: MetaqDiskAlmostFull, eval_time: 1m, exp_alerts: []}
       - alertname: MetaqDiskAlmostFull

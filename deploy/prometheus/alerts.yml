@@ -72,7 +72,7 @@ groups:
   - name: metaq-resources
     rules:
       - alert: MetaqDiskFilling
-        expr: metaq_disk_used_ratio > 0.75
+        expr: metaq_disk_used_ratio > 0.75 unless metaq_disk_free_bytes >= 2 * (metaq_disk_enough_bytes > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -80,8 +80,9 @@ groups:
           description: Add space, or lower fileReservedTime.
 
       # Forced cleaning holds a disk just below 85%, so a threshold of 0.85 would stay silent while messages are deleted.
+      # The same holds for diskSpaceEnoughBytes.
       - alert: MetaqDiskAlmostFull
-        expr: metaq_disk_used_ratio > 0.83
+        expr: metaq_disk_used_ratio > 0.83 unless metaq_disk_free_bytes >= 1.25 * (metaq_disk_enough_bytes > 0)
         for: 2m
         labels: {severity: critical}
         annotations:

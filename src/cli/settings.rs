@@ -124,6 +124,7 @@ pub(super) fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_p
         }
     }
     let mut settings = in_store(defaults, sets.last(STORE).map_or(data, Path::new));
+    settings.extra.expect_shared_disk();
     let mut layers = Layers::default();
     layers.saved(&saved_path(&settings, &sets, &variables))?;
     layers.overrides(&Overrides::of_broker(&real::env().disk, Path::new(&settings.config.store_path_root_dir)))?;

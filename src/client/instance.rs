@@ -44,7 +44,7 @@ const ELECTED_ROUTE_AGE_MIN: Duration = Duration::from_millis(50);
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let nameservers = cluster.nameserver();
 /// // As in `let nameservers = "10.0.0.1:9876;10.0.0.2:9876";`
 /// let client = Client::new(&real::env(), nameservers)?;

@@ -11,7 +11,8 @@
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-//! let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+//! // Lines of broker.conf. With this one, a disk that is nearly full will do.
+//! let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 //! let client = Client::new(&env, cluster.nameserver())?;
 //!
 //! let producer = client.producer("shop").start()?;

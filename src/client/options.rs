@@ -13,7 +13,7 @@ use crate::net::tls::{self, KeyFiles};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let settings = "tls.server.mode=enforcing\nauthenticationEnabled=true\n\
+/// # let settings = "tls.server.mode=enforcing\nauthenticationEnabled=true\ndiskSpaceEnoughBytes=1\n\
 /// #     initAuthenticationUser={\"username\":\"shop\",\"password\":\"an example\"}";
 /// # let cluster = metaq::Embedded::start(&env, data.path(), settings).await?;
 /// # let (nameservers, secret, ca) = (cluster.nameserver(), "an example", data.path().join("tls/cert.pem"));

@@ -391,7 +391,7 @@ impl Shared {
 
     /// Applies the retention settings.
     pub fn set_retention(&self) {
-        self.backend.maintenance.set_retention(retention_policy(&self.settings().config));
+        self.backend.maintenance.set_retention(retention_policy(&self.settings().config, &self.backend.node.extra()));
     }
 }
 

@@ -92,6 +92,7 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
             "an IP address or a host name is expected, without a port"
         }
         "defaultMessageRequestMode" if !["PULL", "POP"].contains(&&*value.to_uppercase()) => "PULL or POP is expected",
+        "diskSpaceEnoughBytes" if number.is_none() && value != "auto" => "a number of bytes or `auto` is expected",
         "sessionThreads" if !is_thread_count(value) => THREAD_COUNT,
         "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
         _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",

@@ -27,7 +27,8 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 /// use metaq::client::{Client, Message};
 ///
 /// let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// let cluster = metaq::Embedded::start(&env, data.path(), "flushDiskType=SYNC_FLUSH").await?;
+/// let settings = "flushDiskType=SYNC_FLUSH\ndiskSpaceEnoughBytes=1";
+/// let cluster = metaq::Embedded::start(&env, data.path(), settings).await?;
 /// let client = Client::new(&env, cluster.nameserver())?;
 /// let sent = client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// assert_eq!(sent.offset, 0);
@@ -44,7 +45,8 @@ pub struct Embedded {
 
 impl Embedded {
     /// Starts both on `data`, a folder that is there. `settings` are further lines of broker.conf; files are small unless
-    /// they say otherwise. When this returns, clients find the broker.
+    /// they say otherwise. Unless they set a disk ratio, a disk with 16 GiB free never counts as full; `diskSpaceEnoughBytes`
+    /// sets another amount. When this returns, clients find the broker.
     ///
     /// # Errors
     /// For settings that cannot be, or whatever keeps one of the servers from serving.
@@ -52,6 +54,7 @@ impl Embedded {
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut all = BrokerSettings::default();
         all.config.store_path_root_dir = data.display().to_string();
+        all.extra.expect_shared_disk();
         let unknown = all.apply(&format!("{SMALL}{settings}"))?;
         if let Some(warning) = unknown.first() {
             return Err(anyhow!("{warning}"));

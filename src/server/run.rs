@@ -112,7 +112,7 @@ impl Run {
             store: Arc::clone(&store),
             ha: replication.ha.clone(),
             dispatcher,
-            guard: disk_guard(&config, &store),
+            guard: disk_guard(&config, &extra, &store),
             clean_every: Duration::from_millis(config.clean_resource_interval.max(100)),
         };
         let (maintenance, dispatch) = LogMaintenance::start(arguments, &root).await?;

@@ -104,6 +104,7 @@ async fn a_topic_is_created_written_long_polled_and_committed_without_a_socket()
     let (data, mut settings) = (tempfile::tempdir().unwrap(), BrokerSettings::default());
     settings.config.store_path_root_dir = data.path().display().to_string();
     settings.apply(super::embedded::SMALL).unwrap();
+    settings.set("diskSpaceEnoughBytes", "1").unwrap();
     let broker = BrokerHandle::start_with(&real::env(), settings, peer()).await.unwrap();
     let backend = &*broker.backend();
     let Backend { node, log, tables, long_polls, .. } = backend;

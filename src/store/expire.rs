@@ -40,12 +40,15 @@ impl Store {
             let (log, queues) = spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
         }
-        for effect in effects {
-            match effect {
-                RetentionEffect::StopWrites(refusal) => self.set_disk_full(Some(refusal.to_string())),
-                RetentionEffect::ResumeWrites if !self.env.canary(Canary::FullForEver) => self.set_disk_full(None),
-                RetentionEffect::ResumeWrites | RetentionEffect::DeleteSegments { .. } => {}
+        // Only the last decision counts: a refusal that the deletion has ended would fail sends for nothing.
+        match effects.iter().rfind(|effect| !matches!(effect, RetentionEffect::DeleteSegments { .. })) {
+            Some(RetentionEffect::StopWrites(refusal)) => {
+                let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
+                let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
+                self.set_disk_full(Some(format!("{refusal}{or_enough}")));
             }
+            Some(_) if !self.env.canary(Canary::FullForEver) => self.set_disk_full(None),
+            _ => {}
         }
         deleted?;
         let Some(space) = queues else { return Ok(()) };

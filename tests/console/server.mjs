@@ -14,8 +14,8 @@ const START_MS = 30_000;
 const HEART_BEAT = 34;
 
 const scratch = mkdtempSync(join(tmpdir(), "metaq-console-"));
-/** Without the developer's contexts and credentials. */
-const env = { PATH: process.env.PATH, HOME: scratch, TZ: "UTC" };
+/** Without the developer's contexts and credentials, and however full the disk is. */
+const env = { PATH: process.env.PATH, HOME: scratch, TZ: "UTC", METAQ_SET_diskSpaceEnoughBytes: "1" };
 const running = new Set();
 
 process.on("exit", () => {

@@ -20,6 +20,8 @@ mod client;
 mod cluster;
 mod config_files;
 #[cfg(feature = "tokio")]
+mod disk_space;
+#[cfg(feature = "tokio")]
 mod failover;
 #[cfg(feature = "tokio")]
 mod grpc;

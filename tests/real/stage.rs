@@ -27,10 +27,11 @@ const QUEUES: i32 = 4;
 const LIMIT: Duration = Duration::from_secs(90);
 
 /// What plans do not name: small files, so that their ends come soon.
-const SETTINGS: [(&str, &str); 4] = [
+const SETTINGS: [(&str, &str); 5] = [
     ("mappedFileSizeCommitLog", "1048576"),
     ("mappedFileSizeConsumeQueue", "20000"),
     ("cleanFileForciblyEnable", "false"),
+    ("diskSpaceEnoughBytes", "1"),
     ("registerNameServerPeriod", "10000"),
 ];
 

@@ -7,10 +7,10 @@ use crate::actors::ha::HaOptions;
 use crate::actors::log_writer::{LogWriterOptions, QuorumLimits};
 use crate::broker::groups::GroupRules;
 use crate::broker::topics::TopicRules;
-use crate::config::broker::{BrokerConfig, BrokerRole, FlushDiskType};
+use crate::config::broker::{BrokerConfig, BrokerRole, ExtraConfig, FlushDiskType};
 use crate::env::Env;
 use crate::proto::message::system::BootOptions;
-use crate::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings};
+use crate::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings, RetentionWarning};
 use crate::store::{FlushMode, Store, StoreOptions};
 
 /// What counts as being in memory: that part of it which `accessMessageInMemoryMaxRatio` says.
@@ -36,7 +36,19 @@ pub(crate) fn store_options(config: &BrokerConfig, env: &Env) -> StoreOptions {
 }
 
 /// What the settings say about how long files are kept; what contradicts itself in them is logged.
-pub(crate) fn retention_policy(config: &BrokerConfig) -> RetentionPolicy {
+pub(crate) fn retention_policy(config: &BrokerConfig, extra: &ExtraConfig) -> RetentionPolicy {
+    let (policy, warnings) = checked_retention_policy(config, extra);
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    policy
+}
+
+/// The same without logging.
+pub(crate) fn checked_retention_policy(
+    config: &BrokerConfig,
+    extra: &ExtraConfig,
+) -> (RetentionPolicy, Vec<RetentionWarning>) {
     let settings = RetentionSettings {
         delete_when: config.delete_when.clone(),
         file_reserved_time: u32::try_from(config.file_reserved_time).unwrap_or(u32::MAX),
@@ -47,17 +59,15 @@ pub(crate) fn retention_policy(config: &BrokerConfig) -> RetentionPolicy {
         ..RetentionSettings::default()
     };
     let mut warnings = Vec::new();
-    let policy = RetentionPolicy::new(&settings, &mut warnings);
-    for warning in warnings {
-        tracing::warn!("{warning}");
-    }
-    policy
+    let mut policy = RetentionPolicy::new(&settings, &mut warnings);
+    policy.enough_bytes = extra.enough_free_bytes();
+    (policy, warnings)
 }
 
 /// Watches the disk by the settings.
-pub(crate) fn disk_guard(config: &BrokerConfig, store: &Store) -> DiskGuard {
+pub(crate) fn disk_guard(config: &BrokerConfig, extra: &ExtraConfig, store: &Store) -> DiskGuard {
     let directory = store.options().commit_log_dir.clone();
-    DiskGuard::new(retention_policy(config), directory, store.root().join("consumequeue"))
+    DiskGuard::new(retention_policy(config, extra), directory, store.root().join("consumequeue"))
 }
 
 fn flush_mode(config: &BrokerConfig) -> FlushMode {

@@ -10,6 +10,8 @@ pub(crate) const WARNING_PREFIX: &str = "healthWarning_";
 pub(crate) const FENCED: &str = "fenced";
 /// At a master: the ids of the slaves that it remembers, separated by commas.
 pub(crate) const KNOWN_SLAVES: &str = "haKnownSlaves";
+/// With `diskSpaceEnoughBytes`: the free bytes of the log's disk as a multiple of it. From 1 on, no disk ratio applies.
+pub(crate) const FREE_OF_ENOUGH: &str = "commitLogDiskFreeOfEnough";
 
 /// What a broker knows to be wrong with itself.
 #[derive(Debug, Default)]
@@ -18,6 +20,7 @@ pub(crate) struct Health {
     pub warnings: Vec<String>,
     pub fenced: bool,
     pub known_slaves: BTreeSet<u64>,
+    pub free_of_enough: Option<f64>,
 }
 
 impl Health {
@@ -26,6 +29,7 @@ impl Health {
             table.extend(texts.iter().enumerate().map(|(at, text)| (format!("{prefix}{at:02}"), text.clone())));
         }
         table.insert(FENCED.to_owned(), self.fenced.to_string());
+        table.extend(self.free_of_enough.map(|times| (FREE_OF_ENOUGH.to_owned(), times.to_string())));
         if !self.known_slaves.is_empty() {
             let ids: Vec<String> = self.known_slaves.iter().map(u64::to_string).collect();
             table.insert(KNOWN_SLAVES.to_owned(), ids.join(","));

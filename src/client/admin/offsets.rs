@@ -19,7 +19,7 @@ use crate::proto::remoting::{request, Command};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// # let billing = client.pull_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);

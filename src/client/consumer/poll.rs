@@ -40,7 +40,7 @@ const STREAM_POLL: Duration = Duration::from_secs(30);
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
 /// let mut consumer =
@@ -83,7 +83,7 @@ impl Client {
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
     /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
     /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
     /// let queues = client.admin().queues("Orders").await?;
@@ -225,7 +225,7 @@ impl PullConsumer {
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
     /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
     /// # client.producer("shop").start()?.send(Message::new("Orders", "a book")).await?;
     /// # let audit = client.pull_consumer("audit").subscribe("Orders", "*").consume_from(ConsumeFrom::First);

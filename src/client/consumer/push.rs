@@ -30,7 +30,7 @@ use crate::proto::filter::ExpressionType;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// # let (told, mut bills) = tokio::sync::mpsc::unbounded_channel();
 /// # client.producer("shop").start()?.send(Message::new("Orders", "a book").tag("paid").key("order-1")).await?;
@@ -65,7 +65,7 @@ use crate::proto::filter::ExpressionType;
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// # let (told, mut entered) = tokio::sync::mpsc::unbounded_channel();
 /// # client.producer("shop").start()?.send_ordered(Message::new("Orders", "a book").key("order-1"), "order-1").await?;

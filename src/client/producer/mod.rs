@@ -43,7 +43,7 @@ pub use transaction::{LocalTransaction, Transacted, TransactionProducer};
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// let producer = client.producer("order-service").start()?;
 /// let sent = producer.send(Message::new("Orders", "a book").key("order-17")).await?;

@@ -51,7 +51,7 @@ impl Producer {
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
     /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-    /// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+    /// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
     /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
     /// # client.admin().create_topic("Prices", 1).await?;
     /// let producer = client.producer("shop").start()?;

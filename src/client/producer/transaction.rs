@@ -65,7 +65,7 @@ pub struct Transacted {
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let (env, data) = (metaq::env::real::env(), tempfile::tempdir()?);
-/// # let cluster = metaq::Embedded::start(&env, data.path(), "").await?;
+/// # let cluster = metaq::Embedded::start(&env, data.path(), "diskSpaceEnoughBytes=1").await?;
 /// # let client = metaq::client::Client::new(&env, cluster.nameserver())?;
 /// let producer = client.producer("order-service").transactional(|asked| async move {
 ///     if is_reserved(asked.keys().next()).await { LocalTransaction::Commit } else { LocalTransaction::Rollback }

@@ -50,6 +50,7 @@ pub(crate) const RUNTIME_KEYS: &[&str] = &[
     "diskMaxUsedSpaceRatio",
     "diskSpaceCleanForciblyRatio",
     "diskSpaceWarningLevelRatio",
+    "diskSpaceEnoughBytes",
     "cleanFileForciblyEnable",
     "regionId",
     "namesrvAddr",
@@ -221,6 +222,9 @@ impl Table for BrokerSettings {
 
     fn carry_over(&mut self, before: &Self, key: &str) {
         self.min_in_sync_is_set.0 = before.min_in_sync_is_set.0 || key == "minInSyncReplicas";
+        if matches!(key, "diskMaxUsedSpaceRatio" | "diskSpaceCleanForciblyRatio" | "diskSpaceWarningLevelRatio") {
+            self.extra.on_disk_ratio_set();
+        }
     }
 
     fn check_values(&self) -> Result<(), String> {
@@ -350,6 +354,21 @@ mod tests {
         }
         assert!(config.update("traceOn=false\nfileReservedTime=never").is_err());
         assert!(config.trace_on, "nothing was changed");
+    }
+
+    #[test]
+    fn a_disk_ratio_ends_the_automatic_free_space_but_not_a_number() {
+        let enough = |text: &str| {
+            let mut settings = BrokerSettings::default();
+            settings.extra.expect_shared_disk();
+            settings.update(text).map(|_| settings.extra.enough_free_bytes())
+        };
+        assert_eq!(BrokerSettings::default().extra.enough_free_bytes(), None);
+        assert_eq!(enough("fileReservedTime=1"), Ok(Some(16 << 30)));
+        assert_eq!(enough("diskSpaceWarningLevelRatio=90"), Ok(None), "also with its default value");
+        assert_eq!(enough("diskSpaceEnoughBytes=5\ndiskMaxUsedSpaceRatio=60"), Ok(Some(5)));
+        assert_eq!(enough("diskMaxUsedSpaceRatio=60\ndiskSpaceEnoughBytes=5"), Ok(Some(5)));
+        assert!(enough("diskSpaceEnoughBytes=16GiB").is_err());
     }
 
     #[test]

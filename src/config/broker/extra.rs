@@ -8,6 +8,10 @@ use super::BrokerConfig;
 use crate::config::security::{AccessConfig, SecurityConfig};
 use crate::config::{keys, values};
 
+const AUTO: &str = "auto";
+/// What `diskSpaceEnoughBytes=auto` comes to.
+const AUTO_ENOUGH_BYTES: u64 = 16 << 30;
+
 settings! {
     /// More settings of a broker. Files, flags and requests treat them like the keys of [`BrokerConfig`].
     #[non_exhaustive]
@@ -31,6 +35,10 @@ settings! {
     /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
     /// pending data in this many ms. metaq only.
     stalled_connection_millis: u64 = 3_000;
+
+    /// While this many bytes are free, the three disk ratios do not apply. 0: they always do. `auto` is 16 GiB, and
+    /// becomes 0 when a ratio is set; `up` and `Embedded` begin with it. metaq only.
+    disk_space_enough_bytes: String = "0".to_owned();
 
     /// Threads that serve client connections: 1 to 256, or `auto`. With 1, the log writer's thread does. `auto` is 1
     /// below four cores, else two fewer than the cores, 16 at most. metaq only.
@@ -106,6 +114,26 @@ impl ExtraConfig {
     pub(crate) fn session_thread_count(&self, cores: usize) -> usize {
         // One core is the log writer's; one is left for the index, fsyncs and the kernel's write-back.
         self.session_threads.trim().parse().unwrap_or(cores.saturating_sub(2).clamp(1, 16))
+    }
+
+    /// What `diskSpaceEnoughBytes` comes to; `None` if only the ratios count.
+    pub(crate) fn enough_free_bytes(&self) -> Option<u64> {
+        match self.disk_space_enough_bytes.trim() {
+            AUTO => Some(AUTO_ENOUGH_BYTES),
+            bytes => bytes.parse().ok().filter(|bytes| *bytes > 0),
+        }
+    }
+
+    /// The default of `up` and `Embedded`, whose disk is usually shared with much else.
+    pub(crate) fn expect_shared_disk(&mut self) {
+        self.disk_space_enough_bytes = AUTO.to_owned();
+    }
+
+    /// An operator who sets a disk ratio expects it to apply.
+    pub(super) fn on_disk_ratio_set(&mut self) {
+        if self.disk_space_enough_bytes.trim() == AUTO {
+            self.disk_space_enough_bytes = "0".to_owned();
+        }
     }
 
     /// The address to listen on: `address`, or `bindAddress` if that is a wildcard. `bindAddress` names the result afterwards.

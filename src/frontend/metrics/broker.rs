@@ -24,6 +24,9 @@ const UNFLUSHED: Name = ("rocketmq_storage_flush_behind_bytes", "Bytes of the co
 const UNDISPATCHED: Name = ("rocketmq_storage_dispatch_behind_bytes", "Bytes of the commit log not indexed yet.");
 const LOG_AGE: Name = ("rocketmq_storage_message_reserve_time", "Age of the oldest message, in ms.");
 const DISK: Name = ("metaq_disk_used_ratio", "Used share of the commit log's disk.");
+const DISK_FREE: Name = ("metaq_disk_free_bytes", "Free space of the commit log's disk.");
+const DISK_ENOUGH: Name =
+    ("metaq_disk_enough_bytes", "Free space from which no disk ratio applies; 0: they always do.");
 const FSYNCS: Name = ("metaq_fsync_seconds", "Duration of the commit log's fsyncs.");
 const FAILED_SENDS: Name = ("metaq_failed_messages_total", "Messages that the store did not take.");
 const SLAVE_LAG: Name = ("metaq_replication_lag_bytes", "Bytes of the log that a connected slave lacks.");
@@ -91,6 +94,8 @@ fn storage(report: &mut Report, Backend { node, log, .. }: &Backend) {
     }
     if let Ok(space) = node.env.disk.space(&store.options().commit_log_dir) {
         report.gauge(DISK, &[], 1.0 - space.available as f64 / space.total.max(1) as f64);
+        report.gauge(DISK_FREE, &[], space.available as f64);
+        report.gauge(DISK_ENOUGH, &[], node.extra().enough_free_bytes().unwrap_or(0) as f64);
     }
     report.histogram(FSYNCS, &[], &log.writer.syncs().distribution(), 1e6);
 }

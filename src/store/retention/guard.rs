@@ -125,6 +125,10 @@ impl DiskGuard {
         self.policy = policy;
     }
 
+    pub(crate) fn policy(&self) -> &RetentionPolicy {
+        &self.policy
+    }
+
     /// `fileReservedTime`
     pub(crate) fn reserved_ms(&self) -> i64 {
         self.policy.reserved_ms
@@ -145,8 +149,9 @@ impl DiskGuard {
         self.decide_writes(seen, out);
         let manual = self.manual_passes > 0;
         self.manual_passes = self.manual_passes.saturating_sub(1);
-        let above =
-            |limit: u8| [seen.log, seen.queues].into_iter().flatten().filter_map(used_percent).any(|used| used > limit);
+        let above = |limit: u8| {
+            [seen.log, seen.queues].into_iter().flatten().any(|space| self.policy.counted_percent(space) > Some(limit))
+        };
         let reason = if self.policy.clean_forcibly && above(self.policy.resume_percent()) {
             DeleteReason::Forced
         } else if seen.no_space || above(self.policy.max_used_percent) {
@@ -172,7 +177,7 @@ impl DiskGuard {
         let partitions = [(seen.log, &self.log_directory), (seen.queues, &self.queue_directory)];
         let fullest = partitions
             .into_iter()
-            .filter_map(|(space, directory)| Some((used_percent(space?)?, directory)))
+            .filter_map(|(space, directory)| Some((self.policy.counted_percent(space?)?, directory)))
             .reduce(|fullest, other| if other.0 > fullest.0 { other } else { fullest });
         let Some((used_percent, directory)) = fullest else { return };
         let too_full = |directory: &Path| DiskRefusal::TooFull {
@@ -218,8 +223,7 @@ impl DiskGuard {
     }
 
     fn bytes_over(&self, seen: &Observation<'_>) -> u64 {
-        let allowed = |total: u64| total / 100 * u64::from(self.policy.resume_percent());
-        let over = |space: Space| space.total.saturating_sub(space.available).saturating_sub(allowed(space.total));
+        let over = |space: Space| self.policy.free_bytes_wanted(space).saturating_sub(space.available);
         [seen.log, seen.queues].into_iter().flatten().map(over).max().unwrap_or(0)
     }
 }
@@ -304,6 +308,20 @@ mod tests {
         let mut keeping =
             guard(RetentionSettings { clean_file_forcibly_enable: false, ..RetentionSettings::default() });
         assert_eq!(pass(&mut keeping, 87, 3, &young), []);
+    }
+
+    #[test]
+    fn with_enough_free_space_no_ratio_applies_and_cleaning_frees_only_that_much() {
+        let mut guard = guard(RetentionSettings::default());
+        guard.policy.enough_bytes = Some(5 * LEN);
+        let segments = segments(&[100, 2, 2, 2, 1, 0]);
+        assert_eq!(pass(&mut guard, 95, 3, &segments), []);
+        let effects = pass(&mut guard, 97, 3, &segments);
+        assert!(matches!(effects[0], RetentionEffect::StopWrites(DiskRefusal::TooFull { used_percent: 97, .. })));
+        assert_eq!(effects[1..], [delete(2, DeleteReason::Forced)]);
+        assert_eq!(pass(&mut guard, 95, 3, &segments), [RetentionEffect::ResumeWrites]);
+        guard.policy.enough_bytes = Some(1_000 * LEN);
+        assert_eq!(pass(&mut guard, 50, 3, &segments), [], "a small disk goes by its ratios");
     }
 
     /// DSK-1: after the disk had been full, the broker stayed unwritable for good though space was free again.

@@ -1,6 +1,7 @@
 //! The settings of retention, checked.
 
-use crate::env::Millis;
+use super::used_percent;
+use crate::env::{Millis, Space};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -91,6 +92,8 @@ pub struct RetentionPolicy {
     pub(super) warning_percent: u8,
     pub(super) clean_forcibly: bool,
     pub(super) delete_batch_max: usize,
+    /// `diskSpaceEnoughBytes`: a partition with this much free space is below every limit.
+    pub(crate) enough_bytes: Option<u64>,
 }
 
 impl RetentionPolicy {
@@ -116,6 +119,7 @@ impl RetentionPolicy {
             warning_percent: warning as u8,
             clean_forcibly: settings.clean_file_forcibly_enable,
             delete_batch_max: batch as usize,
+            enough_bytes: None,
         }
     }
 
@@ -127,6 +131,18 @@ impl RetentionPolicy {
     /// At or below this usage refused writes are taken again.
     pub fn resume_percent(&self) -> u8 {
         self.clean_forcibly_percent.min(self.warning_percent)
+    }
+
+    /// The usage in percent that is compared with the limits; `None` for a partition without a size.
+    pub(super) fn counted_percent(&self, space: Space) -> Option<u8> {
+        let has_enough = self.enough_bytes.is_some_and(|enough| space.available >= enough);
+        used_percent(space).map(|used| if has_enough { 0 } else { used })
+    }
+
+    /// The free bytes at which forced cleaning ends.
+    pub(super) fn free_bytes_wanted(&self, space: Space) -> u64 {
+        let by_ratio = space.total - space.total / 100 * u64::from(self.resume_percent());
+        self.enough_bytes.map_or(by_ratio, |enough| enough.min(by_ratio))
     }
 }
 

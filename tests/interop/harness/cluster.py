@@ -7,6 +7,8 @@ from .process import Child, free_port, wait_until
 DELAY_LEVELS = "1s 2s 1s 1s 1s 2s 2s 2s 2s 2s 2s 2s 2s 2s 2s 2s 2s 2s"
 
 # What both makes are told, so that a loaded machine does not look like a broker that refuses.
+# metaq's brokers take sends however full the machine's disk is.
+ANY_DISK = {"METAQ_SET_diskSpaceEnoughBytes": "1"}
 BROKER_SETTINGS = {
     "messageDelayLevel": DELAY_LEVELS,
     "enablePropertyFilter": "true",
@@ -46,7 +48,7 @@ class Node:
 
     def start(self):
         self.directory.mkdir(parents=True, exist_ok=True)
-        env = {"ROCKETMQ_HOME": str(self.directory)}
+        env = {"ROCKETMQ_HOME": str(self.directory), **ANY_DISK}
         self.child = Child(self.name, self.argv(), str(self.directory / "output.log"), env=env)
         self.wait_ready()
         return self

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use metaq::actors::broker::BrokerHandle;
-use metaq::config::broker::BrokerConfig;
+use metaq::config::broker::{BrokerConfig, BrokerSettings};
 use metaq::env::real;
 use metaq::proto::remoting::requests::UpdateConsumerOffset;
 use metaq::proto::remoting::{request, Command};
@@ -31,15 +31,16 @@ fn any_port() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
-fn config(root: &Path, settings: &str) -> BrokerConfig {
+fn config(root: &Path, settings: &str) -> BrokerSettings {
     let store_path_root_dir = root.display().to_string();
-    let mut config = BrokerConfig { store_path_root_dir, listen_port: 0, ..BrokerConfig::default() };
-    config.apply(&format!("{SETTINGS}{settings}")).unwrap();
+    let mut config =
+        BrokerSettings::from(BrokerConfig { store_path_root_dir, listen_port: 0, ..BrokerConfig::default() });
+    config.apply(&format!("{SETTINGS}{}{settings}", crate::disk_space::SETTING)).unwrap();
     config
 }
 
 async fn start(root: &Path, settings: &str) -> (BrokerHandle, Client) {
-    let broker = BrokerHandle::start(&real::env(), config(root, settings), any_port()).await.unwrap();
+    let broker = BrokerHandle::start_with(&real::env(), config(root, settings), any_port()).await.unwrap();
     let client = Client::connect(&real::env(), broker.address()).await;
     (broker, client)
 }
@@ -47,7 +48,7 @@ async fn start(root: &Path, settings: &str) -> (BrokerHandle, Client) {
 /// Why a broker does not start, and the hint. The folder has to stay as it was.
 async fn refusal(root: &Path, settings: &str) -> String {
     let before = contents(root);
-    let Err(error) = BrokerHandle::start(&real::env(), config(root, settings), any_port()).await else {
+    let Err(error) = BrokerHandle::start_with(&real::env(), config(root, settings), any_port()).await else {
         panic!("the broker has started");
     };
     let after = contents(root);

@@ -17,6 +17,9 @@ pub fn metaq(args: &[&str]) -> Command {
     if serves && crate::session_threads::count() != "1" {
         command.args(["--set", &crate::session_threads::setting()]);
     }
+    if !args.contains(&"nameserver") && !args.contains(&"-p") {
+        command.envs([crate::disk_space::VARIABLE]);
+    }
     // A broker's default store is in the home folder: no test may reach the user's.
     command.env("HOME", env!("CARGO_TARGET_TMPDIR"));
     for name in ["CONFIG", "CONTEXT", "USER", "SECRET", "SECRET_FILE", "NEW_SECRET", "TLS_CA", "LOG_FORMAT"] {
@@ -89,7 +92,7 @@ impl Process {
         let limited = format!("ulimit -Sn {files}; exec \"$0\" \"$@\"");
         let mut shell = Command::new("sh");
         shell.args(["-c", &limited, env!("CARGO_BIN_EXE_metaq")]).args(args).stdin(Stdio::null());
-        shell.env("HOME", env!("CARGO_TARGET_TMPDIR"));
+        shell.env("HOME", env!("CARGO_TARGET_TMPDIR")).envs([crate::disk_space::VARIABLE]);
         Process::spawn(shell)
     }
 

@@ -17,7 +17,8 @@ async fn two_clients_in_one_process_have_two_clusters() {
     let folders = [TempDir::new().unwrap(), TempDir::new().unwrap()];
     let mut clusters = Vec::new();
     for (number, folder) in folders.iter().enumerate() {
-        let cluster = Embedded::start(&env, folder.path(), "autoCreateTopicEnable=true").await.unwrap();
+        let settings = format!("{}autoCreateTopicEnable=true", crate::disk_space::SETTING);
+        let cluster = Embedded::start(&env, folder.path(), &settings).await.unwrap();
         let client = Client::new(&env, cluster.nameserver()).unwrap();
         let producer = client.producer("shop").start().unwrap();
         let sent = producer.send(Message::new("Orders", format!("of cluster {number}"))).await.unwrap();

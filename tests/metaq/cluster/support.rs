@@ -52,7 +52,7 @@ impl Broker {
             ..BrokerConfig::default()
         });
         config.extra.session_threads = crate::session_threads::count();
-        assert_eq!(config.apply(&format!("{SETTINGS}{settings}")).unwrap(), []);
+        assert_eq!(config.apply(&format!("{SETTINGS}{}{settings}", crate::disk_space::SETTING)).unwrap(), []);
         let handle = BrokerHandle::start_with(&env, config, SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
         Broker { env, directory, settings, handle }
     }

@@ -23,8 +23,7 @@ fn an_operator_sees_and_steers_the_group() {
     for port in ports {
         until("a ready node", || get(port, "/readyz").starts_with("HTTP/1.1 200").then_some(()));
     }
-    // How full the disk is depends on the machine.
-    let warns = |row: &str| row.starts_with("warning") && !row.ends_with("% full: old messages are deleted early");
+    let warns = |row: &str| row.starts_with("warning");
     trio.until(&["cluster", "health"], |ran| ran.code == Some(0) && !ran.out.lines().any(warns));
     let roles = trio.json(&["cluster", "controllers"]);
     assert_eq!(rows(&roles).map(|row| row["role"] == "leader").filter(|leads| *leads).count(), 1, "{roles}");

@@ -49,7 +49,11 @@ fn serving(certificate: &str, key: &str) -> String {
 
 async fn start(settings: &str) -> (Embedded, TempDir) {
     let data = TempDir::new().unwrap();
-    (Embedded::start(&real::env(), data.path(), settings).await.unwrap(), data)
+    (start_in(&data, settings).await, data)
+}
+
+async fn start_in(data: &TempDir, settings: &str) -> Embedded {
+    Embedded::start(&real::env(), data.path(), &format!("{}{settings}", crate::disk_space::SETTING)).await.unwrap()
 }
 
 /// Asks the NameServer and the broker over new connections.
@@ -82,7 +86,7 @@ async fn large_messages_cross_whole_and_the_certificate_outlasts_a_restart() {
     let (first, data) = start("tls.server.mode=enforcing").await;
     let pinned = put(data.path(), "pinned.pem", std::fs::read(data.path().join("tls/cert.pem")).unwrap());
     first.stop().await.unwrap();
-    let cluster = Embedded::start(&real::env(), data.path(), "tls.server.mode=enforcing").await.unwrap();
+    let cluster = start_in(&data, "tls.server.mode=enforcing").await;
     let options = ClientOptions::new().tls(TlsOptions::new().ca_file(pinned));
     let client = Client::with_options(&real::env(), cluster.nameserver(), options).unwrap();
     client.admin().create_topic("Orders", 1).await.unwrap();

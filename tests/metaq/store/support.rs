@@ -276,6 +276,8 @@ pub struct Faults {
     pub quota_used_up: AtomicBool,
     /// The log's disk holds so many segments, if this is not 0.
     pub segments_max: AtomicUsize,
+    /// What the disk says of its space, in place of being half full.
+    pub space: std::sync::Mutex<Option<Space>>,
     /// A directory cannot be opened for its sync.
     pub no_descriptors: AtomicBool,
     /// A bad sector in the commit log.
@@ -363,7 +365,7 @@ impl Disk for TestDisk {
                 available: total.saturating_sub(self.inner.read_dir(path)?.len() as u64 * SEGMENT),
             });
         }
-        Ok(Space { total: 1 << 30, available: 1 << 29 })
+        Ok(self.faults.space.lock().unwrap().unwrap_or(Space { total: 1 << 30, available: 1 << 29 }))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {

@@ -108,7 +108,7 @@ fn hand_out(parts: &FlusherArguments, settings: &Settings) {
     let config = &settings.config;
     tables.topics().set_rules(topic_rules(config));
     tables.groups().set_rules(group_rules(config));
-    maintenance.set_retention(retention_policy(config));
+    maintenance.set_retention(retention_policy(config, &node.extra()));
     log.store.set_memory_window(memory_window(config, &node.env));
     log.writer.set_timing(&writer_options(config));
     replication.ha.quorum().set_limits(quorum_limits(config));

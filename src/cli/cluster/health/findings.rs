@@ -1,7 +1,7 @@
 //! What is wrong with one broker.
 
 use super::failover;
-use crate::broker::admin::health::{ERROR_PREFIX, FENCED, WARNING_PREFIX};
+use crate::broker::admin::health::{ERROR_PREFIX, FENCED, FREE_OF_ENOUGH, WARNING_PREFIX};
 use crate::cli::cluster::Broker;
 use crate::cli::console::words;
 use crate::client::Error;
@@ -10,6 +10,8 @@ use crate::client::Error;
 const DISK_WARNS: f64 = 0.75;
 /// Writes stop at 0.9.
 const DISK_FAILS: f64 = 0.88;
+/// Forced cleaning holds the free space just above `diskSpaceEnoughBytes`, so the warning begins at this multiple of it.
+const FREE_WARNS: f64 = 1.25;
 /// An index that is so far behind does not catch up.
 const BEHIND_WARNS: f64 = 64.0 * 1024.0 * 1024.0;
 
@@ -41,10 +43,13 @@ pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
     }
     let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
     let percent = format!("disk {:.0}% full", disk * 100.0);
-    if disk >= DISK_FAILS {
+    let free = broker.number(FREE_OF_ENOUGH).unwrap_or(0.0);
+    if disk >= DISK_FAILS && free < 1.0 {
         findings.push((State::Failed, format!("{percent}: writes stop soon, or have stopped")));
-    } else if disk >= DISK_WARNS {
+    } else if disk >= DISK_WARNS && free < 1.0 {
         findings.push((State::Warning, format!("{percent}: old messages are deleted early")));
+    } else if disk >= DISK_WARNS && free < FREE_WARNS {
+        findings.push((State::Warning, format!("{percent}: little more than diskSpaceEnoughBytes is free")));
     }
     if let Some(behind) = broker.number("dispatchBehindBytes").filter(|behind| *behind >= BEHIND_WARNS) {
         findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));

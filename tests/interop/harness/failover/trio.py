@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from .. import remoting
+from ..cluster import ANY_DISK
 from ..process import Child, free_port, wait_until
 
 NAME = "broker-a"
@@ -48,7 +49,7 @@ class Member:
         return self.child
 
     def start(self) -> None:
-        self.child = Child(self.name, self.argv, str(self.log), env={"NO_COLOR": "1"})
+        self.child = Child(self.name, self.argv, str(self.log), env={"NO_COLOR": "1", **ANY_DISK})
 
     def kill(self) -> None:
         if self.child:

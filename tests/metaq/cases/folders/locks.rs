@@ -40,7 +40,7 @@ async fn opn_1_a_folder_that_is_shared_by_a_link_is_locked() {
     for folder in ["commitlog", "consumequeue", "config"] {
         let second = TempDir::new().unwrap();
         symlink(first.path().join(folder), second.path().join(folder)).unwrap();
-        let started = BrokerHandle::start(&real::env(), config(second.path(), ""), any_port()).await;
+        let started = BrokerHandle::start_with(&real::env(), config(second.path(), ""), any_port()).await;
         let error = started.err().expect("a refusal").to_string();
         assert!(error.ends_with(&format!("{folder} is in use by another broker")), "{error}");
     }
@@ -63,7 +63,7 @@ async fn mm_18_the_lock_holds_within_one_process() {
     let (env, data) = (real::env(), TempDir::new().unwrap());
     let first = Embedded::start(&env, data.path(), "").await.unwrap();
     assert!(Embedded::start(&env, data.path(), "").await.is_err());
-    let second = BrokerHandle::start(&env, config(data.path(), ""), any_port()).await;
+    let second = BrokerHandle::start_with(&env, config(data.path(), ""), any_port()).await;
     assert!(matches!(second.err().expect("a refusal").downcast_ref(), Some(OpenError::Locked { .. })));
     // The refused starts have opened and closed the lock file.
     assert!(run(&["store", "check", text(data.path())]).says("a broker is running"));
@@ -86,6 +86,6 @@ async fn mm_18_the_lock_conflicts_with_the_one_of_apaches_broker() {
     assert!(!lock_as_java());
     broker.stop(LIMIT).await.unwrap();
     assert!(lock_as_java());
-    let started = BrokerHandle::start(&real::env(), config(root.path(), ""), any_port()).await;
+    let started = BrokerHandle::start_with(&real::env(), config(root.path(), ""), any_port()).await;
     assert!(matches!(started.err().expect("a refusal").downcast_ref(), Some(OpenError::Locked { .. })));
 }

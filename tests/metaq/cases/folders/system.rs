@@ -85,7 +85,7 @@ impl File for CopyOnWrite<dyn File> {
 async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
     let (mut env, root, is_full) = (real::env(), TempDir::new().unwrap(), Arc::new(AtomicBool::new(false)));
     env.disk = Arc::new(CopyOnWrite { is_full: Arc::clone(&is_full), inner: env.disk });
-    let broker = BrokerHandle::start(&env, config(root.path(), ""), any_port()).await.unwrap();
+    let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
     let client = Client::connect(&env, broker.address()).await;
     client.send("Orders", "kept", &[]).await;
     is_full.store(true, Ordering::Relaxed);

@@ -38,6 +38,7 @@ impl Server {
         for setting in small.iter().chain(settings) {
             shell.args(["--set", setting]);
         }
+        shell.envs([crate::disk_space::VARIABLE]);
         shell.env("HOME", data).env("NO_COLOR", "1").env_remove("METAQ_LOG").env_remove("NAMESRV_ADDR");
         let child = shell.stdin(Stdio::null()).stdout(log.reopen().unwrap()).spawn().unwrap();
         let server = Server { child, log, nameserver, broker };
