@@ -256,6 +256,8 @@ pub const ALL: &[Planted] = &[
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),
     row(Canary::CutOffMasterPassesProbe, "failover_following", &[scenarios::failover::service_address::PROBED]),
+    row(Canary::CleansBeforeHandOver, "failover_full_master", &[scenarios::failover::full_disks::KEPT]),
+    row(Canary::FullMemberElected, "failover_full_master", &[scenarios::failover::full_disks::CALM]),
     row(Canary::PopAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopRepeatedAckEarly, "pop_power_cut", &[pop::ACKED]),
     row(Canary::PopLeaseEarly, "pop_power_cut", &[pop::INVISIBLE]),

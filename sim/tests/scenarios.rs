@@ -24,8 +24,15 @@ const SEEDS_FOR_THE_MARK: u64 = 40;
 const QUICK_SEEDS: u64 = 1;
 
 /// Of the scenarios with controllers, only these run without `METAQ_SIM_FULL` or a filter: each takes seconds in a debug build.
-const QUICK_FAILOVER: &[&str] =
-    &["failover_kill", "failover_split", "failover_last", "failover_rolling", "failover_adopt", "failover_tables"];
+const QUICK_FAILOVER: &[&str] = &[
+    "failover_kill",
+    "failover_split",
+    "failover_last",
+    "failover_rolling",
+    "failover_adopt",
+    "failover_tables",
+    "failover_full_master",
+];
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();

@@ -1,10 +1,11 @@
 //! When a group needs another master, and who that is.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::groups::Step;
 use crate::env::{Canaries, Canary};
-use crate::proto::controller::{Group, Report};
+use crate::proto::controller::{Fitness, Group, Report};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Lineage};
 
@@ -52,7 +53,12 @@ impl Ballot<'_> {
         self.group.master != Some(id) && !is_learner && self.living.get(&id).is_some_and(|report| report.ready)
     }
 
-    /// The best of those that can take over. The last master comes last: its promotion may have failed.
+    /// Of all that are ready.
+    pub(super) fn fitness(&self) -> BTreeMap<u64, Fitness> {
+        self.living.iter().filter(|(id, _)| self.is_ready(**id)).map(|(id, report)| (*id, report.fitness)).collect()
+    }
+
+    /// The best of those that can take over.
     pub(super) fn successor(&self) -> Option<u64> {
         self.best_of(self.group.trusted().filter(|id| self.is_ready(*id)))
     }
@@ -69,8 +75,14 @@ impl Ballot<'_> {
             .or_else(|| newest(&mut ready()))
     }
 
+    /// Fitness counts first. Then the last master comes last, because its promotion may have failed. Then a log that begins
+    /// earlier wins: the other member may have deleted unread messages.
     fn best_of(&self, ids: impl Iterator<Item = u64>) -> Option<u64> {
-        ids.max_by_key(|id| (*id != self.group.elected, self.living[id].end, std::cmp::Reverse(*id)))
+        ids.min_by_key(|id| {
+            let report = self.living[id];
+            let fitness = if self.canaries.has(Canary::FullMemberElected) { Fitness::Fit } else { report.fitness };
+            (fitness, *id == self.group.elected, report.begin, Reverse(report.end), *id)
+        })
     }
 
     /// A member's log as it stays until the next election.
@@ -108,7 +120,8 @@ impl Ballot<'_> {
             let ready = set.iter().filter(|id| self.is_ready(**id)).count();
             return (ready >= self.logs_needed()).then_some(Step::Depose { version: *version });
         }
-        let logs: Vec<_> = set.iter().filter_map(|id| Some((*id, self.log_of(*id)?))).collect();
+        let mut logs: Vec<_> = set.iter().filter_map(|id| Some((*id, self.log_of(*id)?))).collect();
+        logs.sort_by_key(|(id, _)| (self.living[id].fitness, self.living[id].begin));
         best_log(logs.iter().cloned()).filter(|_| logs.len() >= self.logs_needed()).map(elect)
     }
 

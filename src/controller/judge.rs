@@ -197,6 +197,7 @@ impl Judge {
         answer.apply = group.is_none_or(|group| group.members.values().all(|it| it.start != heartbeat.start));
         let watch = self.watches.get(name);
         answer.hand_over = watch.and_then(|it| it.wish.filter(|(_, until)| now < *until).map(|(id, _)| (it.epoch, id)));
+        answer.fitness = group.map(|group| self.ballot(name, group, now).fitness()).unwrap_or_default();
         let Some(application) = heartbeat.application.as_ref().filter(|_| answer.apply) else { return answer };
         let since = self.contacts.get(name, heartbeat.start).map_or(now, |contact| contact.since);
         let has_lasted = now.since(since) >= CONFLICT_TIMEOUTS * self.timeout_ms;
@@ -272,6 +273,7 @@ impl Judge {
             Order::Manual { .. } => Step::Release { version },
             Order::Promote { id, force, .. } => match successor(&ballot, id) {
                 Ok(id) if master_lives && !force => {
+                    check_stays(&ballot, id)?;
                     if let Some(watch) = self.watches.get_mut(name) {
                         watch.wish = Some((id, now.plus(HAND_OVER_WISH_MS)));
                     }
@@ -326,6 +328,17 @@ fn successor(ballot: &Ballot<'_>, wanted: Option<u64>) -> Result<u64, Refusal> {
             (None, None) => because("no other member runs"),
         },
     }
+}
+
+/// Refuses a switch-over to a member that would hand back at once.
+fn check_stays(ballot: &Ballot<'_>, id: u64) -> Result<(), Refusal> {
+    let (master, fitness) = (ballot.group.master.and_then(|it| ballot.living.get(&it)), ballot.living[&id].fitness);
+    if master.is_some_and(|master| master.fitness.relieves(fitness)) {
+        return because(format!(
+            "member {id} {fitness}, or has handed over for that reason in the last minute; see `metaq cluster health`"
+        ));
+    }
+    Ok(())
 }
 
 /// An absent member outside the set whose address a new store has taken, as after a wiped disk. It is forgotten once the new one

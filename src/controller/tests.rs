@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::env::{Canaries, Millis};
-use crate::proto::controller::{Alter, Application, Group, Heartbeat, Member, Order, Report};
+use crate::proto::controller::{Alter, Application, Fitness, Group, Heartbeat, Member, Order, Report};
 
 const NAME: &str = "broker-a";
 
@@ -159,4 +159,46 @@ fn a_start_that_lost_its_power_does_not_displace_the_next_one() {
     bench.start(3, 31, None);
     bench.pass(1_000);
     assert_eq!((bench.group().members[&3].start, bench.group().version), (31, version + 1));
+}
+
+#[test]
+fn an_unfit_member_is_elected_last_and_of_fit_ones_the_log_that_begins_first() {
+    use Fitness::{Fit, Full, Refusing};
+    for (second, third, elected) in [
+        ((Fit, 0), (Fit, 0), 2),
+        ((Full, 0), (Fit, 0), 3),
+        ((Refusing, 0), (Full, 0), 3),
+        ((Refusing, 0), (Refusing, 0), 2),
+        ((Fit, 100), (Fit, 0), 3),
+    ] {
+        let mut bench = Bench::settled();
+        bench.kill(1);
+        for (broker, (fitness, begin)) in bench.brokers.iter_mut().zip([second, third]) {
+            (broker.report.fitness, broker.report.begin, broker.report.misses_master) = (fitness, begin, true);
+        }
+        bench.pass(TICK_MS);
+        assert_eq!(bench.group().master, Some(elected), "{second:?} or {third:?}");
+    }
+}
+
+#[test]
+fn the_master_learns_who_is_fit_and_an_operator_cannot_switch_to_a_member_that_would_hand_back() {
+    let mut bench = Bench::settled();
+    bench.brokers[1].report.fitness = Fitness::Full;
+    bench.pass(TICK_MS);
+    let answer = bench.judge.answer(&bench.groups, &bench.brokers[0], true, bench.now);
+    assert_eq!(answer.fitness, [(2, Fitness::Full), (3, Fitness::Fit)].into());
+    let order = Order::Promote { name: NAME.into(), id: Some(2), force: false };
+    let refusal = bench.judge.on_order(&bench.groups, &order, bench.now, 0).unwrap_err();
+    assert!(refusal.to_string().starts_with("member 2 has a disk above"), "{refusal}");
+    bench.brokers[0].report.fitness = Fitness::Tight;
+    bench.pass(TICK_MS);
+    assert!(bench.judge.on_order(&bench.groups, &order, bench.now, 0).is_ok(), "all are nearly as full");
+}
+
+#[test]
+fn reports_of_other_releases_are_understood() {
+    let fitness = |json| serde_json::from_str::<Report>(json).unwrap().fitness;
+    assert_eq!(fitness(r#"{"ready":true}"#), Fitness::Fit);
+    assert_eq!(fitness(r#"{"fitness":"overheated"}"#), Fitness::Refusing);
 }

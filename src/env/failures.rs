@@ -4,22 +4,34 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 /// A list of failures, shared by all clones. A failure is listed until its owner drops it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Failures(Arc<Mutex<Vec<Weak<str>>>>);
+pub(crate) struct Failures(Arc<Mutex<Vec<Listed>>>);
+
+#[derive(Debug)]
+struct Listed {
+    what: Weak<str>,
+    blocks_writes: bool,
+}
 
 impl Failures {
     /// Lists `what` for as long as the returned value lives.
     #[must_use]
-    pub(crate) fn add(&self, what: String) -> Arc<str> {
+    pub(crate) fn add(&self, what: String, blocks_writes: bool) -> Arc<str> {
         let what = Arc::from(what);
         let mut listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        listed.retain(|failure| failure.strong_count() > 0);
-        listed.push(Arc::downgrade(&what));
+        listed.retain(|failure| failure.what.strong_count() > 0);
+        listed.push(Listed { what: Arc::downgrade(&what), blocks_writes });
         what
     }
 
     /// The failures that last, oldest first.
     pub(crate) fn current(&self) -> Vec<String> {
         let listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        listed.iter().filter_map(Weak::upgrade).map(|what| what.to_string()).collect()
+        listed.iter().filter_map(|failure| failure.what.upgrade()).map(|what| what.to_string()).collect()
+    }
+
+    /// Whether one lasts that makes writes fail.
+    pub(crate) fn block_writes(&self) -> bool {
+        let listed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        listed.iter().any(|failure| failure.blocks_writes && failure.what.strong_count() > 0)
     }
 }

@@ -331,6 +331,10 @@ pub enum Canary {
     SlaveLossElects,
     /// A master that is cut off from its group still tells load balancers to lead clients to it.
     CutOffMasterPassesProbe,
+    /// A master with a full disk deletes early, although another member is about to take over.
+    CleansBeforeHandOver,
+    /// An election does not look at how full the members' disks are.
+    FullMemberElected,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

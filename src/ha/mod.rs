@@ -10,6 +10,7 @@ pub(crate) mod leadership;
 pub mod link;
 pub mod part_buffer;
 pub mod replicas;
+pub(crate) mod succession;
 
 /// After this long without writing a heartbeat is sent (`haSendHeartbeatInterval`), in milliseconds.
 pub const HEARTBEAT_MS: u64 = 5_000;

@@ -129,6 +129,54 @@ pub struct Report {
     pub end: u64,
     /// Its epoch file, once it has learned that there is no master and has stopped copying.
     pub epochs: Option<String>,
+    /// Where its log begins.
+    pub begin: u64,
+    /// Whether it can store messages.
+    pub fitness: Fitness,
+}
+
+/// Whether a member can store messages, from good to bad. A release that does not report it counts as fit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Fitness {
+    /// Its disk has room.
+    #[default]
+    Fit,
+    /// Its disk is just below the limit of forced cleaning.
+    Tight,
+    /// Its disk is above that limit: as the master, it deletes messages before they expire.
+    Full,
+    /// It refuses writes, or is about to. A value of a later release counts as this.
+    #[serde(other)]
+    Refusing,
+}
+
+impl Fitness {
+    pub(crate) fn is_unfit(self) -> bool {
+        self >= Fitness::Full
+    }
+
+    /// Whether a master of this fitness would be clearly better than `master`.
+    pub(crate) fn relieves(self, master: Fitness) -> bool {
+        match master {
+            Fitness::Fit | Fitness::Tight => false,
+            Fitness::Full => self == Fitness::Fit,
+            Fitness::Refusing => self < Fitness::Refusing,
+        }
+    }
+}
+
+/// Goes on after "this member".
+impl std::fmt::Display for Fitness {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Fitness::Fit => "has room",
+            Fitness::Tight => "has little room",
+            Fitness::Full => "has a disk above diskSpaceCleanForciblyRatio",
+            Fitness::Refusing => "has a full disk or cannot write",
+        })
+    }
 }
 
 /// A start that asks to be committed.
@@ -188,6 +236,8 @@ pub struct HeartbeatAnswer {
     pub refusal: Option<String>,
     /// An operator wants the master of this epoch to hand over to this member.
     pub hand_over: Option<(i32, u64)>,
+    /// Of the slaves that run and are no learners, by id.
+    pub fitness: BTreeMap<u64, Fitness>,
 }
 
 /// CHANGE_GROUP, from a master to the leading controller. A successful response is the [`Group`] afterwards.

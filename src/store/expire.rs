@@ -16,18 +16,18 @@ impl Store {
     /// One pass of retention: shows `guard` the disk and carries out what it decides. To be called every 10 s, from one
     /// task. It blocks its thread while it reads queues and frees files.
     pub async fn clean(&self, guard: &mut DiskGuard) -> Result<(), StoreError> {
-        let (disk, mut now) = (&self.env.disk, self.env.clock.now());
+        let mut now = self.env.clock.now();
         if self.env.canary(Canary::DeleteYoungFiles) {
             now = now.plus(i64::from(u32::MAX));
         }
         let segments = self.segment_facts()?;
-        let spaces = || (disk.space(&self.options.commit_log_dir).ok(), disk.space(&self.options.root).ok());
-        let (log, queues) = spaces();
+        let (log, queues) = self.spaces();
         let (local_hour, no_space) =
             (local_hour(now, self.env.clock.local_offset_seconds()), self.no_space.swap(false, Ordering::AcqRel));
         let seen = Observation { now, local_hour, log, queues, no_space, segments: &segments };
         let (mut effects, mut deleted) = (Vec::new(), Ok(()));
         self.note_delay_progress();
+        guard.set_successor(self.successor());
         guard.on_pass(&seen, &mut effects);
         let (count, reason) = match effects.last() {
             Some(&RetentionEffect::DeleteSegments { reason, .. }) => (self.unheld(guard, &seen, reason), Some(reason)),
@@ -37,7 +37,7 @@ impl Store {
             let min = segments[count].base;
             tracing::info!(count, min = min.0, ?reason, kept_from = self.pinned().map(|at| at.0), "deleting segments");
             deleted = self.delete_oldest_segments(count).await.map(drop);
-            let (log, queues) = spaces();
+            let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
         }
         // Only the last decision counts: a refusal that the deletion has ended would fail sends for nothing.

@@ -19,6 +19,7 @@ use super::seldom::Seldom;
 use super::state::WriteState;
 use super::{derive, paths};
 use crate::env::{Env, FileLock};
+use crate::proto::controller::Fitness;
 use crate::proto::PhysicalOffset;
 
 /// An open store. Appending is [`super::LogWriter`]'s; everything here may be called from any thread at any time.
@@ -51,6 +52,8 @@ pub struct Store {
     pub(crate) holds: Holds,
     /// The disk refused the space for a segment; for the next pass of retention.
     pub(crate) no_space: AtomicBool,
+    /// See [`Store::await_successor`].
+    pub(crate) successor: Mutex<Option<Fitness>>,
     /// This process has made the [`ballast`](super::ballast), and has shed none of it since.
     pub(crate) has_ballast: AtomicBool,
     /// Records that are damaged.

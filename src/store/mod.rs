@@ -29,6 +29,7 @@ pub mod epoch;
 pub mod error;
 mod expire;
 pub(crate) mod fetched;
+mod fitness;
 mod handle;
 pub(crate) mod holds;
 pub mod index;

@@ -14,6 +14,7 @@ pub struct Trouble {
     list: Failures,
     /// Keeps the current failure in that list.
     listed: Option<Arc<str>>,
+    blocks_writes: bool,
 }
 
 /// What is worth a line in the log.
@@ -34,11 +35,17 @@ impl Trouble {
         Trouble { list: env.failures.clone(), ..Trouble::default() }
     }
 
+    /// The same for work without which writes fail, now or soon. A master with failover hands over if it lasts.
+    pub(crate) fn blocking_writes_in(env: &Env) -> Trouble {
+        Trouble { blocks_writes: true, ..Trouble::listed_in(env) }
+    }
+
     /// Takes note of a try and logs what has changed. `what` says what was tried: "save the topics".
     pub fn note<T, E: Display>(&mut self, what: impl Display, result: &Result<T, E>) {
         match self.change(result) {
             Some(Change::Fails) => {
-                let failure = self.listed.insert(self.list.add(format!("cannot {what}: {}", self.told)));
+                let failure =
+                    self.listed.insert(self.list.add(format!("cannot {what}: {}", self.told), self.blocks_writes));
                 tracing::error!("{failure}; retrying, repeats of this error are not logged");
             }
             Some(Change::Works { failures }) => tracing::info!(failures, "recovered: can {what} again"),

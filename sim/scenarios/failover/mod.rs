@@ -12,6 +12,7 @@ mod ending;
 mod machines;
 mod operator;
 
+pub(crate) mod full_disks;
 mod lost_data;
 mod lost_masters;
 mod new_topics;
@@ -60,6 +61,8 @@ pub const SUBJECT: Subject = Subject {
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),
         (new_topics::NEW_TOPICS, 2),
+        (full_disks::FULL_MASTER, 6),
+        (full_disks::ALL_FULL, 1),
         (operations::SWARM, 8),
     ],
 };
@@ -84,6 +87,9 @@ pub const MARKS: &[&str] = &[
     "a client kept its connection through all roles of a member",
     "a send went through a standby route",
     "the client library left a silent master",
+    "a master with a full disk handed over",
+    "a master handed over although its leading controller could not write",
+    "a master made room because all members were full",
     "a running group was moved in",
     "a running group was moved out",
     "a group was adopted after the loss of all controllers",

@@ -128,7 +128,7 @@ impl Bench {
         }
     }
 
-    async fn promote(&self, node: NodeId, force: bool) {
+    pub(super) async fn promote(&self, node: NodeId, force: bool) {
         let id = self.status(node).and_then(|status| status.standing.id);
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
         // The order may be carried out after its sender has given up, so the licence lasts until it is used.

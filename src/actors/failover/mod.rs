@@ -6,17 +6,19 @@ mod links;
 mod standing;
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{watch, Notify};
 
 use self::links::Links;
 pub use self::standing::{FailoverStatus, Phase, Standing};
+use crate::actors::locking::lock;
 use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;
-use crate::proto::controller::{MasterRequest, Wish};
+use crate::ha::succession::Succession;
+use crate::proto::controller::{Fitness, MasterRequest, Wish};
 
 /// Begins the reason of a failure that comes from a wrong set-up.
 pub(crate) const REFUSED: &str = "the controllers refuse this broker";
@@ -35,6 +37,7 @@ pub(crate) struct Inner {
     pub(super) links: Arc<Links>,
     /// The `brokerId` of its settings, if that is above 0.
     pub(super) wanted_id: Option<u64>,
+    pub(super) succession: Mutex<Succession>,
     /// The run has to end.
     pub(super) reopen: Notify,
     /// Gets the reason when the broker cannot go on.
@@ -58,6 +61,7 @@ impl Failover {
             standing: Default::default(),
             links: Links::new(env, settings.controllers(), interval),
             wanted_id: Some(settings.config.broker_id).filter(|id| *id > 0),
+            succession: Mutex::default(),
             reopen: Notify::new(),
             failure,
         }))
@@ -96,6 +100,11 @@ impl Failover {
     /// As it is now.
     pub(crate) fn standing(&self) -> Standing {
         self.standing.borrow().clone()
+    }
+
+    /// Whether it can store messages, as of the last second.
+    pub(crate) fn fitness(&self) -> Fitness {
+        lock(&self.succession).fitness()
     }
 
     /// Tells of each change.

@@ -49,7 +49,7 @@ impl Saved {
             tracing::warn!(path = %path.display(), reason = main, "the file cannot be read, its backup is used");
         }
         Ok((
-            Saved { file, content, trouble: Trouble::listed_in(env), journal: None },
+            Saved { file, content, trouble: Trouble::blocking_writes_in(env), journal: None },
             loaded.into_value().unwrap_or_default(),
         ))
     }

@@ -76,6 +76,9 @@ impl Status<'_> {
                 health.warnings.extend(room.err().map(|full| full.to_string()));
             }
         }
+        if let Some(fitness) = node.member().map(|member| member.fitness()).filter(|fitness| fitness.is_unfit()) {
+            health.warnings.push(format!("{fitness}, so it is the master only while no other member can take over"));
+        }
         health.errors.extend(node.env.failures.current());
         health
     }

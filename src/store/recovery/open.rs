@@ -153,6 +153,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         unwanted: AtomicU64::new(0),
         holds: Default::default(),
         no_space: AtomicBool::new(false),
+        successor: Default::default(),
         has_ballast: AtomicBool::new(false),
         damage: Damage::default(),
         trusted_from: AtomicU64::new(log_end),

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::policy::RetentionPolicy;
 use crate::env::{Millis, Space};
+use crate::proto::controller::Fitness;
 use crate::proto::PhysicalOffset;
 
 /// Passes for which one manual request to delete expired segments holds.
@@ -105,6 +106,8 @@ pub struct DiskGuard {
     queue_directory: PathBuf,
     refusal: Option<DiskRefusal>,
     manual_passes: u32,
+    /// Of the member that can take over as the master.
+    successor: Option<Fitness>,
 }
 
 /// Usage of a partition in whole percents, rounded up; `None` for a partition without a size.
@@ -117,7 +120,7 @@ pub fn used_percent(space: Space) -> Option<u8> {
 impl DiskGuard {
     /// A guard that takes writes until its first pass says otherwise.
     pub fn new(policy: RetentionPolicy, log_directory: PathBuf, queue_directory: PathBuf) -> DiskGuard {
-        DiskGuard { policy, log_directory, queue_directory, refusal: None, manual_passes: 0 }
+        DiskGuard { policy, log_directory, queue_directory, refusal: None, manual_passes: 0, successor: None }
     }
 
     /// Goes by other settings from the next pass on.
@@ -127,6 +130,15 @@ impl DiskGuard {
 
     pub(crate) fn policy(&self) -> &RetentionPolicy {
         &self.policy
+    }
+
+    pub(crate) fn set_successor(&mut self, fitness: Option<Fitness>) {
+        self.successor = fitness;
+    }
+
+    /// Whether a switch-over is the better way out of a full disk than deleting early or stopping writes.
+    fn awaits_successor(&self, seen: &Observation<'_>) -> bool {
+        self.successor.is_some_and(|successor| successor.relieves(self.policy.fitness([seen.log, seen.queues], 0)))
     }
 
     /// `fileReservedTime`
@@ -152,17 +164,18 @@ impl DiskGuard {
         let above = |limit: u8| {
             [seen.log, seen.queues].into_iter().flatten().any(|space| self.policy.counted_percent(space) > Some(limit))
         };
-        let reason = if self.policy.clean_forcibly && above(self.policy.resume_percent()) {
-            DeleteReason::Forced
-        } else if seen.no_space || above(self.policy.max_used_percent) {
-            DeleteReason::Space
-        } else if manual {
-            DeleteReason::Manual
-        } else if self.policy.deletes_in(seen.local_hour) {
-            DeleteReason::Hour
-        } else {
-            return;
-        };
+        let reason =
+            if self.policy.clean_forcibly && above(self.policy.resume_percent()) && !self.awaits_successor(seen) {
+                DeleteReason::Forced
+            } else if seen.no_space || above(self.policy.max_used_percent) {
+                DeleteReason::Space
+            } else if manual {
+                DeleteReason::Manual
+            } else if self.policy.deletes_in(seen.local_hour) {
+                DeleteReason::Hour
+            } else {
+                return;
+            };
         let count = self.deletable(seen, reason);
         if count > 0 {
             out.push(RetentionEffect::DeleteSegments { count, min: seen.segments[count].base, reason });
@@ -186,7 +199,7 @@ impl DiskGuard {
             limit_percent,
             resume_percent,
         };
-        if used_percent > limit_percent {
+        if used_percent > limit_percent && !self.awaits_successor(seen) {
             let refusal = too_full(directory);
             if self.refusal.replace(refusal.clone()).is_none() {
                 out.push(RetentionEffect::StopWrites(refusal));
@@ -322,6 +335,19 @@ mod tests {
         assert_eq!(pass(&mut guard, 95, 3, &segments), [RetentionEffect::ResumeWrites]);
         guard.policy.enough_bytes = Some(1_000 * LEN);
         assert_eq!(pass(&mut guard, 50, 3, &segments), [], "a small disk goes by its ratios");
+    }
+
+    /// CU-2: a master deleted unread messages and refused sends, while its slaves had room.
+    #[test]
+    fn cu_2_only_expired_segments_go_and_writes_go_on_while_a_successor_is_awaited() {
+        let mut guard = guard(RetentionSettings::default());
+        let segments = segments(&[100, 2, 2, 2, 1, 0]);
+        guard.set_successor(Some(Fitness::Fit));
+        for used in [89, 94] {
+            assert_eq!(pass(&mut guard, used, 3, &segments), [delete(1, DeleteReason::Space)]);
+        }
+        guard.set_successor(Some(Fitness::Full));
+        assert_eq!(pass(&mut guard, 89, 3, &segments), [delete(4, DeleteReason::Forced)], "all are as full");
     }
 
     /// DSK-1: after the disk had been full, the broker stayed unwritable for good though space was free again.

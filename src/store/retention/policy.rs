@@ -2,6 +2,7 @@
 
 use super::used_percent;
 use crate::env::{Millis, Space};
+use crate::proto::controller::Fitness;
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -139,6 +140,26 @@ impl RetentionPolicy {
         used_percent(space).map(|used| if has_enough { 0 } else { used })
     }
 
+    /// What the fuller of these partitions makes of a member.
+    ///
+    /// Equal disks differ by a segment, whenever one member has made or deleted one before the other. So a member is only fit
+    /// if it stays below the limit with two more segments, and with 2% more.
+    pub(crate) fn fitness(&self, partitions: [Option<Space>; 2], segment_size: u64) -> Fitness {
+        let fitness = |space: Space| {
+            let (used, margin) = (self.counted_percent(space)?, (2 * segment_size).max(space.total / 50));
+            Some(if used > self.warning_percent {
+                Fitness::Refusing
+            } else if used > self.resume_percent() {
+                Fitness::Full
+            } else if space.available < self.free_bytes_wanted(space).saturating_add(margin) {
+                Fitness::Tight
+            } else {
+                Fitness::Fit
+            })
+        };
+        partitions.into_iter().flatten().filter_map(fitness).max().unwrap_or_default()
+    }
+
     /// The free bytes at which forced cleaning ends.
     pub(super) fn free_bytes_wanted(&self, space: Space) -> u64 {
         let by_ratio = space.total - space.total / 100 * u64::from(self.resume_percent());
@@ -252,6 +273,18 @@ mod tests {
             policy(RetentionSettings { delete_when: "24;x".to_string(), ..RetentionSettings::default() });
         assert_eq!(warnings.len(), 3);
         assert!(nonsense.deletes_in(4));
+    }
+
+    #[test]
+    fn a_member_is_fit_only_with_a_margin() {
+        use Fitness::{Fit, Full, Refusing, Tight};
+        let (mut policy, _) = policy(RetentionSettings::default());
+        let used = |percent: u64| Some(Space { total: 1_000, available: 1_000 - percent * 10 });
+        let fitness = |percent| policy.fitness([used(10), used(percent)], 1);
+        assert_eq!([83, 84, 85, 86, 90, 91].map(fitness), [Fit, Tight, Tight, Full, Full, Refusing]);
+        assert_eq!([65, 66].map(|percent| policy.fitness([used(percent), None], 100)), [Fit, Tight], "large segments");
+        policy.enough_bytes = Some(30);
+        assert_eq!([95, 97, 98].map(|percent| policy.fitness([used(percent), None], 1)), [Fit, Tight, Refusing]);
     }
 
     #[test]

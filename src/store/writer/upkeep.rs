@@ -115,9 +115,9 @@ impl Upkeep {
                 gathering: None,
                 queues_synced_at: now,
             },
-            preparing_ahead: Trouble::listed_in(env),
+            preparing_ahead: Trouble::blocking_writes_in(env),
             prepared_at: now,
-            allocating: Trouble::listed_in(env),
+            allocating: Trouble::blocking_writes_in(env),
             saving: Trouble::listed_in(env),
             saving_queues: Trouble::listed_in(env),
         }

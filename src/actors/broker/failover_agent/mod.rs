@@ -1,5 +1,6 @@
 //! The actor that makes one run of a broker what the controllers have decided, and tells them how it stands.
 
+mod fitness;
 mod hand_over;
 pub(crate) mod member_file;
 mod reports;

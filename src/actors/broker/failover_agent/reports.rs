@@ -81,6 +81,7 @@ impl Agent {
 
     /// Sets what the next heartbeats say. What an election may wait for goes out at once.
     pub(super) async fn report(&mut self, leader: Option<&HeartbeatAnswer>) {
+        let fitness = self.watch_fitness(leader);
         let standing = self.parts.failover.standing();
         if self.file.record().is_released() {
             return self.parts.failover.links.stop();
@@ -112,6 +113,8 @@ impl Agent {
             stuck_ms,
             end,
             epochs: (standing.phase == Phase::Slave && !follows).then(|| ha.epochs().encode()),
+            begin: log.store.min().0,
+            fitness,
         };
         let Member { store, start, .. } = self.application.member;
         let new = Heartbeat { name: failover.name.clone(), store, start, application, report, ..Default::default() };

@@ -1,0 +1,135 @@
+//! A foreign file fills the master's disk, or the disks of all members.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use metaq::env::{Disk, OpenMode};
+
+use super::bench::Bench;
+use super::drafts::{cluster, load};
+use crate::checkers::Violation;
+use crate::draft::Draft;
+use crate::faults::{role, Operator};
+use crate::history::Event;
+use crate::plan::Plan;
+use crate::replicas::{disk_of, LOG};
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+/// INV-FO-11.
+pub const KEPT: &str = "nothing is deleted early while a trusted member has room";
+/// INV-FO-11.
+pub const SERVED: &str = "sends go on while a disk is full";
+/// INV-FO-11.
+pub const CALM: &str = "full disks cause no needless election";
+
+/// The log has several segments after this.
+const FILLS_AFTER: Duration = Duration::from_secs(2);
+const LASTS: Duration = Duration::from_secs(10);
+/// The longest pause of sends up to the new master's first one. The controllers may have to elect a leader first.
+const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(7);
+/// The longest one afterwards. It is less than the time after which a silent slave leaves the set.
+const PAUSE_MAX: Duration = Duration::from_millis(1_500);
+const FOREIGN_BYTES: u64 = 8 << 20;
+
+pub const FULL_MASTER: Scenario = Scenario {
+    play: |world, plan| full_master(world, plan).boxed_local(),
+    ..Scenario::new("failover_full_master", "the master's disk fills, in some runs to its last block", draft)
+}
+.reaches("a master with a full disk handed over");
+
+pub const ALL_FULL: Scenario = Scenario {
+    play: |world, plan| all_full(world, plan).boxed_local(),
+    ..Scenario::new("failover_all_full", "the disks of all members fill, and the master stays", draft)
+}
+.reaches("a master made room because all members were full");
+
+fn draft(draft: &mut Draft) {
+    load(cluster(draft), 14).set("mappedFileSizeCommitLog", 16_384).sizes(700..=1_500);
+    draft.set("cleanFileForciblyEnable", true).draw("cleanResourceInterval", &[200, 1_000]);
+}
+
+async fn full_master(world: World, plan: Arc<Plan>) -> Verdict {
+    let (bench, mut random) = (Bench::start(&world, &plan).await?, world.random("story"));
+    let leader = bench.holder(role::LEADER, 0).filter(|leader| bench.master(0) != Some(*leader));
+    if let Some(leader) = leader.filter(|_| random.chance(700)) {
+        bench.promote(leader, false).await;
+        bench.become_whole().await?;
+    }
+    let workload = bench.begin();
+    world.sleep(FILLS_AFTER).await;
+    let (master, percent) = (bench.cluster().brokers[0], *random.pick(&[87, 94, 100]));
+    if random.chance(500) {
+        // Only the last member has room.
+        let slave = bench.holder(role::SLAVE, 0).expect("a group has three members");
+        fill(&world, slave, 86).await;
+    }
+    let leads = bench.holder(role::LEADER, 0) == Some(master);
+    fill(&world, master, percent).await;
+    let filled = world.now();
+    world.sleep(LASTS).await;
+
+    if let Some(node) = bench.members[0].iter().find(|node| has_deleted(&world, **node)) {
+        return Err(Violation::new(KEPT, format!("{} has deleted its oldest segment", world.name(*node))));
+    }
+    if bench.elections() != 1 {
+        return Err(Violation::new(CALM, format!("there were {} elections, not one", bench.elections())));
+    }
+    sometimes!("a master with a full disk handed over");
+    sometimes!(leads && percent == 100, "a master handed over although its leading controller could not write");
+    let elected = bench.watch().last_election;
+    sends_went_on(&world, filled, elected)?;
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+/// Forced cleaning takes acknowledged messages here, so the history is not judged.
+async fn all_full(world: World, plan: Arc<Plan>) -> Verdict {
+    let bench = Bench::start(&world, &plan).await?;
+    let _workload = bench.begin();
+    world.sleep(FILLS_AFTER).await;
+    for node in &bench.members[0] {
+        fill(&world, *node, 86).await;
+    }
+    let filled = world.now();
+    world.sleep(LASTS).await;
+    if bench.elections() > 0 {
+        return Err(Violation::new(CALM, "there was an election, but all members were as full"));
+    }
+    if !has_deleted(&world, bench.cluster().brokers[0]) {
+        return Err(Violation::new(SERVED, "the master has made no room"));
+    }
+    sometimes!("a master made room because all members were full");
+    sends_went_on(&world, filled, Duration::ZERO)
+}
+
+/// Leaves a machine's disk so full, until the world is healed.
+async fn fill(world: &World, node: NodeId, percent: u64) {
+    let (disk, path) = (disk_of(world, node), Path::new("/foreign"));
+    let file = disk.open(path, OpenMode::CreateOrOpen).expect("no fault");
+    file.allocate(FOREIGN_BYTES).await.expect("no fault");
+    let space = disk.space(path).expect("no fault");
+    world.disk(node).set_capacity((space.total - space.available) * 100 / percent);
+    world.note(node, "a foreign file fills the disk", &[percent], "");
+}
+
+fn has_deleted(world: &World, node: NodeId) -> bool {
+    !disk_of(world, node).exists(&Path::new(LOG).join(format!("{:020}", 0)))
+}
+
+/// Judges the pauses between acknowledgements from `from` until now. The master was `elected` then.
+fn sends_went_on(world: &World, from: Duration, elected: Duration) -> Verdict {
+    let history = world.history().timed();
+    let acknowledged = history.iter().filter(|(at, event)| *at > from && matches!(event, Event::Acknowledged(..)));
+    let mut last = from;
+    for at in acknowledged.map(|(at, _)| *at).chain([world.now()]) {
+        if at - last > if last <= elected { SWITCH_PAUSE_MAX } else { PAUSE_MAX } {
+            return Err(Violation::new(SERVED, format!("no send was acknowledged from {last:?} to {at:?}")));
+        }
+        last = at;
+    }
+    Ok(())
+}

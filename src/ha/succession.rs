@@ -1,0 +1,206 @@
+//! When a master that is unfit hands over, and for how long retention waits for that.
+//!
+//! Elections stay bounded: a master hands over only to a member that is clearly better off, and one that has tried does not
+//! count as better off for a minute.
+
+use std::collections::BTreeMap;
+
+use crate::env::Millis;
+use crate::proto::controller::{Fitness, Group};
+
+/// How often a member judges itself, in ms.
+const MEASURE_EVERY_MS: u64 = 1_000;
+/// A master hands over once it has been unfit for so many ms. By then the others have reported a cause that they share.
+const LASTING_MS: u64 = 2 * MEASURE_EVERY_MS;
+/// Retention waits this long for a switch-over, in ms. A group without controllers must still make room.
+const PATIENCE_MS: u64 = 30_000;
+/// The pause between two attempts, in ms. Each one holds sends for a moment.
+const RETRY_MS: (u64, u64) = (1_000, 60_000);
+/// After an attempt, a member reports no better fitness for so many ms: opening its store again may only hide the cause.
+const PROBATION_MS: u64 = 60_000;
+
+/// The rest of the group, as its master knows it.
+pub(crate) struct Others<'a> {
+    pub group: &'a Group,
+    /// Of the slaves that run and could be elected, now or once they have caught up.
+    pub fitness: &'a BTreeMap<u64, Fitness>,
+}
+
+impl Others<'_> {
+    fn slaves(&self) -> impl Iterator<Item = (u64, Fitness)> + '_ {
+        self.fitness.iter().map(|(id, fitness)| (*id, *fitness)).filter(|(id, _)| self.group.master != Some(*id))
+    }
+
+    /// Whether they have `minInSyncReplicas` copies without the master.
+    fn suffice(&self) -> bool {
+        self.slaves().filter(|(_, fitness)| *fitness < Fitness::Refusing).count() >= self.group.min_in_sync
+    }
+}
+
+/// One member's view, over all its runs. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct Succession {
+    fitness: Fitness,
+    measured_at: Option<Millis>,
+    /// The last epoch that it was elected for.
+    epoch: Option<i32>,
+    /// It refused writes when it was elected, and has not been fit since.
+    was_last_resort: bool,
+    unfit_since: Option<Millis>,
+    /// When it last tried to hand over, and its fitness then.
+    attempt: Option<(Millis, Fitness)>,
+}
+
+impl Succession {
+    pub(crate) fn is_measuring_due(&self, now: Millis) -> bool {
+        self.measured_at.is_none_or(|at| now.since(at) >= MEASURE_EVERY_MS)
+    }
+
+    pub(crate) fn on_measured(&mut self, fitness: Fitness, now: Millis) {
+        (self.fitness, self.measured_at) = (fitness, Some(now));
+        self.unfit_since = self.unfit_since.or(Some(now)).filter(|_| fitness.is_unfit());
+        self.was_last_resort &= fitness != Fitness::Fit;
+    }
+
+    /// It is the master of `epoch`, or is being promoted to that.
+    pub(crate) fn on_leading(&mut self, epoch: i32, now: Millis) {
+        if self.epoch.replace(epoch) != Some(epoch) {
+            self.was_last_resort = self.fitness == Fitness::Refusing;
+            self.unfit_since = self.unfit_since.map(|_| now);
+        }
+    }
+
+    /// As last measured.
+    pub(crate) fn fitness(&self) -> Fitness {
+        self.fitness
+    }
+
+    /// What the controllers are told.
+    pub(crate) fn reported(&self, now: Millis) -> Fitness {
+        let attempt = self.attempt.filter(|(at, _)| now.since(*at) < PROBATION_MS);
+        attempt.map_or(self.fitness, |(_, then)| then.max(self.fitness))
+    }
+
+    /// At a master: the best fitness of those that retention waits for, before it deletes early or stops writes.
+    pub(crate) fn awaited(&self, others: &Others<'_>, now: Millis) -> Option<Fitness> {
+        let is_patient = self.unfit_since.is_none_or(|since| now.since(since) < PATIENCE_MS);
+        others.slaves().map(|(_, fitness)| fitness).min().filter(|_| is_patient && !self.must_stay(others))
+    }
+
+    /// At a master: whether to try a switch-over now. `true` counts as an attempt.
+    pub(crate) fn hands_over(&mut self, others: &Others<'_>, now: Millis) -> bool {
+        let unfit_ms = self.unfit_since.map_or(0, |since| now.since(since));
+        let pause_ms = (unfit_ms / 4).clamp(RETRY_MS.0, RETRY_MS.1);
+        let is_due = unfit_ms >= LASTING_MS && self.attempt.is_none_or(|(at, _)| now.since(at) >= pause_ms);
+        let has_successor = others.slaves().any(|(id, it)| others.group.trusts(id) && it.relieves(self.fitness));
+        let hands_over = is_due && has_successor && !self.must_stay(others);
+        if hands_over {
+            self.attempt = Some((now, self.fitness));
+        }
+        hands_over
+    }
+
+    /// As a slave it has held up all sends, because the group needs its copy. Only a master can make room.
+    fn must_stay(&self, others: &Others<'_>) -> bool {
+        self.was_last_resort && !others.suffice()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use Fitness::{Fit, Full, Refusing, Tight};
+
+    use super::*;
+
+    /// Member 1 is the master, and the slaves are numbered from 2.
+    struct Bench {
+        own: Succession,
+        group: Group,
+        slaves: BTreeMap<u64, Fitness>,
+        now: Millis,
+    }
+
+    impl Bench {
+        fn elected(own: Fitness, slaves: &[Fitness]) -> Bench {
+            let group = Group { master: Some(1), set: [1, 2, 3].into(), min_in_sync: 2, ..Group::default() };
+            let slaves = (2..).zip(slaves.iter().copied()).collect();
+            let mut bench = Bench { own: Succession::default(), group, slaves, now: Millis(0) };
+            bench.own.on_measured(own, bench.now);
+            bench.own.on_leading(1, bench.now);
+            bench
+        }
+
+        /// The attempts in so many seconds, none of which succeeds.
+        fn attempts(&mut self, own: Fitness, seconds: u64) -> usize {
+            let others = Others { group: &self.group, fitness: &self.slaves };
+            let second = |_: &u64| {
+                self.now = self.now.plus(1_000);
+                self.own.on_measured(own, self.now);
+                self.own.hands_over(&others, self.now)
+            };
+            (0..seconds).filter(second).count()
+        }
+
+        fn awaited(&self) -> Option<Fitness> {
+            self.own.awaited(&Others { group: &self.group, fitness: &self.slaves }, self.now)
+        }
+    }
+
+    #[test]
+    fn a_master_hands_over_only_to_a_member_that_is_clearly_better_off() {
+        for (own, slaves, expected) in [
+            (Tight, [Fit, Fit], 0),
+            (Full, [Full, Fit], 1),
+            (Full, [Tight, Full], 0),
+            (Refusing, [Refusing, Full], 1),
+            (Refusing, [Refusing, Refusing], 0),
+        ] {
+            assert_eq!(Bench::elected(Fit, &slaves).attempts(own, 3), expected, "{own:?} with {slaves:?}");
+        }
+    }
+
+    #[test]
+    fn a_cause_that_passes_starts_no_switch_over() {
+        let mut bench = Bench::elected(Fit, &[Fit, Fit]);
+        assert_eq!([Refusing, Fit, Refusing].map(|own| bench.attempts(own, 2)), [0; 3]);
+    }
+
+    #[test]
+    fn retention_waits_for_a_member_that_catches_up_but_not_for_ever() {
+        let mut bench = Bench::elected(Fit, &[Fit, Full]);
+        bench.group.doubted.insert(2);
+        assert_eq!(bench.awaited(), Some(Fit), "before the disk fills");
+        assert_eq!((bench.attempts(Full, 30), bench.awaited()), (0, Some(Fit)));
+        assert_eq!((bench.attempts(Full, 1), bench.awaited()), (0, None));
+        bench.group.doubted.clear();
+        assert_eq!(bench.attempts(Full, 1), 1);
+    }
+
+    #[test]
+    fn attempts_that_fail_become_rare() {
+        let mut bench = Bench::elected(Fit, &[Fit, Fit]);
+        assert!(bench.attempts(Full, 8) >= 5);
+        bench.attempts(Full, 600);
+        assert_eq!(bench.attempts(Full, 600), 10);
+    }
+
+    #[test]
+    fn a_member_that_has_handed_over_is_no_successor_for_a_minute() {
+        let mut bench = Bench::elected(Fit, &[Fit, Fit]);
+        bench.attempts(Refusing, 3);
+        bench.attempts(Fit, 59);
+        assert_eq!(bench.own.reported(bench.now), Refusing);
+        bench.attempts(Fit, 1);
+        assert_eq!(bench.own.reported(bench.now), Fit);
+    }
+
+    #[test]
+    fn a_full_member_that_was_elected_stays_while_the_group_needs_its_copy() {
+        assert_eq!(Bench::elected(Fit, &[Fit]).attempts(Full, 3), 1, "the first time it tries");
+        let mut bench = Bench::elected(Refusing, &[Fit]);
+        assert_eq!((bench.attempts(Refusing, 5), bench.awaited()), (0, None));
+        assert_eq!([Tight, Full].map(|own| bench.attempts(own, 5)), [0; 2], "also once cleaning has made room");
+        bench.slaves.insert(3, Fit);
+        assert_eq!(bench.attempts(Full, 1), 1);
+    }
+}
