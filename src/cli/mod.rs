@@ -105,10 +105,8 @@ enum Command {
         args: Given<UpArgs>,
         #[command(flatten)]
         peers: PeersArgs,
-        /// Require TLS and credentials. Creates a certificate and the super user `admin`, and prints how to connect. The data
-        /// directory stays secure from then on
-        #[arg(long)]
-        secure: bool,
+        #[command(flatten)]
+        secure: secure::SecureArgs,
         #[command(flatten)]
         addresses: AddressArgs,
         #[command(flatten)]
@@ -163,6 +161,7 @@ enum Command {
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),
+    Secure(secure::SecureCommands),
     Context(context::ContextArgs),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
@@ -265,7 +264,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Up { mut args, peers, secure, addresses, grpc, http } => {
             addresses.add_to(&mut args.set);
-            serve::up(args, &peers, secure, grpc, http)
+            serve::up(args, &peers, &secure, grpc, http)
         }
         Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
@@ -285,6 +284,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Cluster(args) => cluster::run(args),
         Command::User(args) => user::run(args),
         Command::Acl(args) => acl::run(args),
+        Command::Secure(args) => secure::run(args),
         Command::Context(args) => context::run(args),
         Command::Audit(args) => audit::run(args),
         Command::Bench(args) => bench::run(args),

@@ -12,7 +12,7 @@ use futures::future::LocalBoxFuture;
 
 use super::console::{say, start_logging, tell, words};
 use super::http::{Host, Http, HttpArgs, Protection};
-use super::secure::{self, Administrator};
+use super::secure::{Secrets, SecureArgs};
 use super::serve_grpc::{self, GrpcArgs};
 use super::serve_peers::{self, PeersArgs};
 use super::settings::{self, Given, OfNameServer};
@@ -31,7 +31,13 @@ const STOP_LIMIT: Duration = Duration::from_secs(30);
 const SYNC_LIMIT: Duration = Duration::from_secs(60);
 
 /// `metaq up`
-pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, http: HttpArgs) -> Result<ExitCode> {
+pub fn up(
+    args: Given<UpArgs>,
+    peers: &PeersArgs,
+    secure: &SecureArgs,
+    grpc: GrpcArgs,
+    http: HttpArgs,
+) -> Result<ExitCode> {
     for (key, flag) in [("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if args.set.iter().any(|pair| pair.split_once('=').is_some_and(|(set, _)| set.trim() == key)) {
             tell!("warning: `up` takes `{key}` from {flag}, not from --set");
@@ -39,7 +45,7 @@ pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, 
     }
     let OfNameServer { settings, controller, .. } =
         settings::nameserver_in(&args.data, peers.peers.as_deref(), &args.set)?;
-    serve_peers::check_flags(&args, secure, &controller)?;
+    serve_peers::check_flags(&args, secure.secure, &controller)?;
     let has_peers = !controller.peers().is_empty();
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
@@ -48,23 +54,24 @@ pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, 
         let broker_address = resolve(&args.broker)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
-        let administrator = Administrator::of(&env, &args.data, secure);
-        let defaults = administrator.iter().flat_map(|_| secure::SETTINGS).map(str::to_owned);
-        let sets: Vec<String> = defaults.chain(args.set.iter().cloned()).collect();
+        let secrets = Secrets::of(&env, &args.data, secure).await?;
+        let sets: Vec<String> = secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()).collect();
         let config_of = |member| member_config(&args, &sets, broker_address, member, member == master, has_peers);
         let mut configs = vec![config_of(master)?];
         for member in (0..=args.slaves).filter(|member| *member != master) {
             configs.push(config_of(member)?);
         }
         if has_peers {
-            serve_peers::check_secrets(&configs[0], &with_tls_file(&env, &configs[0].security)?)?;
+            let security = with_tls_file(&env, &configs[0].security)?;
+            serve_peers::check_secrets(&configs[0], &security)?;
+            serve_peers::advertise_certified(&env, &mut configs[0].config, &security, &controller, broker_address)?;
         }
         let (root, is_new) = store_of(&configs[0].config);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
         for settings in &mut configs {
             settings.security = security.clone();
-            if let Some(administrator) = &administrator {
-                administrator.add_to(&env, settings).await?;
+            if let Some(secrets) = &secrets {
+                secrets.add_administrator(&env, settings).await?;
             }
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
@@ -104,10 +111,8 @@ pub fn up(args: Given<UpArgs>, peers: &PeersArgs, secure: bool, grpc: GrpcArgs, 
         }
         serve_grpc::announce(broker);
         http.announce(nameservers.clone(), Some(&nameserver), &members);
-        let flags = match administrator {
-            Some(administrator) => {
-                administrator.announce(&broker.node().stored_settings(), reachable(nameserver.address()))
-            }
+        let flags = match secrets {
+            Some(secrets) => secrets.announce(&broker.node().stored_settings(), reachable(nameserver.address())),
             None if has_peers => words!(" -n {}", nameservers),
             None => named(reachable(nameserver.address())),
         };

@@ -1,21 +1,26 @@
 //! The `--peers` option of `metaq up` and `metaq nameserver`, and what a node of such a cluster cannot do.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{anyhow, Result};
 use clap::Args;
 
-use super::console::say;
+use super::console::{say, tell};
 use super::fail::Failure;
 use super::settings::Given;
 use super::UpArgs;
-use crate::config::broker::BrokerSettings;
+use crate::actors::security::client_options;
+use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::controller::ControllerConfig;
 use crate::config::security::SecurityConfig;
 use crate::config::values;
+use crate::env::Env;
 
-const SHARED_SECRETS: &str = "give all nodes the same certificate authority and `innerCredentialsFile` with --set; \
-                              docs/security.md lists the keys";
+const SHARED_SECRETS: &str =
+    "`metaq secure init --hosts a,b,c DIR` makes the certificates and secrets of all nodes, and \
+                              prints their start lines; docs/security.md lists the keys for files of your own";
 
 /// The option that makes a NameServer a controller.
 #[derive(Clone, Debug, Default, Args)]
@@ -50,8 +55,12 @@ pub(super) fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &Contr
     Err(failure.into())
 }
 
-fn is_loopback(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+pub(super) fn is_loopback(address: &str) -> bool {
+    let host = host_of(address);
     host == "localhost" || values::ip(host).is_some_and(|ip| ip.is_loopback())
 }
 
@@ -65,6 +74,42 @@ pub(super) fn check_secrets(settings: &BrokerSettings, security: &SecurityConfig
         return Ok(());
     };
     Err(Failure::usage(format!("with --peers, {missing}")).hint(SHARED_SECRETS).into())
+}
+
+/// If the other nodes would refuse the broker's certificate at its address, has it advertise the one host of the peers that the
+/// certificate names. Where that is no cure, it warns. `security` includes the TLS file's keys.
+pub(super) fn advertise_certified(
+    env: &Env,
+    config: &mut BrokerConfig,
+    security: &SecurityConfig,
+    controller: &ControllerConfig,
+    listens_on: SocketAddr,
+) -> Result<()> {
+    if !security.client_verifies || !security.client_tls && security.mode() != "enforcing" {
+        return Ok(());
+    }
+    let (options, certificate) = (client_options(security, None), Path::new(&security.server_cert_path));
+    let misses = |host: &str| options.misses_name(env, certificate, host).map_err(|reason| anyhow!(reason));
+    let is_chosen = !config.broker_ip1.is_empty() && values::ip(&config.broker_ip1) != Some(listens_on.ip());
+    let own = if config.broker_ip1.is_empty() { env.net.own_address().to_string() } else { config.broker_ip1.clone() };
+    if !misses(&own)? {
+        return Ok(());
+    }
+    let (peers, mut named) = (controller.peers(), BTreeSet::new());
+    for host in peers.iter().map(|peer| host_of(peer)) {
+        if !misses(host)? {
+            named.insert(host);
+        }
+    }
+    match named.first() {
+        Some(host) if named.len() == 1 && !is_chosen => config.broker_ip1 = (*host).to_owned(),
+        _ => tell!(
+            "warning: this broker advertises {own}, which {} does not name. Other nodes and clients that verify it will \
+             refuse it: add `--set brokerIP1=NAME` with this node's name in the certificate",
+            certificate.display()
+        ),
+    }
+    Ok(())
 }
 
 /// The NameServers that this process's broker and tools use: the peers, or else its own.

@@ -22,7 +22,7 @@ pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;
 #[cfg(feature = "tokio")]
-pub(crate) use security::{new_secret, share_with_nameserver};
+pub(crate) use security::{new_inner_credentials, new_secret, share_with_nameserver};
 
 #[cfg(all(test, feature = "tokio"))]
 mod tests;

@@ -53,13 +53,17 @@ pub(crate) async fn share_with_nameserver(
     if settings.access.is_on() && !security.has_inner_credentials() {
         let file = data.join("secrets/inner.json");
         if !env.disk.exists(&file) {
-            let json = serde_json::json!({ "accessKey": "metaq-inner", "secretKey": new_secret(env) });
-            private_file::save(&*env.disk, &file, format!("{json}\n").as_bytes()).await?;
+            private_file::save(&*env.disk, &file, new_inner_credentials(env).as_bytes()).await?;
         }
         security.inner_credentials_file = file.display().to_string();
     }
     settings.security = security.clone();
     Ok(security)
+}
+
+/// The content of an `innerCredentialsFile`.
+pub(crate) fn new_inner_credentials(env: &Env) -> String {
+    format!("{}\n", serde_json::json!({ "accessKey": "metaq-inner", "secretKey": new_secret(env) }))
 }
 
 /// 32 random letters and digits, which no shell or settings file treats specially.

@@ -54,6 +54,69 @@ impl Connector {
         options: &ClientOptions,
         clock: &Arc<dyn Clock>,
     ) -> Result<Connector, String> {
+        let verifier = Verifier::load(files, options)?;
+        let builder = ClientConfig::builder_with_details(Arc::new(provider()), Arc::new(Time(Arc::clone(clock))))
+            .with_safe_default_protocol_versions()
+            .map_err(|error| error.to_string())?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match &options.identity {
+            Some(paths) => builder.with_client_cert_resolver(pem::identity(files, paths)?),
+            None => builder.with_no_client_auth(),
+        };
+        config.resumption = Resumption::disabled();
+        Ok(Connector(Arc::new(config)))
+    }
+
+    /// Runs the handshake with the server at `host:port`.
+    pub(crate) async fn connect(&self, stream: Box<dyn Stream>, address: &str) -> io::Result<Box<dyn Stream>> {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        let connection = ClientConnection::new(Arc::clone(&self.0), server_name(host)?).map_err(io::Error::other)?;
+        Ok(Box::new(TlsStream::handshake(stream, connection.into()).await.map_err(with_cure)?))
+    }
+}
+
+impl ClientOptions {
+    /// Whether a client with these options would refuse a server at `host` because the certificate in this file lacks that name.
+    #[cfg(feature = "tokio")]
+    pub(crate) fn misses_name(&self, env: &Env, certificate: &Path, host: &str) -> Result<bool, String> {
+        let files = &mut Files::on(&*env.disk);
+        let (verifier, chain) = (Verifier::load(files, self)?, files.read(certificate, pem::certificates)?);
+        let Ok(name) = server_name(host) else { return Ok(true) };
+        let now = UnixTime::since_unix_epoch(std::time::Duration::from_millis(env.clock.now().0.max(0) as u64));
+        Ok(verifier.verify_server_cert(&chain[0], &chain[1..], &name, &[], now).is_err_and(|it| is_about_name(&it)))
+    }
+}
+
+fn server_name(host: &str) -> io::Result<ServerName<'static>> {
+    ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)
+}
+
+fn is_about_name(error: &rustls::Error) -> bool {
+    use rustls::CertificateError::{NotValidForName, NotValidForNameContext};
+    matches!(error, rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
+}
+
+fn with_cure(error: io::Error) -> io::Error {
+    if !error.get_ref().and_then(|cause| cause.downcast_ref()).is_some_and(is_about_name) {
+        return error;
+    }
+    let cure =
+        "use a name that the certificate has, or issue one for this name; a broker advertises the name in brokerIP1";
+    io::Error::new(error.kind(), format!("{error}; {cure}"))
+}
+
+/// Accepts a certificate that a trusted CA issued for the server's name, or one that is itself trusted, whatever its names.
+#[derive(Debug)]
+struct Verifier {
+    insecure: bool,
+    trusted: Certificates,
+    roots: Arc<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    fn load(files: &mut Files<'_>, options: &ClientOptions) -> Result<Verifier, String> {
         let mut trusted = Vec::new();
         if !options.insecure {
             let system = || SYSTEM_CAS.iter().map(Path::new).find(|path| files.exists(path));
@@ -66,40 +129,8 @@ impl Connector {
             trusted.push(files.read(path, pem::certificates)?.swap_remove(0));
         }
         let algorithms = provider().signature_verification_algorithms;
-        let builder = ClientConfig::builder_with_details(Arc::new(provider()), Arc::new(Time(Arc::clone(clock))))
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Verifier {
-                insecure: options.insecure,
-                trusted,
-                roots,
-                algorithms,
-            }));
-        let mut config = match &options.identity {
-            Some(paths) => builder.with_client_cert_resolver(pem::identity(files, paths)?),
-            None => builder.with_no_client_auth(),
-        };
-        config.resumption = Resumption::disabled();
-        Ok(Connector(Arc::new(config)))
+        Ok(Verifier { insecure: options.insecure, trusted, roots, algorithms })
     }
-
-    /// Runs the handshake with the server at `host:port`.
-    pub(crate) async fn connect(&self, stream: Box<dyn Stream>, address: &str) -> io::Result<Box<dyn Stream>> {
-        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
-        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let connection = ClientConnection::new(Arc::clone(&self.0), name).map_err(io::Error::other)?;
-        Ok(Box::new(TlsStream::handshake(stream, connection.into()).await?))
-    }
-}
-
-/// Accepts a certificate that a trusted CA issued for the server's name, or one that is itself trusted, whatever its names.
-#[derive(Debug)]
-struct Verifier {
-    insecure: bool,
-    trusted: Certificates,
-    roots: Arc<RootCertStore>,
-    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl ServerCertVerifier for Verifier {

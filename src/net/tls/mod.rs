@@ -3,6 +3,8 @@
 //! Handshakes draw their random bytes from the operating system, not from `Env`. With an Ed25519 certificate all their
 //! lengths are fixed, so a simulation still repeats.
 
+#[cfg(feature = "tokio")]
+mod authority;
 mod client;
 mod pem;
 pub(crate) mod self_signed;
@@ -18,6 +20,8 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 
+#[cfg(feature = "tokio")]
+pub(crate) use authority::Authority;
 pub(crate) use client::{ClientOptions, Connector};
 pub(crate) use server::{ClientAuth, Port, ServerOptions, ServerTls};
 

@@ -22,9 +22,15 @@ pub(crate) fn files_in(folder: &Path) -> KeyFiles {
 
 /// A new ECDSA P-256 certificate for these host names and IP addresses, and its key, both as PEM.
 pub(crate) fn generate(names: Vec<String>, now: Millis) -> Result<(String, String), rcgen::Error> {
+    let key = KeyPair::generate()?;
+    Ok((parameters("metaq self-signed", names, now)?.self_signed(&key)?.pem(), key.serialize_pem()))
+}
+
+/// What all certificates that metaq makes have in common.
+pub(super) fn parameters(subject: &str, names: Vec<String>, now: Millis) -> Result<CertificateParams, rcgen::Error> {
     let now = OffsetDateTime::UNIX_EPOCH + Duration::milliseconds(now.0);
-    let (mut parameters, key) = (CertificateParams::new(names)?, KeyPair::generate()?);
-    parameters.distinguished_name.push(DnType::CommonName, "metaq self-signed");
+    let mut parameters = CertificateParams::new(names)?;
+    parameters.distinguished_name.push(DnType::CommonName, subject);
     (parameters.not_before, parameters.not_after) = (now - VALID_BEFORE, now + VALID_FOR);
-    Ok((parameters.self_signed(&key)?.pem(), key.serialize_pem()))
+    Ok(parameters)
 }

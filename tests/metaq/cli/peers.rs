@@ -16,7 +16,7 @@ fn flags_that_cannot_work_with_peers_are_refused_before_anything_is_made() {
     let peers = "127.0.0.1:1;127.0.0.1:2;127.0.0.1:3";
     for (flags, says) in [
         (&["--peers", peers, "--slaves", "1"][..], "--slaves cannot be used with --peers"),
-        (&["--peers", peers, "--secure"], "each node would make its own secrets"),
+        (&["--peers", peers, "--secure"], "metaq secure init --hosts"),
         (&["--peers", peers, "--set", "authenticationEnabled=true"], "needs the inner credentials"),
         (&["--peers", peers, "--set", "tls.server.mode=enforcing"], "needs a tls.server.certPath"),
         (&["--peers", ""], "it lists no address"),

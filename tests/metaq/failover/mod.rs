@@ -6,5 +6,6 @@ mod moving;
 mod released;
 mod secure;
 mod service_address;
+mod secure_init;
 pub mod trio;
 mod wrong;
