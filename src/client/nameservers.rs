@@ -12,7 +12,7 @@ use super::instance::Shared;
 use super::remote::ANSWER_LIMIT;
 use super::rules::route::{Route, MASTER_ID, TEMPLATE_TOPIC};
 use super::timing::{within, Deadline};
-use crate::proto::body::route::{FAILOVER_EPOCHS, MEMBER_ADDRESSES};
+use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE, MEMBER_ADDRESSES};
 use crate::proto::body::{from_slice, BrokerData, ClusterInfo, TopicList, TopicRouteData};
 use crate::proto::remoting::requests::GetRouteInfoByTopic;
 use crate::proto::remoting::{request, response, Command};
@@ -51,6 +51,7 @@ impl NameServers {
 impl Shared {
     /// Asks one NameServer after the other until one answers with success, the next one already when the last is slow. A
     /// refusal counts only if none does better soon, as one that has just started may not know yet what the others do.
+    /// The same holds for an answer that says it may be stale.
     pub async fn ask_nameservers(&self, command: Command) -> Result<Command, Error> {
         let NameServers { addresses, current } = &self.nameservers;
         let first = current.load(Ordering::Relaxed);
@@ -58,13 +59,15 @@ impl Shared {
             self.ask(&addresses[index], command.clone(), ANSWER_LIMIT).map(move |answer| (index, answer))
         };
         let (mut asked, mut refused, mut failed) = (FuturesUnordered::new(), None, None);
+        let mut stale = None;
         for step in 0.. {
             if step < addresses.len() {
                 asked.push(ask((first + step) % addresses.len()));
             }
             let is_last = step + 1 >= addresses.len();
-            match within(&*self.env.clock, if is_last { REFUSAL_STANDS_AFTER } else { NEXT_AFTER }, asked.next()).await
-            {
+            let patience = if is_last && stale.is_none() { REFUSAL_STANDS_AFTER } else { NEXT_AFTER };
+            match within(&*self.env.clock, patience, asked.next()).await {
+                Some(Some((_, Ok(answer)))) if answer.ext(MAY_BE_STALE).is_some() => stale = stale.or(Some(answer)),
                 Some(Some((index, Ok(answer)))) => {
                     current.store(index, Ordering::Relaxed);
                     return Ok(answer);
@@ -72,14 +75,16 @@ impl Shared {
                 Some(Some((_, Err(error @ Error::Refused { .. })))) => refused = Some(error),
                 Some(Some((_, Err(Error::Closed)))) => return Err(Error::Closed),
                 Some(Some((_, Err(error)))) => failed = Some(error),
-                None if !is_last || refused.is_none() => {}
+                None if !is_last || refused.is_none() && stale.is_none() => {}
                 None | Some(None) => break,
             }
         }
-        Err(refused.unwrap_or_else(|| {
-            let reason = failed.map_or_else(String::new, |error: Error| error.to_string());
-            Error::NoNameServer { reason }
-        }))
+        stale.ok_or(refused).map_err(|refused| {
+            refused.unwrap_or_else(|| {
+                let reason = failed.map_or_else(String::new, |error: Error| error.to_string());
+                Error::NoNameServer { reason }
+            })
+        })
     }
 
     /// The route of a topic, straight from a NameServer. It has the brokers' own addresses: this client follows an election

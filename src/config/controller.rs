@@ -22,6 +22,9 @@ settings! {
     /// Add a write-only broker name `NAME@standby` to routes, which leads to a slave. Producers whose master is dead
     /// retry there. metaq only.
     standby_routes: bool = false;
+    /// Close the idle connections of Java clients while an elected master runs on this machine, so that they do not lose
+    /// their NameServer together with it. A request that crosses the close fails. metaq only.
+    close_clients_beside_master: bool = false;
 }
 
 impl ControllerConfig {

@@ -335,6 +335,12 @@ pub enum Canary {
     CleansBeforeHandOver,
     /// An election does not look at how full the members' disks are.
     FullMemberElected,
+    /// A NameServer that is cut off keeps its clients.
+    StaleNameServerKeepsClients,
+    /// A member that is cut off keeps its clients.
+    CutOffMemberKeepsClients,
+    /// A forwarded gRPC call waits for a master that has been replaced.
+    ForwardOutlivesMaster,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

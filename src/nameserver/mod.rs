@@ -14,6 +14,7 @@ mod requests;
 mod routes;
 mod server;
 mod service_addresses;
+mod shedding;
 mod topics;
 mod unrouted;
 mod views;
@@ -29,6 +30,7 @@ pub use requests::{body_checksum, COMPLETE_TOPIC_TABLE, DISPLACED_ADDRESS, OUTRA
 pub(crate) use requests::{HAS_FAILOVER, SERVICE_ADDRESS};
 pub use routes::RouteTable;
 pub use server::NameServer;
+pub(crate) use shedding::{Freshness, Shedding};
 pub use topics::{Queues, PERM_READ, PERM_WRITE};
 pub use views::UnitList;
 

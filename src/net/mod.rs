@@ -37,6 +37,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Context;
 
+use crate::env::Stream;
 use crate::proto::remoting::{Head, RawFrame};
 
 /// What one end of connections does with requests. One value serves all connections of a listener.
@@ -73,6 +74,10 @@ pub trait Service: Send + Sync + 'static {
 
     /// A connection was accepted.
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> Self::Connection;
+
+    /// Follows [`Service::connected`], for a service that needs more than the peer's address.
+    #[doc(hidden)]
+    fn inspect_stream(&self, _connection: &mut Self::Connection, _stream: &dyn Stream) {}
 
     /// `false` while no more is to be read from the peer. Asked again after each [`Service::answer`].
     #[doc(hidden)]

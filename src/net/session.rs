@@ -99,7 +99,8 @@ impl<S: Service> Session<S> {
             Ok(peer) => peer,
             Err(error) => return End::Broken(error),
         };
-        let state = self.service.connected(self.handle.clone(), peer);
+        let mut state = self.service.connected(self.handle.clone(), peer);
+        self.service.inspect_stream(&mut state, &*self.stream);
         let mut running = Running {
             session: self,
             state,

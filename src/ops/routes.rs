@@ -15,15 +15,20 @@ const FRESH_MS: u64 = 2_000;
 const MASTERLESS_FRESH_MS: u64 = 100;
 /// How many routes are kept. Beyond it, those that were asked for least recently go.
 const ROUTES_MAX: usize = 10_000;
+/// A route that was in use this recently outweighs a NameServer that may have just started.
+const RECENT_MS: u64 = 60_000;
 
 /// A cache of routes.
 #[derive(Default)]
 pub(crate) struct Routes {
     known: Mutex<BTreeMap<String, Known>>,
+    /// For each broker name, the topic whose route has named it last.
+    topics: Mutex<BTreeMap<String, String>>,
     lookup: RouteLookup,
 }
 
 struct Known {
+    /// Empty for a topic of this broker that no NameServer has told of.
     route: Arc<TopicRouteData>,
     /// When the NameServers were last asked, with or without success.
     asked: Millis,
@@ -46,20 +51,41 @@ impl Routes {
     /// # Errors
     /// `TopicNotExist`, or `NoNameServer` if none responds and no route is known.
     pub(crate) async fn of(&self, node: &Node, topic: &str) -> Result<Arc<TopicRouteData>, BrokerError> {
+        self.find(node, topic, |route| !route.broker_datas.is_empty()).await
+    }
+
+    /// The same for a topic that this broker serves anyway. Without a route the result is empty, and that is cached too:
+    /// its sends must not each wait for silent NameServers.
+    pub(crate) async fn of_own(&self, node: &Node, topic: &str) -> Arc<TopicRouteData> {
+        let found = self.find(node, topic, |_| true).await;
+        found.unwrap_or_else(|_| self.keep(topic, TopicRouteData::default(), node.now()))
+    }
+
+    /// The address of a broker name's master, if a route that was asked for has that name.
+    pub(crate) async fn master_of(&self, node: &Node, broker_name: &str) -> Option<String> {
+        let topic = lock(&self.topics).get(broker_name)?.clone();
+        let route = self.of(node, &topic).await.ok()?;
+        route.broker_datas.iter().find(|broker| broker.broker_name == broker_name)?.broker_addrs.get(&0).cloned()
+    }
+
+    /// Only a cached route that `is_usable` counts.
+    async fn find(
+        &self,
+        node: &Node,
+        topic: &str,
+        is_usable: fn(&TopicRouteData) -> bool,
+    ) -> Result<Arc<TopicRouteData>, BrokerError> {
         let now = node.now();
-        let last = match lock(&self.known).get_mut(topic) {
+        let (last, age_ms) = match lock(&self.known).get_mut(topic).filter(|known| is_usable(&known.route)) {
             Some(known) if now.since(known.asked) < fresh_ms(node, &known.route) => {
                 return Ok(Arc::clone(&known.route))
             }
-            Some(known) => {
-                // Other callers take the old route while this one asks.
-                known.asked = now;
-                Some(Arc::clone(&known.route))
-            }
-            None => None,
+            // Other callers take the old route while this one asks.
+            Some(known) => (Some(Arc::clone(&known.route)), now.since(std::mem::replace(&mut known.asked, now))),
+            None => (None, 0),
         };
-        match self.lookup.ask_all(node, topic).await {
-            Told::Route(route) => Ok(self.keep(topic, route, node.now())),
+        match self.lookup.ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
+            Told::Route(route) | Told::MayBeStale(route) => Ok(self.keep(topic, route, node.now())),
             Told::NoSuchTopic => {
                 lock(&self.known).remove(topic);
                 Err(BrokerError::TopicNotExist { topic: topic.to_owned() })
@@ -69,7 +95,7 @@ impl Routes {
     }
 
     fn keep(&self, topic: &str, route: TopicRouteData, asked: Millis) -> Arc<TopicRouteData> {
-        let (route, mut known) = (Arc::new(route), lock(&self.known));
+        let (route, mut known, mut topics) = (Arc::new(route), lock(&self.known), lock(&self.topics));
         if known.len() >= ROUTES_MAX && !known.contains_key(topic) {
             // Half of them at a time, so that a full cache is not searched for each new topic.
             let mut times: Vec<Millis> = known.values().map(|known| known.asked).collect();
@@ -77,6 +103,10 @@ impl Routes {
             known.retain(|_, known| known.asked > median);
         }
         known.insert(topic.to_owned(), Known { route: Arc::clone(&route), asked });
+        if topics.len() >= ROUTES_MAX {
+            topics.clear();
+        }
+        topics.extend(route.broker_datas.iter().map(|broker| (broker.broker_name.clone(), topic.to_owned())));
         route
     }
 }

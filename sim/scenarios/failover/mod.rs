@@ -11,8 +11,10 @@ mod drafts;
 mod ending;
 mod machines;
 mod operator;
+mod sticky;
 
 pub(crate) mod full_disks;
+pub(crate) mod cut_off;
 mod lost_data;
 mod lost_masters;
 mod new_topics;
@@ -53,6 +55,9 @@ pub const SUBJECT: Subject = Subject {
         (stale_routes::LIBRARY, 2),
         (service_address::FOLLOWING, 2),
         (service_address::BALANCED, 2),
+        (cut_off::CUT_OFF, 6),
+        (cut_off::ONLY_CONTROLLERS, 1),
+        (cut_off::FORWARDED, 2),
         (order::ORDER, 2),
         (tables::CHANGES, 3),
         (waiting::WAITING, 2),
@@ -90,6 +95,9 @@ pub const MARKS: &[&str] = &[
     "a master with a full disk handed over",
     "a master handed over although its leading controller could not write",
     "a master made room because all members were full",
+    "the clients of a node that was cut off went on",
+    "clients were served without a controller majority",
+    "forwarded calls ended at an election",
     "a running group was moved in",
     "a running group was moved out",
     "a group was adopted after the loss of all controllers",

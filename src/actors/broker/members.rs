@@ -25,6 +25,12 @@ pub(super) async fn standing_of(env: &Env, other: &str) -> Option<Standing> {
     Standing::decode(&answer.ext_fields().ok()?).ok()
 }
 
+/// Whether another broker responds at all. A refusal counts.
+pub(super) async fn responds(env: &Env, other: &str) -> bool {
+    let Some(connection) = connect_to(env, other).await else { return false };
+    connection.call(&*env.clock, Command::request(own_request::GET_STANDING), LIMIT).await.is_ok()
+}
+
 /// Addresses and ids of all slaves of this broker's name that NameServers know.
 pub(crate) async fn all_slaves(node: &Node) -> BTreeMap<String, u64> {
     members(node).await.into_iter().filter(|(id, _)| *id > 0).map(|(id, address)| (address, id as u64)).collect()

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::env::Env;
+use crate::env::{Env, Millis};
 use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};
@@ -57,6 +57,7 @@ pub(crate) struct Links {
     links: Mutex<Vec<Arc<Link>>>,
     /// Which of them last said that it leads.
     leader: Mutex<String>,
+    leader_heard: Mutex<Option<Millis>>,
     /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
     heartbeat: Published<Option<Heartbeat>>,
     pub news: Published<News>,
@@ -69,6 +70,7 @@ impl Links {
             interval,
             links: Mutex::new(controllers.into_iter().map(Link::new).collect()),
             leader: Mutex::default(),
+            leader_heard: Mutex::default(),
             heartbeat: Published::default(),
             news: Published::default(),
         })
@@ -110,6 +112,11 @@ impl Links {
                 self.start(link);
             }
         }
+    }
+
+    /// When a controller last said that it leads.
+    pub(crate) fn leader_heard(&self) -> Option<Millis> {
+        *lock(&self.leader_heard)
     }
 
     /// The controllers that do not respond, each with the reason.
@@ -159,6 +166,7 @@ impl Links {
             self.learn(&answer.controllers);
             if answer.leads {
                 lock(&self.leader).clone_from(&link.address);
+                *lock(&self.leader_heard) = Some(self.env.clock.monotonic_ms());
                 let said = Some((heartbeat.start, answer));
                 self.news.send_if_modified(|news| std::mem::replace(&mut news.leader, said.clone()) != said);
             }

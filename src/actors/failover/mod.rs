@@ -71,7 +71,8 @@ impl Failover {
     pub(crate) fn begin_run(&self, start: u64, phase: Phase) {
         self.standing.send_modify(|standing| {
             let is_own = standing.is_elected();
-            *standing = Standing { group: standing.group.take().filter(|_| !is_own), id: None, start, phase };
+            let group = standing.group.take().filter(|_| !is_own);
+            *standing = Standing { group, start, phase, ..Standing::default() };
         });
     }
 
@@ -105,6 +106,11 @@ impl Failover {
     /// Whether it can store messages, as of the last second.
     pub(crate) fn fitness(&self) -> Fitness {
         lock(&self.succession).fitness()
+    }
+
+    /// See [`Standing::is_cut_off`].
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.standing.borrow().is_cut_off
     }
 
     /// Tells of each change.

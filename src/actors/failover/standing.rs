@@ -39,6 +39,8 @@ pub struct Standing {
     pub start: u64,
     /// What it does.
     pub phase: Phase,
+    /// It can neither serve nor reach a master, while other members may. It sends its clients on.
+    pub is_cut_off: bool,
 }
 
 impl Standing {

@@ -4,6 +4,7 @@
 mod files;
 mod guard;
 mod service;
+mod shedder;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -17,6 +18,7 @@ use tokio::sync::oneshot;
 
 use self::files::{Files, Lock};
 use self::service::NameServerService;
+use self::shedder::Shedder;
 use super::controller::{ControllerHandle, Observer, Setup};
 use super::security::{Security, Site};
 use crate::broker::flow::Permit;
@@ -132,7 +134,8 @@ impl NameServerHandle {
         let more_settings = if *config == ControllerConfig::default() { String::new() } else { config.to_properties() };
         let arguments = Arguments { env: env.clone(), rules, files, scan_every, more_settings };
         let (actor, _) = Actor::spawn(None, NameServerActor, arguments).await?;
-        let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), &security));
+        let shedder = Shedder::start(env, controller.clone(), config.close_clients_beside_master);
+        let service = Arc::new(NameServerService::new(actor.clone(), controller.clone(), shedder, &security));
         let listener = match ListenerHandle::serve(env, listener, service, ListenerOptions::default()).await {
             Ok(listener) => listener,
             Err(error) => {

@@ -9,12 +9,14 @@ use ractor::ActorRef;
 use tokio::sync::oneshot;
 
 use super::guard::{Guard, Verdict};
+use super::shedder::Shedder;
 use super::{NameServerMessage, Reply, Request};
 use crate::actors::controller::apache;
 use crate::actors::controller::{service as controller_service, ControllerHandle};
 use crate::actors::security::Security;
 use crate::broker::flow::{ByteBudget, Permit, SessionFlow};
-use crate::env::{BoxFuture, ConnectionId};
+use crate::env::{BoxFuture, ConnectionId, Stream};
+use crate::nameserver::Freshness;
 use crate::net::{Answer, Budget, BudgetOptions, Charge, ConnectionHandle, Entrance, Output, Service};
 use crate::proto::remoting::{encode_response, own_request, request, Head, RawFrame, Response, Serialization};
 
@@ -30,6 +32,7 @@ const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 pub(super) struct NameServerService {
     actor: ActorRef<NameServerMessage>,
     controller: Option<ControllerHandle>,
+    shedder: Option<Arc<Shedder>>,
     flow: ByteBudget,
     budget: Arc<Budget>,
     entrance: Arc<Entrance>,
@@ -40,6 +43,8 @@ pub(super) struct NameServerService {
 pub(super) struct NameServerConnection {
     id: ConnectionId,
     peer: SocketAddr,
+    /// The peer is on this machine.
+    is_local: bool,
     flow: SessionFlow,
     sends_heartbeats: bool,
 }
@@ -68,6 +73,7 @@ impl NameServerService {
     pub(super) fn new(
         actor: ActorRef<NameServerMessage>,
         controller: Option<ControllerHandle>,
+        shedder: Option<Arc<Shedder>>,
         security: &Security,
     ) -> NameServerService {
         let bounds = BudgetOptions { unwritten_bytes_max: UNWRITTEN_BYTES_MAX, ..BudgetOptions::default() };
@@ -78,6 +84,7 @@ impl NameServerService {
             entrance: Arc::clone(&security.entrance),
             guard: Guard::new(security, controller.is_some()),
             controller,
+            shedder,
         }
     }
 
@@ -110,9 +117,16 @@ impl Service for NameServerService {
 
     fn connected(&self, handle: ConnectionHandle, peer: SocketAddr) -> NameServerConnection {
         let id = handle.id();
+        self.shedder.iter().for_each(|shedder| shedder.connected(&handle));
         let _ = self.actor.cast(NameServerMessage::Connected { handle });
         let flow = SessionFlow::new(REQUEST_BYTES_PER_CONNECTION_MAX, self.flow.clone());
-        NameServerConnection { id, peer, flow, sends_heartbeats: false }
+        NameServerConnection { id, peer, is_local: false, flow, sends_heartbeats: false }
+    }
+
+    fn inspect_stream(&self, connection: &mut NameServerConnection, stream: &dyn Stream) {
+        let peer = connection.peer.ip().to_canonical();
+        connection.is_local =
+            peer.is_loopback() || stream.local_addr().is_ok_and(|own| own.ip().to_canonical() == peer);
     }
 
     fn request(
@@ -123,7 +137,11 @@ impl Service for NameServerService {
         output: &mut Output,
     ) -> Result<(), String> {
         let (serialization, opaque, oneway) = (frame.serialization, head.opaque, head.is_oneway());
+        let note = |shedder: &Arc<Shedder>| shedder.on_request(connection.id, connection.is_local, head);
+        let (freshness, code, language) =
+            (self.shedder.as_ref().map_or(Freshness::Fresh, note), head.code, head.language);
         let write = move |response: Response| {
+            let response = freshness.apply(code, language, response)?;
             (!oneway).then(|| {
                 Box::new(move |out: &mut Vec<u8>| encode_response(out, serialization, opaque, &response)) as Answer
             })
@@ -193,6 +211,7 @@ impl Service for NameServerService {
 
     fn disconnected(&self, connection: NameServerConnection) {
         let _ = self.actor.cast(NameServerMessage::Closed { connection: connection.id });
+        self.shedder.iter().for_each(|shedder| shedder.disconnected(connection.id));
         if let Some(controller) = self.controller.as_ref().filter(|_| connection.sends_heartbeats) {
             controller.closed(connection.id);
         }

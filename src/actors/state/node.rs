@@ -116,6 +116,11 @@ impl Node {
         self.failover.as_ref().filter(|_| self.is_member)
     }
 
+    /// Whether it is a member that can neither serve nor reach a master.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.failover.as_ref().is_some_and(Failover::is_cut_off)
+    }
+
     /// Wall-clock time.
     pub(crate) fn wall(&self) -> Millis {
         self.env.clock.now()

@@ -19,6 +19,7 @@ pub(super) fn controller_failure(status: &Status) -> Option<String> {
 pub(super) fn member_failure(standing: &Standing) -> Option<String> {
     let place = standing.group.as_deref().zip(standing.id);
     let what = match (standing.phase, place) {
+        _ if standing.is_cut_off => "the broker is cut off from its group",
         (Phase::Manual | Phase::Master, _) => return None,
         (Phase::Promoting | Phase::HandingOver | Phase::Reopening, _) => "the broker is changing its role",
         (Phase::Joining, _) | (_, None) => "the broker waits to join its group",

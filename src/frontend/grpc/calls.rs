@@ -89,7 +89,7 @@ pub(super) async fn serve(
     match Method::of_path(head.uri.path()) {
         _ if !is_grpc => responder.refuse_http(),
         _ if connection.is_draining.load(Ordering::Relaxed) => {
-            return responder.finish(transport::UNAVAILABLE, "the broker is stopping");
+            return responder.finish(transport::UNAVAILABLE, "the broker is stopping, or is cut off from its group");
         }
         None => responder.finish(transport::UNIMPLEMENTED, &format!("unknown method {}", shown(head.uri.path()))),
         Some(method) => {

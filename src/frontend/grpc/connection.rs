@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{select, BoxFuture, Either};
 use futures::stream::FuturesUnordered;
-use futures::StreamExt;
+use futures::{FutureExt, StreamExt};
 
 use super::calls;
 use super::client::Client;
@@ -19,7 +19,7 @@ use super::exchange::Responses;
 use super::listener::{Phase, Stop};
 use super::send::Sending;
 use crate::actors::security::Snapshot;
-use crate::actors::state::{lock, Lane};
+use crate::actors::state::{lock, Lane, Node};
 use crate::broker::flow::SessionFlow;
 use crate::env::{Millis, Stream};
 use crate::frontend::Backend;
@@ -115,7 +115,8 @@ type Http2 = h2::server::Connection<Http2Io, Bytes>;
 /// Serves an accepted connection until it ends.
 pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<dyn Stream>, stop: &Stop) -> End {
     let node = &backend.node;
-    let mut draining = pin!(stop.reached(Phase::Draining));
+    let (stopping, cut_off) = (pin!(stop.reached(Phase::Draining)), pin!(until_cut_off(node)));
+    let mut draining = pin!(select(stopping, cut_off).map(drop));
     let given_up = select(&mut draining, node.env.clock.sleep(HANDSHAKE_LIMIT));
     let (mut http2, peer, local) = match select(given_up, Box::pin(handshake(backend, stream))).await {
         Either::Left(_) => return End::Idle,
@@ -157,6 +158,13 @@ pub(super) async fn serve(backend: &Arc<Backend>, budget: &Budget, stream: Box<d
     drop(task);
     connection.close_clients();
     end
+}
+
+async fn until_cut_off(node: &Node) {
+    match &node.failover {
+        Some(failover) => failover.watch().wait_for(|standing| standing.is_cut_off.then_some(())).await,
+        None => std::future::pending().await,
+    }
 }
 
 async fn handshake(backend: &Backend, mut stream: Box<dyn Stream>) -> Result<(Http2, SocketAddr, SocketAddr), End> {

@@ -5,22 +5,27 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use futures::future::{select, Either};
+
 use super::client::Client;
-use super::places::Master;
+use super::places::{self, Master};
 use super::relays;
 use super::status::of_remoting;
 use crate::actors::state::lock;
 use crate::env::Millis;
+use crate::frontend::remoting::relay::HOLD;
 use crate::frontend::remoting::responses::ReplyTo;
+use crate::frontend::Backend;
 use crate::net::{connect, CallError, ConnectionHandle, Output, OwnedConnection, Request, Service};
 use crate::proto::grpc::handles::TransactionHandle;
 use crate::proto::grpc::{code, Status};
 use crate::proto::remoting::requests::CheckTransactionState;
-use crate::proto::remoting::{request, response, Command, Head, RawFrame};
+use crate::proto::remoting::{own_request, request, response, Command, Head, RawFrame};
 
 /// How long a master may take to respond to a request that writes nothing.
 pub(super) const SHORT_LIMIT_MS: u64 = 2_000;
@@ -29,6 +34,8 @@ pub(super) const WRITE_LIMIT_MS: u64 = 15_000;
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 /// How long a master counts as unreachable after a failed attempt to connect.
 const CONNECT_AGAIN_MS: u64 = 2_000;
+/// How long a master that has been replaced gets to show that it lives.
+const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(500);
 
 /// By broker name.
 #[derive(Default)]
@@ -44,8 +51,8 @@ struct Slot {
 /// It closes when its last request has ended and it is no longer in its slot.
 pub(super) struct Link {
     connection: OwnedConnection,
-    broker_name: String,
-    /// A request has timed out. A master that lost power leaves the connection open and silent.
+    master: Master,
+    /// A request has timed out, or was given up. A master that lost power leaves the connection open and silent.
     is_suspect: AtomicBool,
 }
 
@@ -62,7 +69,8 @@ impl Links {
 
 impl Client {
     /// The link to a master. After an error nothing was sent.
-    pub(super) async fn link(self: &Arc<Self>, Master { name, address }: &Master) -> Result<Arc<Link>, Status> {
+    pub(super) async fn link(self: &Arc<Self>, master: &Master) -> Result<Arc<Link>, Status> {
+        let Master { name, address } = master;
         let (node, slot) = (&self.backend.node, Arc::clone(lock(&self.links.0).entry(name.clone()).or_default()));
         let mut slot = slot.lock().await;
         if slot.address != *address {
@@ -82,8 +90,8 @@ impl Client {
         let relay = Arc::new(Relay { client: Arc::downgrade(self), broker_name: name.clone() });
         match connect(&node.env, address, relay, CONNECT_LIMIT).await {
             Ok(handle) => {
-                let (connection, broker_name) = (OwnedConnection(handle), name.clone());
-                Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, broker_name, is_suspect: false.into() }))))
+                let (connection, master) = (OwnedConnection(handle), master.clone());
+                Ok(Arc::clone(slot.link.insert(Arc::new(Link { connection, master, is_suspect: false.into() }))))
             }
             Err(error) => {
                 let status =
@@ -129,11 +137,26 @@ impl Link {
     /// Requests are sent in the order in which their futures are first polled.
     pub(super) async fn call(&self, client: &Client, command: Command, limit_ms: u64) -> Result<Command, Status> {
         let until = client.backend.node.env.clock.monotonic() + Duration::from_millis(limit_ms);
-        self.connection.call_until(client.signed(command), until).await.map_err(|error| {
+        let (name, response) = (&self.master.name, pin!(self.connection.call_until(client.signed(command), until)));
+        let Either::Left((response, _)) = select(response, Box::pin(self.given_up(&client.backend))).await else {
+            self.is_suspect.store(true, Ordering::Relaxed);
+            let why = format!("the master of broker {name} has changed; the request may have taken effect");
+            return Err(Status::new(code::HA_NOT_AVAILABLE, why));
+        };
+        response.map_err(|error| {
             self.is_suspect.fetch_or(error == CallError::TimedOut, Ordering::Relaxed);
             let code = if error == CallError::Busy { code::TOO_MANY_REQUESTS } else { code::PROXY_TIMEOUT };
-            Status::new(code, format!("broker {} did not respond: {error}", self.broker_name))
+            Status::new(code, format!("broker {name} did not respond: {error}"))
         })
+    }
+
+    /// Completes when no more responses are expected. After a switch-over the old master still relays what it has held.
+    async fn given_up(&self, backend: &Backend) {
+        places::replaced(backend, &self.master).await;
+        let (clock, question) = (&*backend.node.env.clock, Command::request(own_request::GET_STANDING));
+        if self.connection.call(clock, question, SIGN_OF_LIFE_LIMIT).await.is_ok() {
+            clock.sleep(HOLD).await;
+        }
     }
 
     /// Sends a request whose outcome does not matter.

@@ -1,4 +1,4 @@
-//! Accepts connections, and ends them when the broker stops.
+//! Accepts connections, and ends them when the broker stops or is cut off.
 
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -112,6 +112,10 @@ impl Port {
     }
 
     fn start(self: &Arc<Self>, mut stream: Box<dyn Stream>, peer: SocketAddr) {
+        // An SDK takes a connection that ends before the handshake as a failed attempt, and tries its next endpoint.
+        if self.backend.node.is_cut_off() {
+            return;
+        }
         let connections = self.budget.sessions();
         if connections >= self.backend.node.settings().config.sessions_max {
             if let Some(Pass { held_back }) = self.may_log("refused") {

@@ -7,10 +7,13 @@ use std::time::Duration;
 use super::calls::Call;
 use super::links::{unreadable, SHORT_LIMIT_MS};
 use crate::access::shown;
+use crate::actors::failover::Standing;
+use crate::actors::state::options::boot_options;
 use crate::actors::state::{lock, Node};
 use crate::broker::groups::GroupView;
+use crate::broker::topics::hide_switched_off;
 use crate::broker::BrokerError;
-use crate::env::Millis;
+use crate::env::{Canary, Millis};
 use crate::frontend::remoting::relay::{Course, HOLD};
 use crate::frontend::Backend;
 use crate::ops::admin::changes::find_or_create_group;
@@ -28,6 +31,8 @@ const FACTS_MAX: usize = 10_000;
 
 /// How often a call that waits for the master of this broker's group looks for one.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
+/// How often a call that waits for another group's master looks whether the routes still name it.
+const ROUTES_EVERY: Duration = Duration::from_secs(1);
 
 /// The master of another broker name, or of this one's if this is a slave.
 #[derive(Clone, Debug)]
@@ -99,25 +104,72 @@ fn course(node: &Node, broker_name: &str) -> Option<Course> {
     Some(Course::of(&failover.standing(), &node.route_address()))
 }
 
-/// A broker without NameServers serves its own topics.
+/// Completes once `master` is known to be the master no longer.
+pub(super) async fn replaced(backend: &Backend, master: &Master) {
+    let node = &backend.node;
+    if node.env.canary(Canary::ForwardOutlivesMaster) {
+        return std::future::pending().await;
+    }
+    if let Some(failover) = node.member().filter(|_| node.settings().config.broker_name == master.name) {
+        let epoch = failover.standing().epoch();
+        let has_changed = |standing: &Standing| {
+            let elected = standing.group.as_ref().and_then(|group| group.master_member());
+            (standing.epoch() != epoch || elected.is_none_or(|it| it.address != master.address)).then_some(())
+        };
+        return failover.watch().wait_for(has_changed).await;
+    }
+    loop {
+        node.env.clock.sleep(ROUTES_EVERY).await;
+        if backend.routes.master_of(node, &master.name).await.is_some_and(|named| named != master.address) {
+            return;
+        }
+    }
+}
+
+/// What the NameServers say, and this broker's own queues even if they do not know of those.
 pub(super) async fn route(backend: &Backend, topic: &str) -> Result<Arc<TopicRouteData>, Status> {
     let (node, settings) = (&backend.node, backend.node.settings());
-    if settings.config.name_servers().next().is_some() {
-        return Ok(backend.routes.of(node, topic).await?);
+    let (name, is_alone) = (&settings.config.broker_name, settings.config.name_servers().next().is_none());
+    // Without failover, a slave has only the routes to find its master by.
+    let can_place = is_alone || node.role.takes_writes() || node.member().is_some();
+    let Some(view) = backend.tables.topic_directory.get(topic).filter(|_| can_place) else {
+        return match is_alone {
+            true => Err(BrokerError::TopicNotExist { topic: topic.into() }.into()),
+            false => Ok(backend.routes.of(node, topic).await?),
+        };
+    };
+    let told = if is_alone { Arc::default() } else { backend.routes.of_own(node, topic).await };
+    // Then the permissions are the NameServers', where an operator can take writing away.
+    if told.broker_datas.iter().any(|brokers| brokers.broker_name == *name && brokers.broker_addrs.contains_key(&0)) {
+        return Ok(told);
     }
-    let view =
-        backend.tables.topic_directory.get(topic).ok_or_else(|| BrokerError::TopicNotExist { topic: topic.into() })?;
-    let (broker_name, config) = (settings.config.broker_name.clone(), view.config());
+    let (queues, brokers) = own_entry(node, view.config())?;
+    let mut route = Arc::unwrap_or_clone(told);
+    route.queue_datas.retain(|other| other.broker_name != *name);
+    route.broker_datas.retain(|other| other.broker_name != *name);
+    route.queue_datas.push(queues);
+    route.broker_datas.push(brokers);
+    Ok(Arc::new(route))
+}
+
+/// What a NameServer would say of a topic once this broker and its master have registered.
+fn own_entry(node: &Node, topic: &TopicConfig) -> Result<(QueueData, BrokerData), BrokerError> {
+    let (config, name) = (&node.settings().config, &topic.topic_name);
+    let mut shown = BTreeMap::from([(name.clone(), topic.clone())]);
+    hide_switched_off(&mut shown, &boot_options(config));
+    let topic = shown.get(name).ok_or_else(|| BrokerError::TopicNotExist { topic: name.clone() })?;
     let queues = QueueData {
-        broker_name: broker_name.clone(),
-        perm: config.perm,
-        read_queue_nums: config.read_queue_nums,
-        write_queue_nums: config.write_queue_nums,
+        broker_name: config.broker_name.clone(),
+        perm: topic.perm & config.route_permission(),
+        read_queue_nums: topic.read_queue_nums,
+        write_queue_nums: topic.write_queue_nums,
         ..QueueData::default()
     };
-    let broker_addrs = [(node.role.broker_id() as i64, node.route_address())].into();
-    let brokers = BrokerData { broker_name, broker_addrs, ..BrokerData::default() };
-    Ok(Arc::new(TopicRouteData { queue_datas: vec![queues], broker_datas: vec![brokers], ..TopicRouteData::default() }))
+    let mut broker_addrs = BTreeMap::from([(node.role.broker_id() as i64, node.route_address())]);
+    if let Some(Course::Relay(master)) = course(node, &config.broker_name) {
+        broker_addrs.insert(0, master.address);
+    }
+    Ok((queues, BrokerData { broker_name: config.broker_name.clone(), broker_addrs, ..BrokerData::default() }))
 }
 
 /// [`route`], once this broker's group has a master again, or [`HOLD`] later. Only ordered messages wait while another

@@ -159,7 +159,15 @@ async fn there(
         wanted.wait_ms + WRITE_LIMIT_MS
     ));
     let mut response = None;
-    let waited = while_wanted(call, responder, async { response = Some(poll.as_mut().await) }).await;
+    let polled = async {
+        // After "no new message" the consumer asks again at once, and that receive goes to the next master.
+        match select(poll.as_mut(), pin!(places::replaced(call.backend(), master))).await {
+            Either::Left((answered, _)) => response = Some(answered),
+            Either::Right(_) => return Err(nothing()),
+        }
+        Ok(())
+    };
+    let waited = while_wanted(call, responder, polled).await.and_then(|polled| polled);
     if let Err(status) = &waited {
         refuse(call, status.clone(), responder);
     }

@@ -13,6 +13,9 @@ use crate::broker::{pull, BrokerError};
 use crate::env::{BuggifySite, Canary};
 use crate::proto::QueueOffset;
 
+/// The longest wait at a master that is cut off. A consumer turns to its successor only after its pull has ended.
+const CUT_OFF_WAIT_MS: u64 = 1_000;
+
 impl Pull {
     /// Waits until the queue grows, the group is reset or the pull's time is up, and reads again.
     pub(super) async fn wait(&mut self, reader: Reader<'_>, records: &mut Vec<u8>) -> Result<Attempt, BrokerError> {
@@ -76,6 +79,7 @@ impl Pull {
         };
         self.queue = Some(Arc::clone(&queue));
         let left = self.deadline.map_or(0, |deadline| deadline.since(node.now()));
+        let left = if node.is_cut_off() { left.min(CUT_OFF_WAIT_MS) } else { left };
         let (wake, woken) = oneshot::channel();
         let from = QueueOffset(self.from.max(0) as u64);
         let mut wake = Some(wake);

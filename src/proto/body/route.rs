@@ -25,6 +25,9 @@ pub(crate) const FAILOVER_EPOCHS: &str = "failoverEpochs";
 /// Ext field of 105, unknown to RocketMQ: `true` asks for the brokers' own addresses, also where a group has a service address.
 pub(crate) const MEMBER_ADDRESSES: &str = "memberAddresses";
 
+/// Ext field of the answers to 105 and 106, unknown to RocketMQ: another NameServer may know better.
+pub(crate) const MAY_BE_STALE: &str = "mayBeStale";
+
 /// Ends the write-only broker names that NameServers with `standbyRoutes` add.
 pub(crate) const STANDBY_SUFFIX: &str = "@standby";
 

@@ -25,6 +25,19 @@ async fn a_nameserver_that_hangs_stops_no_send() {
 }
 
 #[tokio::test]
+async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
+    let body = |address| to_vec(&route([("a", 0, address)].into_iter()));
+    let (old, new) = (Response::success().with_body(body("old:1")), Response::success().with_body(body("new:1")));
+    let stale = Server::start(move |_| Some(old.clone().with("mayBeStale", "true"))).await;
+    let (fresh, hangs) = (Server::start(move |_| Some(new.clone())).await, Server::start(|_| None).await);
+    for (others, expected) in [([&fresh, &hangs], "new:1"), ([&hangs, &stale], "old:1")] {
+        let list = format!("{};{};{}", stale.address, others[0].address, others[1].address);
+        let route = Client::new(&real::env(), &list).unwrap().admin().route("Orders").await.unwrap();
+        assert_eq!(route.broker_datas[0].broker_addrs[&0], expected);
+    }
+}
+
+#[tokio::test]
 async fn looking_for_a_new_route_ends_with_the_send() {
     let broker = Server::start(|_| Some(Response::error(response::TOPIC_NOT_EXIST, "deleted"))).await;
     let (known, asked) = (to_vec(&route([("a", 0, broker.address.as_str())].into_iter())), AtomicBool::new(false));

@@ -1,6 +1,7 @@
 //! The actor that makes one run of a broker what the controllers have decided, and tells them how it stands.
 
 mod fitness;
+mod cut_off;
 mod hand_over;
 pub(crate) mod member_file;
 mod reports;
@@ -115,6 +116,7 @@ impl Actor for FailoverAgent {
     ) -> Result<Option<Agent>, ActorProcessingErr> {
         let (myself, began) = (AgentHandle::from(myself), parts.node.now());
         ractor::concurrency::spawn(wake(parts.clone(), myself.clone()));
+        ractor::concurrency::spawn(cut_off::watch(parts.clone()));
         let mut agent = Agent {
             parts,
             myself,

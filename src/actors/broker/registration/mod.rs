@@ -1,4 +1,5 @@
-//! The registrar tells every NameServer what this broker has: at start, every 30 s, and at each change.
+//! The registrar tells every NameServer what this broker has: at start, every 30 s, at each change, and as soon as
+//! one is back that had closed its connection.
 //!
 //! The NameServers do not know each other, so each gets its own connection and an unreachable one delays nobody. Each
 //! has one registration under way at most, and whatever changes meanwhile goes into the next.
@@ -25,12 +26,12 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
 use tokio::sync::oneshot;
 
 pub use self::request::Accepted;
-use self::request::{goodbye, reach, register_on, report_fenced};
+use self::request::{goodbye, reach, register_on, report_fenced, Notice};
 use super::handle::RoleHandle;
 use crate::actors::address::{Address, Stopping};
 use crate::actors::failover::Phase;
 use crate::actors::state::{Node, Tables};
-use crate::env::LogLimit;
+use crate::env::{Clock, LogLimit, Millis};
 use crate::ha::leadership::{Event, NameServerView};
 use crate::nameserver::Master;
 use crate::net::{ConnectionHandle, OwnedConnection};
@@ -40,6 +41,8 @@ use crate::proto::remoting::Command;
 const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
 /// A NameServer that does not answer is asked again after this, sooner than at the next period.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// The same for one whose port is closed. It starts without routes, so it has to hear of this broker soon.
+const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 
 /// With failover: how often a master registers, and how long a member without topics waits for the response.
 const REFRESH_EVERY: Duration = Duration::from_secs(3);
@@ -58,7 +61,7 @@ pub enum RegistrarMessage {
     },
     /// The period has passed.
     Tick,
-    /// Time to try those again that failed.
+    /// Time to try those again that failed or have closed their connection.
     Retry,
     /// A slave's master is gone, or another one has come: ask who is the master now.
     LookForMaster,
@@ -98,6 +101,16 @@ impl RegistrarHandle {
         self.tell(RegistrarMessage::LookForMaster);
     }
 
+    fn retry_at(&self, clock: &Arc<dyn Clock>, at: Millis) {
+        let (registrar, clock) = (self.clone(), Arc::clone(clock));
+        ractor::concurrency::spawn(async move {
+            while clock.monotonic_ms() < at {
+                clock.sleep(Duration::from_millis(at.since(clock.monotonic_ms()))).await;
+            }
+            registrar.tell(RegistrarMessage::Retry);
+        });
+    }
+
     /// Takes this broker out of all routes, and waits `limit` at most.
     pub(crate) async fn unregister(&self, limit: Duration) {
         if let Some(actor) = self.actor() {
@@ -131,8 +144,8 @@ pub struct State {
     waiting: Vec<(u64, oneshot::Sender<()>)>,
     /// What was said of brokers with this one's name.
     said: LogLimit<String>,
-    /// A `Retry` is on its way.
-    retry_armed: bool,
+    /// It has said goodbye, so a closed connection is no reason to register.
+    has_left: bool,
 }
 
 #[derive(Default)]
@@ -151,11 +164,28 @@ struct NameServer {
     again: bool,
     /// The last attempt failed: said once, not every period.
     failing: bool,
+    /// When the last attempt began, and when the next is due if that one failed.
+    tried: Millis,
+    retry_at: Option<Millis>,
     /// To a slave: the master that it named last.
     master: Option<Master>,
 }
 
 impl NameServer {
+    fn needs_retry(&self, now: Millis) -> bool {
+        let has_closed = self.accepted.as_ref().is_some_and(|accepted| accepted.connection.is_closed());
+        !self.busy && (has_closed || self.retry_at.is_some_and(|at| at <= now))
+    }
+
+    /// After an attempt that has failed just now. Only one that cost next to nothing is repeated soon.
+    fn pause(&self, now: Millis) -> Duration {
+        let is_quick = Duration::from_millis(now.since(self.tried)) < RECONNECT_AFTER;
+        match is_quick && self.given_up.as_ref().is_none_or(|connection| connection.is_closed()) {
+            true => RECONNECT_AFTER,
+            false => RETRY_AFTER,
+        }
+    }
+
     /// Closes the connection that was given up, if this attempt had a newer one.
     fn on_outcome(&mut self, outcome: Result<Accepted, Option<ConnectionHandle>>) -> Option<Accepted> {
         self.given_up = match &outcome {
@@ -192,7 +222,7 @@ impl Actor for Registrar {
             change: 0,
             waiting: Vec::new(),
             said: LogLimit::new(SAY_EVERY),
-            retry_armed: false,
+            has_left: false,
         })
     }
 
@@ -214,8 +244,8 @@ impl Actor for Registrar {
                 state.register_all(&myself);
             }
             RegistrarMessage::Retry => {
-                state.retry_armed = false;
-                let due = state.nameservers.iter().filter(|(_, nameserver)| nameserver.failing && !nameserver.busy);
+                let now = state.node.now();
+                let due = state.nameservers.iter().filter(|(_, it)| !state.has_left && it.needs_retry(now));
                 for index in due.map(|(index, _)| *index).collect::<Vec<_>>() {
                     state.register(&myself, index);
                 }
@@ -237,6 +267,7 @@ impl Actor for Registrar {
                 }
             },
             RegistrarMessage::Unregister { reply } => {
+                state.has_left = true;
                 state.unregister().await;
                 let _ = reply.send(());
             }
@@ -336,6 +367,7 @@ impl State {
         }
         let (node, tables) = (Arc::clone(&self.node), Arc::clone(&self.tables));
         let address = nameserver.address.clone();
+        (nameserver.tried, nameserver.retry_at) = (node.now(), None);
         let (known, whole) = (nameserver.accepted.take(), std::mem::take(&mut nameserver.whole));
         let myself = myself.clone();
         let change = self.change;
@@ -345,7 +377,14 @@ impl State {
                 connection
             };
             let registrar = RegistrarHandle::from(myself.clone());
-            let outcome = match reach(&node, move || registrar.look_for_master(), &address, known).await {
+            let clock = Arc::clone(&node.env.clock);
+            let on_notice = move |notice| match notice {
+                Notice::NewMaster => registrar.look_for_master(),
+                Notice::Closed => {
+                    registrar.retry_at(&clock, clock.monotonic_ms().plus(RECONNECT_AFTER.as_millis() as i64))
+                }
+            };
+            let outcome = match reach(&node, on_notice, &address, known).await {
                 Ok((connection, told)) => {
                     let accepted =
                         register_on(&node, &tables, connection.clone(), told.filter(|_| !whole), limit).await;
@@ -375,8 +414,11 @@ impl State {
         (nameserver.busy, nameserver.told) = (false, change);
         if std::mem::take(&mut nameserver.again) {
             self.register(myself, index);
-        } else if failing && !std::mem::replace(&mut self.retry_armed, true) {
-            myself.send_after(RETRY_AFTER, || RegistrarMessage::Retry);
+        } else if failing {
+            let now = self.node.now();
+            let at = now.plus(nameserver.pause(now).as_millis() as i64);
+            nameserver.retry_at = Some(at);
+            RegistrarHandle::from(myself.clone()).retry_at(&self.node.env.clock, at);
         }
         self.answer_told();
     }

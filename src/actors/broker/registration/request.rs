@@ -58,7 +58,7 @@ pub struct Accepted {
 /// A connection to a NameServer, and what it was told over that one.
 pub(super) async fn reach(
     node: &Node,
-    on_notice: impl Fn() + Send + Sync + 'static,
+    on_notice: impl Fn(Notice) + Send + Sync + 'static,
     address: &str,
     known: Option<Accepted>,
 ) -> anyhow::Result<(ConnectionHandle, Option<ToldTopics>)> {
@@ -181,22 +181,32 @@ pub(super) async fn report_fenced(node: Arc<Node>, nameserver: String) {
     }
 }
 
-/// Calls its function when a NameServer announces that another broker of this name has the lowest id now.
+/// What happens on a connection to a NameServer between two registrations.
+pub(super) enum Notice {
+    /// Another broker of this name has the lowest id now.
+    NewMaster,
+    /// The NameServer has forgotten this broker, or has stopped.
+    Closed,
+}
+
+/// Calls its function with each [`Notice`].
 struct Notices<F>(F);
 
-impl<F: Fn() + Send + Sync + 'static> Service for Notices<F> {
+impl<F: Fn(Notice) + Send + Sync + 'static> Service for Notices<F> {
     type Connection = ();
 
     fn connected(&self, _: ConnectionHandle, _: SocketAddr) {}
 
     fn request(&self, (): &mut (), head: &Head<'_>, _: &RawFrame<'_>, _: &mut Output) -> Result<(), String> {
         if head.code == request::NOTIFY_MIN_BROKER_ID_CHANGE {
-            (self.0)();
+            (self.0)(Notice::NewMaster);
         }
         Ok(())
     }
 
     fn submit(&self, (): &mut (), _: &mut Output) {}
 
-    fn disconnected(&self, (): ()) {}
+    fn disconnected(&self, (): ()) {
+        (self.0)(Notice::Closed);
+    }
 }

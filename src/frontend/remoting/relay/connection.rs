@@ -24,6 +24,7 @@ use crate::proto::remoting::{own_request, request, response, version, Head, RawF
 /// Bytes of one client's requests that are held or on their way, above which no more are read.
 const REQUEST_BYTES_MAX: usize = 4 << 20;
 const REOPENING: &str = "the broker is opening its store again";
+const CUT_OFF: &str = "this broker is cut off from its group";
 const STOPPING: &str = "this broker is stopping and is not the master";
 
 /// Who is at the other end.
@@ -45,6 +46,8 @@ pub(crate) struct MemberConnection {
     /// [`MemberService::runs`] when it last looked.
     runs_seen: Option<u64>,
     course: Course,
+    /// This member is cut off, and a new connection to the service address may lead to one that is not.
+    sends_client_on: bool,
     pub(super) local: Local,
     upstream: Upstream,
     held: Held,
@@ -71,6 +74,7 @@ impl MemberConnection {
             standing: member.standing.clone(),
             runs_seen: None,
             course: Course::Hold,
+            sends_client_on: false,
             local: Local::default(),
             upstream: Upstream::new(member.budget.unwritten().charge(0)),
             held: Held::default(),
@@ -102,6 +106,8 @@ impl MemberConnection {
             Course::Serve if self.local.service().is_none() => Course::Hold,
             course => course,
         };
+        let has_service_address = self.local.service().is_some_and(|it| !it.node().extra().service_address.is_empty());
+        self.sends_client_on = has_service_address && self.standing.borrow().is_cut_off;
         self.upstream.follow(&self.course, member.now());
         if self.origin == Origin::Relay && matches!(self.course, Course::Relay(_)) {
             self.origin = Origin::RelayThatLeaves;
@@ -153,6 +159,11 @@ impl MemberConnection {
         }
         if !is_direct && self.is_told_to_leave(member) && Owed::of(head, frame).long_poll.is_some() {
             ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, STOPPING));
+            return Ok(());
+        }
+        if self.sends_client_on && matches!(kind, Kind::Master | Kind::Pull) && !self.is_from_relay() {
+            ReplyTo::new(head, frame).write(&mut output.bytes, &Response::error(response::SYSTEM_ERROR, CUT_OFF));
+            self.handle.close();
             return Ok(());
         }
         let is_here = match kind {

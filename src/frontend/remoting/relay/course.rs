@@ -31,7 +31,10 @@ impl Course {
         }
         let is_manual = standing.group.as_ref().is_some_and(|group| group.manual);
         // After a restart the group may still name an earlier start of this member.
-        match standing.other_master().filter(|master| master.address != own_address && !is_manual) {
+        match standing
+            .other_master()
+            .filter(|master| master.address != own_address && !is_manual && !standing.is_cut_off)
+        {
             Some(master) => Course::Relay(Master { address: master.address.clone(), epoch: standing.epoch() }),
             None => Course::Hold,
         }

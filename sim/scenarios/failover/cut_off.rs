@@ -1,0 +1,224 @@
+//! Nodes that clients reach and their peers do not, and masters that go silent under a forwarded call.
+
+use std::cell::RefCell;
+use std::future::Future;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{join_all, select, try_join3, try_join_all, Either};
+use futures::FutureExt;
+
+use super::bench::Bench;
+use super::caller::{make_topic, Caller, TOPIC};
+use super::drafts::cluster;
+use super::sticky::{Producer, Sdk, GRPC_PORT, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
+use crate::checkers::Violation;
+use crate::client::body_of;
+use crate::draft::Draft;
+use crate::net::LinkState;
+use crate::plan::{Layout, Plan};
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::world::{NodeId, World};
+
+pub(crate) const SENT_ON: &str = "a node that is cut off sends its clients on";
+const SERVES: &str = "a group that works serves all clients, also without controllers";
+pub(crate) const ENDS: &str = "a forwarded call ends when its master is replaced";
+
+/// Made after the cut, so a NameServer that is cut off from the master never hears of it.
+const LATE_TOPIC: &str = "late";
+/// A node takes up to 10 s to conclude that it is cut off, and a busy client stays for 3 s more.
+const SENT_ON_WITHIN: Duration = Duration::from_secs(14);
+/// Longer than any node waits before it sends clients on.
+const HEADLESS_FOR: Duration = Duration::from_secs(10);
+const LONG_POLL: Duration = Duration::from_secs(20);
+const REST: Duration = Duration::from_millis(200);
+
+pub const CUT_OFF: Scenario = Scenario {
+    play: |world, plan| cut_off(world, plan).boxed_local(),
+    ..Scenario::new("failover_cut_off", "clients stay with a master or slave that is cut off from its peers", |draft| {
+        with_grpc(draft).apart = false;
+    })
+}
+.reaches("the clients of a node that was cut off went on");
+
+pub const ONLY_CONTROLLERS: Scenario = Scenario {
+    play: |world, plan| only_controllers(world, plan).boxed_local(),
+    ..Scenario::new("failover_only_controllers", "two controllers die; old and new clients are served", |draft| {
+        with_grpc(draft).apart = true;
+    })
+}
+.reaches("clients were served without a controller majority");
+
+pub const FORWARDED: Scenario = Scenario {
+    play: |world, plan| forwarded(world, plan).boxed_local(),
+    ..Scenario::new(
+        "failover_forwarded",
+        "a master goes silent while a slave and another group forward to it",
+        |draft| {
+            with_grpc(draft.brokers(2..=2));
+        },
+    )
+}
+.reaches("forwarded calls ended at an election");
+
+fn with_grpc(draft: &mut Draft) -> &mut Layout {
+    let layout = cluster(draft).failover();
+    layout.members.insert("grpcServerPort".to_owned(), GRPC_PORT.to_string());
+    layout
+}
+
+async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {
+    let (bench, caller) = start(&world, &plan).await?;
+    let workload = bench.begin();
+    let (mut producers, mut sdks) = clients(&bench);
+    all_are_served(&world, &mut producers, &mut sdks).await?;
+
+    let (master, slave) = (caller.master(), a_slave(&bench));
+    let (lonely, peers) = match world.random("cut").below(3) {
+        0 => (master, caller.peers_of(master)),
+        1 => (slave, caller.peers_of(slave)),
+        _ => (slave, [master].into()),
+    };
+    for (from, to) in peers.into_iter().flat_map(|peer| [(lonely, peer), (peer, lonely)]) {
+        world.shut_link(from, to, LinkState::Cut, "cut");
+    }
+    let sent_since = RefCell::new(Vec::new());
+    let next_message = || {
+        let message = world.next_message();
+        sent_since.borrow_mut().push(body_of(message, 20));
+        message
+    };
+    let produce = async |producer: &mut Producer| {
+        for topic in [TOPIC, LATE_TOPIC] {
+            while !producer.send(topic, next_message()).await {
+                world.sleep(REST).await;
+            }
+        }
+    };
+    let consume = async |sdk: &mut Sdk| {
+        // The receive comes first: a consumer that only waits has to be sent on too.
+        let is_new = |body: &Vec<u8>| sent_since.borrow().contains(body);
+        while !sdk.receive(LONG_POLL).await.is_some_and(|bodies| bodies.iter().any(is_new)) {
+            world.sleep(REST).await;
+        }
+        while !sdk.send(next_message(), SEND_LIMIT).await {
+            world.sleep(REST).await;
+        }
+    };
+    let limit = SENT_ON_WITHIN + POLL_EVERY;
+    let producing = within(&world, limit, SENT_ON, "a remoting producer", join_all(producers.iter_mut().map(&produce)));
+    let consuming = within(&world, limit, SENT_ON, "a gRPC client", join_all(sdks.iter_mut().map(&consume)));
+    try_join3(caller.insist(make_topic(LATE_TOPIC)), producing, consuming).await?;
+    sometimes!("the clients of a node that was cut off went on");
+
+    bench.heal(&workload).await?;
+    let mut returning = Sdk::new(&bench, "returning", &[lonely]);
+    all_are_served(&world, &mut [], std::slice::from_mut(&mut returning)).await?;
+    bench.judge(&workload).await
+}
+
+async fn only_controllers(world: World, plan: Arc<Plan>) -> Verdict {
+    let (bench, _) = start(&world, &plan).await?;
+    let workload = bench.begin();
+    let (mut producers, mut sdks) = clients(&bench);
+    let (lost, until) = (&bench.controllers[1..], world.now() + HEADLESS_FOR);
+    lost.iter().for_each(|node| world.kill(*node));
+    while world.now() < until {
+        producers[0] = Producer::new(&bench, 0);
+        all_are_served(&world, &mut producers, &mut sdks).await?;
+        world.sleep(Duration::from_secs(1)).await;
+    }
+    sometimes!("clients were served without a controller majority");
+    lost.iter().for_each(|node| world.boot(*node));
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+async fn forwarded(world: World, plan: Arc<Plan>) -> Verdict {
+    let (bench, caller) = start(&world, &plan).await?;
+    let workload = bench.begin();
+    let master = caller.master();
+    // A member learns of the election from the controllers, another group from the routes.
+    let ports = [(a_slave(&bench), Duration::from_secs(1)), (bench.members[1][0], Duration::from_secs(5))];
+    let mut pairs = ports.map(|(port, _)| [0, 1].map(|n| Sdk::new(&bench, &format!("sdk-{}-{n}", port.0), &[port])));
+    all_are_served(&world, &mut [], pairs.as_flattened_mut()).await?;
+
+    let forward = async |([consumer, producer], (_, limit)): (&mut [Sdk; 2], (NodeId, Duration))| {
+        while consumer.receive(Duration::ZERO).await.is_some_and(|bodies| !bodies.is_empty()) {}
+        let send = async {
+            world.sleep(2 * REST).await;
+            producer.send(world.next_message(), RECEIVE_LIMIT).await
+        };
+        let mut calls = pin!(futures::future::join(consumer.receive(LONG_POLL), send));
+        let (received, _) = match select(&mut calls, pin!(caller.await_successor(master))).await {
+            Either::Left((ended, _)) => ended,
+            Either::Right((elected, calls)) => {
+                elected?;
+                within(&world, limit, ENDS, "a receive or send", calls).await?
+            }
+        };
+        received.map(drop).ok_or_else(|| Violation::new(ENDS, "a receive ended with an error, so its consumer pauses"))
+    };
+    let cut_power = world.sleep(REST).map(|()| world.power_cut(master));
+    futures::future::join(try_join_all(pairs.iter_mut().zip(ports).map(&forward)), cut_power).await.0?;
+    all_are_served(&world, &mut [], pairs.as_flattened_mut()).await?;
+    sometimes!("forwarded calls ended at an election");
+
+    world.boot(master);
+    bench.heal(&workload).await?;
+    bench.judge(&workload).await
+}
+
+/// With steady disks: a slow fsync would fail sends by itself.
+async fn start(world: &World, plan: &Arc<Plan>) -> Result<(Bench, Caller), Violation> {
+    let bench = Bench::start(world, plan).await?;
+    bench.servers().into_iter().for_each(|node| world.disk(node).make_steady());
+    let caller = Caller::start(&bench).await?;
+    Ok((bench, caller))
+}
+
+fn a_slave(bench: &Bench) -> NodeId {
+    let slave = bench.members[0].iter().find(|node| Some(**node) != bench.master(0));
+    *slave.expect("a group has three members")
+}
+
+/// A producer that begins at each NameServer, and a gRPC client that begins at each member.
+fn clients(bench: &Bench) -> (Vec<Producer>, Vec<Sdk>) {
+    let members = &bench.members[0];
+    let sdk = |first: usize| Sdk::new(bench, &format!("sdk-{first}"), &[&members[first..], &members[..first]].concat());
+    (
+        (0..bench.controllers.len()).map(|first| Producer::new(bench, first)).collect(),
+        (0..members.len()).map(sdk).collect(),
+    )
+}
+
+/// Each succeeds at its first attempt, and no gRPC client has ever lost a connection.
+async fn all_are_served(world: &World, producers: &mut [Producer], sdks: &mut [Sdk]) -> Verdict {
+    for (index, producer) in producers.iter_mut().enumerate() {
+        if !producer.send(TOPIC, world.next_message()).await {
+            return Err(Violation::new(SERVES, format!("a send of producer {index} failed")));
+        }
+    }
+    for (index, sdk) in sdks.iter_mut().enumerate() {
+        let is_served = sdk.send(world.next_message(), SEND_LIMIT).await && sdk.receive(Duration::ZERO).await.is_some();
+        if !is_served || sdk.attempts > 1 {
+            return Err(Violation::new(SERVES, format!("gRPC client {index} failed, at connection {}", sdk.attempts)));
+        }
+    }
+    Ok(())
+}
+
+async fn within<T>(
+    world: &World,
+    limit: Duration,
+    checker: &'static str,
+    who: &str,
+    work: impl Future<Output = T>,
+) -> Result<T, Violation> {
+    match select(pin!(work), pin!(world.sleep(limit))).await {
+        Either::Left((done, _)) => Ok(done),
+        Either::Right(_) => Err(Violation::new(checker, format!("{who} is still stuck after {} s", limit.as_secs()))),
+    }
+}

@@ -1,0 +1,83 @@
+//! Closes the connections that the [`Shedding`] rules name.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+use crate::actors::controller::ControllerHandle;
+use crate::actors::locking::lock;
+use crate::env::{Canary, ConnectionId, Env};
+use crate::nameserver::{Freshness, Shedding};
+use crate::net::ConnectionHandle;
+use crate::proto::remoting::Head;
+
+const TICK: Duration = Duration::from_millis(250);
+
+pub(super) struct Shedder {
+    env: Env,
+    rules: Mutex<Shedding>,
+    connections: Mutex<BTreeMap<ConnectionId, ConnectionHandle>>,
+}
+
+impl Shedder {
+    /// `None` for a NameServer that never has a reason to shed.
+    pub(super) fn start(
+        env: &Env,
+        controller: Option<ControllerHandle>,
+        closes_beside_master: bool,
+    ) -> Option<Arc<Shedder>> {
+        if controller.is_none() && !closes_beside_master || env.canary(Canary::StaleNameServerKeepsClients) {
+            return None;
+        }
+        let rules = Mutex::new(Shedding::new(closes_beside_master));
+        let shedder = Arc::new(Shedder { env: env.clone(), rules, connections: Mutex::default() });
+        ractor::concurrency::spawn(tick(Arc::downgrade(&shedder), controller));
+        Some(shedder)
+    }
+
+    pub(super) fn connected(&self, handle: &ConnectionHandle) {
+        lock(&self.connections).insert(handle.id(), handle.clone());
+    }
+
+    /// Notes a request, and says how far its response can be trusted.
+    pub(super) fn on_request(&self, connection: ConnectionId, is_local: bool, head: &Head<'_>) -> Freshness {
+        let mut rules = lock(&self.rules);
+        rules.on_request(connection, is_local, head, self.env.clock.monotonic_ms());
+        rules.freshness()
+    }
+
+    pub(super) fn disconnected(&self, connection: ConnectionId) {
+        lock(&self.rules).on_closed(connection);
+        lock(&self.connections).remove(&connection);
+    }
+
+    async fn look(&self, controller: Option<&ControllerHandle>) {
+        let overview = match controller {
+            Some(controller) => controller.overview().await.ok(),
+            None => None,
+        };
+        let (now, mut rules) = (self.env.clock.monotonic_ms(), lock(&self.rules));
+        let was_fresh = rules.freshness() == Freshness::Fresh;
+        if let Some(overview) = &overview {
+            rules.on_overview(overview, now);
+        }
+        match (was_fresh, rules.freshness() == Freshness::Fresh) {
+            (true, false) => tracing::warn!(
+                "this NameServer does not hear the controllers' leader or a master, so its routes may be stale; \
+                 sending clients on to other NameServers"
+            ),
+            (false, true) => tracing::info!("this NameServer hears its cluster again, and keeps its clients"),
+            _ => {}
+        }
+        let (due, connections) = (rules.on_tick(now), lock(&self.connections));
+        due.iter().filter_map(|id| connections.get(id)).for_each(ConnectionHandle::close);
+    }
+}
+
+async fn tick(shedder: Weak<Shedder>, controller: Option<ControllerHandle>) {
+    while let Some(pause) = shedder.upgrade().map(|shedder| shedder.env.clock.sleep(TICK)) {
+        pause.await;
+        let Some(shedder) = shedder.upgrade() else { return };
+        shedder.look(controller.as_ref()).await;
+    }
+}

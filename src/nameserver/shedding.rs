@@ -1,0 +1,273 @@
+//! When a NameServer sends its clients on to another one.
+//!
+//! | client | leaves its NameServer |
+//! | --- | --- |
+//! | Java | when the connection is closed |
+//! | C++ | when a request times out; after a close it connects to the same one |
+//! | Go | at each request, so it comes back; it repeats a request that times out at the next one |
+//! | metaq's | when a response says that it may be stale |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HAS_FAILOVER, MASTER_ID};
+use crate::env::{ConnectionId, Millis};
+use crate::proto::body::route::{FAILOVER_EPOCHS, MAY_BE_STALE};
+use crate::proto::controller::{GroupReport, Overview};
+use crate::proto::remoting::requests::GetRouteInfoByTopic;
+use crate::proto::remoting::{request, Head, Language, Response};
+
+/// Longer than the election of a leader. A client that is sent on during one may go to the node that has just died.
+const LEADERLESS_MS: u64 = 3_000;
+/// Longer than the election of a leader and then of a master.
+const MASTER_UNHEARD_MS: u64 = 8_000;
+/// A request that crosses the close is lost, so a connection is closed between two bursts of requests.
+const QUIET_MS: u64 = 600;
+/// A producer whose route has no master asks again at each send, and is never quiet.
+const BUSY_MS_MAX: u64 = 3_000;
+
+/// How far the routes here can be trusted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Freshness {
+    #[default]
+    Fresh,
+    /// Other NameServers may know better.
+    MayBeStale,
+    /// Also, no group is heard here with its whole in-sync set. Its routes are out of date or lead to no working master.
+    CutOff,
+}
+
+impl Freshness {
+    /// What a client gets in place of `response`. `None` lets its request time out.
+    pub(crate) fn apply(self, code: i32, language: Language, response: Response) -> Option<Response> {
+        let is_about_brokers = matches!(code, request::GET_ROUTEINFO_BY_TOPIC | request::GET_BROKER_CLUSTER_INFO);
+        if self == Freshness::Fresh || !is_about_brokers {
+            return Some(response);
+        }
+        let has_failover = response.ext.iter().any(|(name, _)| name == FAILOVER_EPOCHS);
+        let is_withheld = self == Freshness::CutOff && has_failover && matches!(language, Language::Cpp | Language::Go);
+        (!is_withheld).then(|| response.with(MAY_BE_STALE, "true"))
+    }
+}
+
+/// A connection that has asked for a route.
+struct Client {
+    is_java: bool,
+    last_request: Millis,
+    /// Since when it has been here although the routes may be stale.
+    overdue_since: Option<Millis>,
+}
+
+/// See the module's text.
+#[derive(Default)]
+pub(crate) struct Shedding {
+    /// `closeClientsBesideMaster`.
+    closes_beside_master: bool,
+    clients: BTreeMap<ConnectionId, Client>,
+    brokers: BTreeSet<ConnectionId>,
+    /// Those of `brokers` that are elected masters on this machine.
+    masters_beside: BTreeSet<ConnectionId>,
+    leaderless_since: Option<Millis>,
+    master_unheard_since: Option<Millis>,
+    freshness: Freshness,
+}
+
+impl Shedding {
+    pub(crate) fn new(closes_beside_master: bool) -> Shedding {
+        Shedding { closes_beside_master, ..Shedding::default() }
+    }
+
+    pub(crate) fn freshness(&self) -> Freshness {
+        self.freshness
+    }
+
+    /// `is_local` says that the connection comes from this machine.
+    pub(crate) fn on_request(&mut self, connection: ConnectionId, is_local: bool, head: &Head<'_>, now: Millis) {
+        match head.code {
+            request::REGISTER_BROKER | request::BROKER_HEARTBEAT | request::QUERY_DATA_VERSION => {
+                self.clients.remove(&connection);
+                self.brokers.insert(connection);
+                let is_master = matches!(head.ext.i64("brokerId"), Ok(Some(MASTER_ID)));
+                if is_local && is_master && head.ext.bool(HAS_FAILOVER) == Some(true) {
+                    self.masters_beside.insert(connection);
+                } else {
+                    self.masters_beside.remove(&connection);
+                }
+            }
+            request::GET_ROUTEINFO_BY_TOPIC if !self.brokers.contains(&connection) && !is_from_metaq(head) => {
+                let new = Client { is_java: head.language == Language::Java, last_request: now, overdue_since: None };
+                self.clients.entry(connection).or_insert(new);
+            }
+            _ => {}
+        }
+        if let Some(client) = self.clients.get_mut(&connection) {
+            client.last_request = now;
+        }
+    }
+
+    pub(crate) fn on_closed(&mut self, connection: ConnectionId) {
+        self.clients.remove(&connection);
+        self.brokers.remove(&connection);
+        self.masters_beside.remove(&connection);
+    }
+
+    /// Takes what this NameServer's controller knows. Call it several times a second.
+    pub(crate) fn on_overview(&mut self, overview: &Overview, now: Millis) {
+        let lasted = |since: &mut Option<Millis>, is_so: bool| {
+            *since = since.or(Some(now)).filter(|_| is_so);
+            since.map_or(0, |since| now.since(since))
+        };
+        let managed = overview.groups.values().filter(|report| report.group.as_ref().is_some_and(|it| !it.manual));
+        let leaderless_ms = lasted(&mut self.leaderless_since, overview.leader.is_none());
+        let unheard_ms = lasted(&mut self.master_unheard_since, managed.clone().any(has_unheard_master));
+        let (groups, whole) = (managed.clone().count(), managed.filter(|report| is_whole(report)).count());
+        self.freshness = match (groups, whole) {
+            _ if leaderless_ms < LEADERLESS_MS && unheard_ms < MASTER_UNHEARD_MS => Freshness::Fresh,
+            (0, _) => Freshness::MayBeStale,
+            (_, 0) => Freshness::CutOff,
+            // Only controllers are lost: whoever could be elected registers here, and the other NameServers may be dead.
+            _ if whole == groups => Freshness::Fresh,
+            _ => Freshness::MayBeStale,
+        };
+    }
+
+    /// The connections to close now, after their responses.
+    pub(crate) fn on_tick(&mut self, now: Millis) -> Vec<ConnectionId> {
+        let may_be_stale = self.freshness != Freshness::Fresh;
+        let is_beside_master = self.closes_beside_master && !self.masters_beside.is_empty();
+        let is_due = |client: &mut Client| {
+            client.overdue_since = client.overdue_since.or(Some(now)).filter(|_| may_be_stale);
+            let is_quiet = now.since(client.last_request) >= QUIET_MS;
+            match client.overdue_since {
+                Some(since) => is_quiet || now.since(since) >= BUSY_MS_MAX,
+                None => is_quiet && is_beside_master && client.is_java,
+            }
+        };
+        let due: Vec<_> = self.clients.iter_mut().filter_map(|(id, client)| is_due(client).then_some(*id)).collect();
+        self.clients.retain(|id, _| due.binary_search(id).is_err());
+        due
+    }
+}
+
+/// The library and the brokers of every release call themselves Java and set this field, which Java's client never does.
+/// A close would only make them connect again.
+fn is_from_metaq(head: &Head<'_>) -> bool {
+    let asked = GetRouteInfoByTopic::decode(&head.ext);
+    head.language == Language::Java && asked.is_ok_and(|asked| asked.accept_standard_json_only == Some(true))
+}
+
+/// Its registrations do not arrive either: they take the way of its heartbeats.
+fn has_unheard_master(report: &GroupReport) -> bool {
+    report.group.as_ref().and_then(|group| group.master).is_some_and(|id| !report.living.contains_key(&id))
+}
+
+fn is_whole(report: &GroupReport) -> bool {
+    let is_heard = |id| report.living.contains_key(id);
+    report.group.as_ref().is_some_and(|group| group.master.is_some() && group.set.iter().all(is_heard))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::controller::{Group, Report};
+    use crate::proto::remoting::Serialization;
+
+    const ROUTE: &str = r#"{"code":105,"extFields":{"topic":"T"}}"#;
+    const ROUTE_OF_GO: &str = r#"{"code":105,"language":"GO","extFields":{"topic":"T"}}"#;
+    const ROUTE_OF_METAQ: &str = r#"{"code":105,"extFields":{"topic":"T","acceptStandardJsonOnly":"true"}}"#;
+    const MASTER: &str = r#"{"code":103,"extFields":{"brokerId":"0","failover":"true"}}"#;
+    const SLAVE: &str = r#"{"code":103,"extFields":{"brokerId":"2","failover":"true"}}"#;
+    const CONTROLLER: &str = r#"{"code":70020}"#;
+
+    fn ask(shedding: &mut Shedding, connection: u64, header: &str, now: i64) {
+        let head = Head::parse(Serialization::Json, header.as_bytes()).unwrap();
+        // Even connections are local.
+        shedding.on_request(ConnectionId(connection), connection.is_multiple_of(2), &head, Millis(now));
+    }
+
+    fn closed(shedding: &mut Shedding, now: i64) -> Vec<u64> {
+        shedding.on_tick(Millis(now)).into_iter().map(|connection| connection.0).collect()
+    }
+
+    /// Of a group whose master is member 1, after this has lasted for `ms`.
+    fn after(ms: i64, has_leader: bool, living: &[u64]) -> Shedding {
+        let group = Some(Group { master: Some(1), set: [1, 2, 3].into(), ..Group::default() });
+        let living = living.iter().map(|id| (*id, Report::default())).collect();
+        let groups = [("a".to_owned(), GroupReport { group, living, ..GroupReport::default() })].into();
+        let overview = Overview { leader: has_leader.then(String::new), groups, ..Overview::default() };
+        let mut shedding = Shedding::new(false);
+        shedding.on_overview(&overview, Millis(-ms));
+        shedding.on_overview(&overview, Millis(0));
+        shedding
+    }
+
+    #[test]
+    fn routes_are_doubted_once_an_election_should_have_ended() {
+        for (ms, has_leader, living, expected) in [
+            (60_000, true, &[1, 2][..], Freshness::Fresh),
+            (2_900, false, &[1], Freshness::Fresh),
+            (60_000, false, &[1, 2, 3], Freshness::Fresh),
+            (3_000, false, &[1], Freshness::CutOff),
+            (7_900, true, &[2, 3], Freshness::Fresh),
+            (8_000, true, &[2, 3], Freshness::CutOff),
+        ] {
+            assert_eq!(after(ms, has_leader, living).freshness(), expected, "{ms} {has_leader} {living:?}");
+        }
+        let mut knows_no_group = Shedding::new(false);
+        knows_no_group.on_overview(&Overview::default(), Millis(0));
+        knows_no_group.on_overview(&Overview::default(), Millis(3_000));
+        assert_eq!(knows_no_group.freshness(), Freshness::MayBeStale);
+    }
+
+    #[test]
+    fn a_stale_nameserver_closes_clients_and_no_servers() {
+        let mut shedding = after(3_000, false, &[1]);
+        let requests = [ROUTE, ROUTE_OF_GO, ROUTE_OF_METAQ, CONTROLLER, ROUTE, SLAVE, SLAVE, ROUTE];
+        for (connection, header) in [1, 2, 3, 4, 5, 5, 6, 6].into_iter().zip(requests) {
+            ask(&mut shedding, connection, header, 0);
+        }
+        assert_eq!(closed(&mut shedding, 500), [0; 0]);
+        assert_eq!(closed(&mut shedding, 600), [1, 2]);
+        assert_eq!(closed(&mut shedding, 60_000), [0; 0]);
+    }
+
+    #[test]
+    fn a_client_that_never_rests_is_closed_too() {
+        let mut shedding = after(3_000, false, &[2]);
+        let closed_at = (0..10_000).step_by(100).find(|now| {
+            ask(&mut shedding, 1, ROUTE, *now);
+            !closed(&mut shedding, *now).is_empty()
+        });
+        assert_eq!(closed_at, Some(3_000));
+    }
+
+    #[test]
+    fn beside_a_master_only_quiet_java_clients_are_closed() {
+        for (is_on, registrations, expected) in [
+            (true, &[(8, MASTER)][..], &[1][..]),
+            (false, &[(8, MASTER)], &[]),
+            (true, &[(9, MASTER), (8, SLAVE)], &[]),
+            (true, &[(8, MASTER), (8, SLAVE)], &[]),
+        ] {
+            let mut shedding = Shedding::new(is_on);
+            for (connection, header) in [&[(1, ROUTE), (2, ROUTE_OF_GO), (3, ROUTE_OF_METAQ)], registrations].concat() {
+                ask(&mut shedding, connection, header, 0);
+            }
+            ask(&mut shedding, 4, ROUTE, 9_900);
+            assert_eq!(closed(&mut shedding, 10_000), expected);
+        }
+    }
+
+    #[test]
+    fn only_clients_that_no_close_moves_go_without_a_response() {
+        let route = Response::success().with(FAILOVER_EPOCHS, "{}");
+        let gets = |freshness: Freshness, language, route: &Response| {
+            freshness.apply(request::GET_ROUTEINFO_BY_TOPIC, language, route.clone())
+        };
+        let marked = Some(route.clone().with(MAY_BE_STALE, "true"));
+        assert_eq!(gets(Freshness::Fresh, Language::Go, &route), Some(route.clone()));
+        assert_eq!(gets(Freshness::MayBeStale, Language::Cpp, &route), marked);
+        assert_eq!(gets(Freshness::CutOff, Language::Java, &route), marked);
+        assert_eq!(gets(Freshness::CutOff, Language::Cpp, &route), None);
+        assert!(gets(Freshness::CutOff, Language::Go, &Response::success()).is_some());
+    }
+}

@@ -1,0 +1,62 @@
+//! A port whose NameServer restarts, or does not respond.
+
+use metaq::actors::nameserver::NameServerHandle;
+use metaq::env::real;
+use metaq::proto::remoting::Response;
+use tempfile::TempDir;
+
+use super::*;
+use crate::client::support::Server;
+
+/// A broker with the topic `Orders`, and a connection to its port.
+async fn broker_of(nameserver: &str) -> (Broker, Channel) {
+    let port = free_port();
+    let broker = Broker::start(&format!("namesrvAddr={nameserver}\ngrpcServerPort={port}")).await;
+    let command = Command::request(request::UPDATE_AND_CREATE_TOPIC).with("topic", TOPIC).with("perm", "6");
+    let command = command.with("readQueueNums", "1").with("writeQueueNums", "1").with("topicFilterType", "SINGLE_TAG");
+    broker.client().await.get(command).await;
+    let grpc = Channel::connect(&broker.env, &format!("127.0.0.1:{port}"), "c1").await.unwrap();
+    (broker, grpc)
+}
+
+async fn code_of<T: Rpc>(grpc: &Channel, request: &T) -> i32 {
+    status_of(grpc, T::METHOD.name(), frame::encode(request)).await.code
+}
+
+#[tokio::test]
+async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
+    let knows_nothing = |asked: &Command| match asked.code {
+        request::GET_ROUTEINFO_BY_TOPIC => {
+            Some(Response::error(metaq::proto::remoting::response::TOPIC_NOT_EXIST, "no"))
+        }
+        _ => Some(Response::success()),
+    };
+    let is_silent = |asked: &Command| (asked.code != request::GET_ROUTEINFO_BY_TOPIC).then(Response::success);
+    for nameserver in [Server::start(knows_nothing).await, Server::start(is_silent).await] {
+        let (_broker, grpc) = broker_of(&nameserver.address).await;
+        assert_eq!(grpc.call(&routing(TOPIC), LIMIT).await.unwrap().message_queues.len(), 1);
+        assert_eq!(code_of(&grpc, &sending(plain("a"))).await, code::OK);
+        assert_eq!(bodies(&grpc.receive(&receiving(TOPIC, "broker-a"), LIMIT).await.unwrap().1), ["a"]);
+        assert_ne!(code_of(&grpc, &routing("Missing")).await, code::OK);
+    }
+}
+
+#[tokio::test]
+async fn a_restart_of_the_nameserver_fails_no_send_and_its_routes_return_at_once() {
+    let (env, folder, address) = (real::env(), TempDir::new().unwrap(), ([127, 0, 0, 1], free_port()).into());
+    let start = async || NameServerHandle::start(&env, Default::default(), address, folder.path()).await.unwrap();
+    let nameserver = start().await;
+    // Within the limit of this test, no periodic registration comes.
+    let (_broker, grpc) = broker_of(&format!("{address}\nregisterNameServerPeriod=60000")).await;
+    assert_eq!(code_of(&grpc, &sending(plain("before"))).await, code::OK);
+
+    nameserver.stop().await;
+    assert_eq!(code_of(&grpc, &sending(plain("meanwhile"))).await, code::OK);
+    let _nameserver = start().await;
+    let admin = metaq::client::Client::new(&env, &address.to_string()).unwrap().admin();
+    until(&env, async || {
+        assert_eq!(code_of(&grpc, &sending(plain("after"))).await, code::OK);
+        admin.route(TOPIC).await.ok()
+    })
+    .await;
+}
