@@ -34,7 +34,7 @@ pub(crate) mod pop;
 #[path = "../scenarios/promotion/mod.rs"]
 mod promotion;
 #[path = "../scenarios/replication/mod.rs"]
-mod replication;
+pub(crate) mod replication;
 #[path = "../scenarios/store/mod.rs"]
 pub(crate) mod store;
 #[path = "../scenarios/swarm/mod.rs"]

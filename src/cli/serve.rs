@@ -22,7 +22,7 @@ use crate::actors::security::with_tls_file;
 use crate::actors::state::KnownGroup;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::env::{real, Env, Listener};
-use crate::server::{share_with_nameserver, BrokerHandle, OwnHosts};
+use crate::server::{check_history, share_with_nameserver, BrokerHandle, OwnHosts};
 
 /// How long a stop may take before the process ends anyway; what is not flushed by then is recovered at the next start.
 const STOP_LIMIT: Duration = Duration::from_secs(30);
@@ -73,6 +73,10 @@ pub fn up(
             if let Some(secrets) = &secrets {
                 secrets.add_administrator(&env, settings).await?;
             }
+        }
+        if has_peers && configs[0].extra.enable_failover {
+            configs[0].config.namesrv_addr = controller.peers().join(";");
+            check_history(&env, &configs[0]).await.context("the broker did not start")?;
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
         let http = Http::start(&env, http, broker_address.port() != 0, host).await?;

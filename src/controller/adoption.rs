@@ -4,22 +4,38 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{because, Refusal, MEMBERS_MAX};
-use crate::proto::controller::{Application, Group};
+use crate::proto::controller::{Application, Group, Report, RunningMaster};
+use crate::store::epoch::Epochs;
+
+/// Why a store that ran without failover cannot join the group of its name, and the two ways out.
+pub(crate) const OTHER_HISTORY: &str =
+    "this store has another history than the group of its brokerName, which was formed without it. To keep the group, start \
+     this member on an empty folder. To keep this store instead, stop the group's members and all NameServers, delete every \
+     controller/ folder, and start this member first and the others on empty folders";
 
 /// Versions go on this far above the highest that a member remembers: members save it only when the membership changes.
 const VERSION_GAP: u64 = 1_000;
 /// A new group's first epoch is drawn below this.
 const FIRST_EPOCH_LIMIT: u64 = 1_000_000_000;
+const MIB: f64 = 1024.0 * 1024.0;
 
 /// The applicants of one broker name that fit together.
 #[derive(Default)]
 pub(super) struct Adoption<'a> {
     applicants: Vec<&'a Application>,
+    /// The applicants' reports, by start.
+    reports: BTreeMap<u64, &'a Report>,
+    /// The address of a broker that will apply once its store is open.
+    opening: Option<&'a str>,
 }
 
 impl<'a> Adoption<'a> {
+    pub(super) fn new(opening: Option<&'a str>) -> Adoption<'a> {
+        Adoption { opening, ..Adoption::default() }
+    }
+
     /// Adds an applicant, unless it contradicts an earlier one.
-    pub(super) fn add(&mut self, new: &'a Application) -> Result<(), Refusal> {
+    pub(super) fn add(&mut self, new: &'a Application, report: Option<&'a Report>) -> Result<(), Refusal> {
         if self.applicants.len() >= MEMBERS_MAX {
             return because(format!("the group has {MEMBERS_MAX} members"));
         }
@@ -49,35 +65,81 @@ impl<'a> Adoption<'a> {
             }
         }
         self.applicants.push(new);
+        self.reports.extend(report.map(|report| (new.member.start, report)));
         Ok(())
     }
 
+    /// The applicants of one history: that of former members, else of a running master, else of the first with a log. The
+    /// others are refused once the group exists.
+    fn members(&self) -> impl Iterator<Item = &'a Application> + '_ {
+        let with_log = self.applicants.iter().filter(|it| it.past.epoch != 0);
+        let epoch = with_log.min_by_key(|it| (it.group.is_none(), !it.past.is_master)).map(|it| it.past.epoch);
+        self.applicants.iter().copied().filter(move |it| epoch.is_none_or(|epoch| has_history_of(it, epoch)))
+    }
+
+    /// The master that serves without failover, unless it was replaced and does not know it yet.
+    fn serving(&self) -> Option<&'a Application> {
+        let state_version = self.members().map(|it| it.past.state_version).max()?;
+        self.members().find(|it| it.past.was_master && it.past.is_master && it.past.state_version == state_version)
+    }
+
+    /// Whom the other applicants have to catch up with.
+    pub(super) fn running_master(&self) -> Option<RunningMaster> {
+        let member = &self.serving()?.member;
+        let end = self.reports.get(&member.start)?.end;
+        Some(RunningMaster { address: member.address.clone(), ha_address: member.ha_address.clone(), end })
+    }
+
     fn expected(&self) -> BTreeSet<u64> {
-        self.applicants.iter().flat_map(|applicant| &applicant.past.expected).copied().collect()
+        self.members().flat_map(|applicant| &applicant.past.expected).copied().collect()
     }
 
     /// Whom it waits for, in words.
     pub(super) fn awaited(&self) -> Option<String> {
-        let has = |id: u64| self.applicants.iter().any(|it| it.id == Some(id) || id == 0 && it.past.was_master);
+        if let Some(address) = self.opening {
+            return Some(format!("the broker at {address} to open its store"));
+        }
+        // The master without failover has become a member like any other, if the group was adopted before.
+        let is_master = |it: &Application| it.past.was_master || it.group.is_some();
+        let has = |id: u64| self.members().any(|it| it.id == Some(id) || id == 0 && is_master(it));
         let name = |id: u64| if id == 0 { "the master".to_owned() } else { format!("member {id}") };
         let absent: Vec<String> = self.expected().into_iter().filter(|id| !has(*id)).map(name).collect();
-        match self.applicants.iter().filter(|applicant| !applicant.member.learner).count() {
+        match self.members().filter(|applicant| !applicant.member.learner).count() {
             _ if !absent.is_empty() => Some(absent.join(", ")),
             0 | 1 => Some("a second member".to_owned()),
-            _ => None,
+            _ => self.awaited_copies(),
         }
+    }
+
+    /// After the adoption, sends wait for `minInSyncReplicas` members. So a running master serves as before until that many
+    /// have its log, and at least two.
+    fn awaited_copies(&self) -> Option<String> {
+        let master = &self.serving()?.member;
+        let others = || self.members().map(|it| &it.member).filter(|it| !it.learner && it.start != master.start);
+        let lagging: Vec<String> = others()
+            .filter_map(|member| match self.reports.get(&member.start)?.behind? {
+                0 => Some(format!("{} is not following yet", member.address)),
+                bytes => Some(format!("{} lacks {:.1} MiB", member.address, (bytes as f64 / MIB).max(0.1))),
+            })
+            .collect();
+        let copies = 1 + others().count() - lagging.len();
+        let who = if copies == 1 { "a second member" } else { "another member" };
+        (copies < master.min_in_sync.max(2)).then(|| match lagging.is_empty() {
+            true => who.to_owned(),
+            false => format!("{who} to catch up ({})", lagging.join(", ")),
+        })
     }
 
     /// The group of these applicants. It has no master, and trusts only one that runs: the next election takes that one, or else
     /// the best log. `before` went back to promotion by hand.
     pub(super) fn group(&self, before: Option<&Group>, drawn: u64) -> Option<Group> {
-        let first = self.applicants.iter().find(|applicant| !applicant.member.learner)?;
-        let pasts = || self.applicants.iter().map(|applicant| &applicant.past);
-        let taken = self.applicants.iter().filter_map(|applicant| applicant.id).chain(self.expected());
+        let first = self.members().find(|applicant| !applicant.member.learner)?;
+        let pasts = || self.members().map(|applicant| &applicant.past);
+        let taken = self.members().filter_map(|applicant| applicant.id).chain(self.expected());
         let mut next_id = taken.max().unwrap_or(0) + 1;
         let state_version = pasts().map(|past| past.state_version).max().unwrap_or(0);
         let (mut members, mut set, mut doubted) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-        for applicant in &self.applicants {
+        for applicant in self.members() {
             let id = applicant.id.unwrap_or(next_id);
             next_id += u64::from(applicant.id.is_none());
             members.insert(id, applicant.member.clone());
@@ -96,7 +158,7 @@ impl<'a> Adoption<'a> {
         };
         let versions = pasts().map(|past| past.version).chain(before.map(|group| group.version));
         let version = versions.max().filter(|version| *version > 0).map_or(1, |version| version + VERSION_GAP);
-        let id = self.applicants.iter().find_map(|applicant| applicant.group).or(before.map(|group| group.id));
+        let id = self.members().find_map(|applicant| applicant.group).or(before.map(|group| group.id));
         Some(Group {
             id: id.unwrap_or(drawn >> 11),
             cluster: first.cluster.clone(),
@@ -112,6 +174,12 @@ impl<'a> Adoption<'a> {
             ..Group::default()
         })
     }
+}
+
+/// Whether a store may belong to the history that `epoch` is of. A former member is judged by its group's id instead.
+pub(super) fn has_history_of(application: &Application, epoch: i32) -> bool {
+    let own = application.past.epoch;
+    application.group.is_some() || own == 0 || Epochs::are_related(own, epoch)
 }
 
 pub(super) fn copy_of(address: &str) -> Refusal {

@@ -96,9 +96,18 @@ impl Contacts {
         of_store.all(|it| it.heard <= own.heard || !self.lives(it, now))
     }
 
+    fn living_of(&self, name: &str, now: Millis) -> impl Iterator<Item = &Contact> {
+        self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(move |it| self.lives(it, now))
+    }
+
+    /// The address of a broker that is opening a store which has run before.
+    pub(super) fn opening(&self, name: &str, now: Millis) -> Option<&str> {
+        self.living_of(name, now).find_map(|it| it.heartbeat.opening.as_deref())
+    }
+
     /// The living starts that ask to be committed, oldest first.
     pub(super) fn applicants(&self, name: &str, now: Millis) -> Vec<(&Application, Millis)> {
-        let living = self.all.get(name).into_iter().flat_map(BTreeMap::values).filter(|it| self.lives(it, now));
+        let living = self.living_of(name, now);
         let mut all: Vec<_> = living.filter_map(|it| Some((it.heartbeat.application.as_ref()?, it.since))).collect();
         all.sort_by_key(|(_, since)| *since);
         all
@@ -116,6 +125,7 @@ fn check(heartbeat: &Heartbeat) -> Result<(), String> {
             && past.version < 1 << 53
     };
     let is_valid = is_text(&heartbeat.name)
+        && heartbeat.opening.as_deref().is_none_or(is_text)
         && heartbeat.report.epochs.as_ref().is_none_or(|epochs| epochs.len() <= EPOCHS_TEXT_MAX)
         && heartbeat.application.as_ref().is_none_or(fits);
     is_valid.then_some(()).ok_or_else(|| "a field of the heartbeat is missing or out of range".to_owned())

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::adoption::{copy_of, Adoption};
+use super::adoption::{copy_of, has_history_of, Adoption, OTHER_HISTORY};
 use super::contacts::Contacts;
 use super::election::Ballot;
 use super::groups::{admit, because, Change, Groups, Refusal, Step};
-use crate::env::{Canaries, Millis};
+use crate::env::{Canaries, Canary, Millis};
 use crate::proto::controller::{
     Application, Group, GroupReport, Heartbeat, HeartbeatAnswer, MasterRequest, Order, Wish,
 };
@@ -130,7 +130,7 @@ impl Judge {
     }
 
     fn check_start(&self, name: &str, group: &Group, application: &Application, now: Millis) -> Result<(), Refusal> {
-        let id = admit(group, application)?;
+        let id = admit_store(group, application)?;
         let elsewhere = group.members.get(&id).filter(|member| member.address != application.member.address);
         match elsewhere.filter(|_| self.contacts.living(name, group, now).contains_key(&id)) {
             Some(running) => Err(copy_of(&running.address)),
@@ -156,9 +156,12 @@ impl Judge {
 
     /// The applicants for a group that is not managed, and when the last of those came that it cannot do without.
     fn adoption(&self, groups: &Groups, name: &str, now: Millis) -> (Adoption<'_>, Option<Millis>) {
-        let (mut adoption, mut complete_since) = (Adoption::default(), None);
+        let opening = self.contacts.opening(name, now).filter(|_| !self.canaries.has(Canary::OpeningNotAwaited));
+        let (mut adoption, mut complete_since) = (Adoption::new(opening), None);
         for (application, since) in self.applicants(groups, name, now) {
-            if adoption.add(application).is_ok() {
+            let report = self.contacts.get(name, application.member.start).map(|it| &it.heartbeat.report);
+            let report = report.filter(|_| !self.canaries.has(Canary::AdoptedBeforeCatchUp));
+            if adoption.add(application, report).is_ok() {
                 complete_since = complete_since.or(Some(since)).filter(|_| adoption.awaited().is_none());
             }
         }
@@ -202,14 +205,15 @@ impl Judge {
         let since = self.contacts.get(name, heartbeat.start).map_or(now, |contact| contact.since);
         let has_lasted = now.since(since) >= CONFLICT_TIMEOUTS * self.timeout_ms;
         let refusal = match group {
-            Some(group) => admit(group, application)
+            Some(group) => admit_store(group, application)
                 .err()
                 .or_else(|| self.check_start(name, group, application, now).err().filter(|_| has_lasted)),
             None => {
                 let mut adoption = Adoption::default();
                 let all = self.applicants(groups, name, now).into_iter();
-                let added: Vec<_> = all.map(|(it, _)| (it.member.start, adoption.add(it))).collect();
-                answer.awaited = adoption.awaited();
+                let added: Vec<_> = all.map(|(it, _)| (it.member.start, adoption.add(it, None))).collect();
+                let (adoption, _) = self.adoption(groups, name, now);
+                (answer.awaited, answer.running_master) = (adoption.awaited(), adoption.running_master());
                 let own = added.into_iter().find(|(start, _)| *start == heartbeat.start);
                 own.and_then(|(_, added)| added.err()).filter(|_| has_lasted)
             }
@@ -307,6 +311,14 @@ impl Judge {
         let all = groups.iter().map(|(name, _)| name).chain(self.names()).map(report);
         all.filter(|(_, report)| report.group.is_some() || !report.applicants.is_empty()).collect()
     }
+}
+
+/// [`admit`], but no new store of another history. Only the leader judges that: all releases must apply an entry alike.
+fn admit_store(group: &Group, application: &Application) -> Result<u64, Refusal> {
+    if group.id_of(application.member.store).is_none() && !has_history_of(application, group.epoch) {
+        return because(OTHER_HISTORY);
+    }
+    admit(group, application)
 }
 
 fn newer_group<'a>(groups: &'a Groups, heartbeat: &Heartbeat) -> Option<&'a Group> {

@@ -12,5 +12,6 @@ mod judge;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use adoption::OTHER_HISTORY;
 pub use groups::{Change, Groups, Refusal, Step};
 pub(crate) use judge::{Judge, Ordered, TICK_MS};

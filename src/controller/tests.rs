@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::env::{Canaries, Millis};
-use crate::proto::controller::{Alter, Application, Fitness, Group, Heartbeat, Member, Order, Report};
+use crate::proto::controller::{Alter, Application, Fitness, Group, Heartbeat, HeartbeatAnswer, Member, Order, Report};
 
 const NAME: &str = "broker-a";
 
@@ -17,8 +17,7 @@ struct Bench {
 impl Bench {
     /// Three new stores whose ids are 1 to 3, with master 1 and all trusted.
     fn settled() -> Bench {
-        let judge = Judge::new(2_000, Canaries::default(), Millis(0));
-        let mut bench = Bench { groups: Groups::default(), judge, now: Millis(0), brokers: Vec::new() };
+        let mut bench = Bench::empty();
         (1..=3).for_each(|store| bench.start(store, store, None));
         bench.pass(3_000);
         assert_eq!((bench.group().master, bench.group().doubted.len()), (Some(1), 2));
@@ -134,6 +133,69 @@ fn only_force_elects_a_member_outside_the_set() {
     bench.groups.apply(&change, &Canaries::default()).unwrap();
     assert_eq!((bench.group().master, &bench.group().set), (Some(3), &[3].into()));
     assert_eq!(bench.group().unsure_epoch, bench.group().epoch);
+}
+
+impl Bench {
+    fn empty() -> Bench {
+        let judge = Judge::new(2_000, Canaries::default(), Millis(0));
+        Bench { groups: Groups::default(), judge, now: Millis(0), brokers: Vec::new() }
+    }
+
+    /// Starts a store that ran without failover, and whose log is of this epoch.
+    fn move_in(&mut self, store: u64, epoch: i32, is_master: bool) {
+        self.start(store, store, None);
+        let broker = self.brokers.last_mut().unwrap();
+        let past = &mut broker.application.as_mut().unwrap().past;
+        (past.epoch, past.was_master, past.is_master) = (epoch, is_master, is_master);
+        broker.report.end = 60 << 20;
+    }
+
+    fn answer(&self, index: usize) -> HeartbeatAnswer {
+        self.judge.answer(&self.groups, &self.brokers[index], true, self.now)
+    }
+}
+
+#[test]
+fn a_running_master_is_adopted_once_a_second_member_has_caught_up() {
+    let mut bench = Bench::empty();
+    bench.move_in(1, 500_000, true);
+    (2..=3).for_each(|store| bench.start(store, store, None));
+    (bench.brokers[1].report.behind, bench.brokers[2].report.behind) = (Some(3 << 20), Some(0));
+    bench.pass(10_000);
+    let answer = bench.answer(1);
+    assert_eq!(answer.awaited.unwrap(), "a second member to catch up (m2:1 lacks 3.0 MiB, m3:1 is not following yet)");
+    assert_eq!(answer.running_master.map(|it| (it.ha_address, it.end)), Some(("m1:2".to_owned(), 60 << 20)));
+    assert_eq!(bench.groups.get(NAME), None);
+    bench.brokers[1].report.behind = None;
+    bench.pass(1_000);
+    assert_eq!((bench.group().master, bench.group().members.len()), (Some(1), 3));
+}
+
+#[test]
+fn empty_members_wait_for_a_store_that_is_being_opened() {
+    let mut bench = Bench::empty();
+    (2..=3).for_each(|store| bench.start(store, store, None));
+    bench.brokers.push(Heartbeat { name: NAME.into(), start: 9, opening: Some("m1:1".into()), ..Heartbeat::default() });
+    bench.pass(10_000);
+    assert_eq!(bench.answer(0).awaited.unwrap(), "the broker at m1:1 to open its store");
+    assert_eq!(bench.groups.get(NAME), None);
+    bench.kill(0);
+    bench.pass(1_000);
+    assert_eq!(bench.group().members.len(), 2);
+}
+
+#[test]
+fn a_store_of_another_history_is_neither_adopted_nor_admitted() {
+    let mut bench = Bench::empty();
+    bench.move_in(1, 900_000, false);
+    bench.move_in(2, 500_000, true);
+    bench.move_in(3, 499_000, false);
+    bench.pass(5_000);
+    assert_eq!((bench.group().id_of(1), bench.group().members.len(), bench.group().epoch / 1_000), (None, 2, 501));
+    assert!(bench.answer(0).refusal.unwrap().contains("another history"));
+    bench.move_in(4, 498_000, false);
+    bench.pass(1_000);
+    assert!(bench.group().id_of(4).is_some(), "a slave of this history may come late");
 }
 
 #[test]

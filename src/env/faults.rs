@@ -341,6 +341,12 @@ pub enum Canary {
     CutOffMemberKeepsClients,
     /// A forwarded gRPC call waits for a master that has been replaced.
     ForwardOutlivesMaster,
+    /// A slave copies its master's tables without looking at the history of its log.
+    TablesBeforeHistory,
+    /// A running group is adopted although no second member has its log.
+    AdoptedBeforeCatchUp,
+    /// Empty members form a group while a store with a log is still being opened.
+    OpeningNotAwaited,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

@@ -8,6 +8,7 @@ pub mod group;
 pub(crate) mod in_sync;
 pub(crate) mod leadership;
 pub mod link;
+pub(crate) mod pace;
 pub mod part_buffer;
 pub mod replicas;
 pub(crate) mod succession;

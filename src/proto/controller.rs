@@ -106,6 +106,9 @@ pub struct Heartbeat {
     pub application: Option<Application>,
     /// How the broker stands.
     pub report: Report,
+    /// The broker's address, while it opens a store that has run before. No group of its name is adopted meanwhile.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub opening: Option<String>,
 }
 
 /// How a member stands.
@@ -133,6 +136,9 @@ pub struct Report {
     pub begin: u64,
     /// Whether it can store messages.
     pub fitness: Fitness,
+    /// Before its group is adopted, until it has caught up with the [`RunningMaster`]: the bytes that it is known to lack.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub behind: Option<u64>,
 }
 
 /// Whether a member can store messages, from good to bad. A release that does not report it counts as fit.
@@ -238,6 +244,22 @@ pub struct HeartbeatAnswer {
     pub hand_over: Option<(i32, u64)>,
     /// Of the slaves that run and are no learners, by id.
     pub fitness: BTreeMap<u64, Fitness>,
+    /// Whom to catch up with, so that the group can be adopted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running_master: Option<RunningMaster>,
+}
+
+/// The master of a group that is not adopted yet. It serves in the role of its settings.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RunningMaster {
+    /// For clients, `host:port`.
+    pub address: String,
+    /// For slaves, `host:port`.
+    pub ha_address: String,
+    /// Where its log ended at its last heartbeat.
+    pub end: u64,
 }
 
 /// CHANGE_GROUP, from a master to the leading controller. A successful response is the [`Group`] afterwards.

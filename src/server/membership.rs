@@ -11,15 +11,34 @@ use crate::actors::broker::members::ask;
 use crate::actors::broker::promotion_record::PromotionRecord;
 use crate::actors::state::options::is_slave;
 use crate::config::broker::{BrokerConfig, BrokerRole};
-use crate::env::Env;
-use crate::proto::controller::Overview;
+use crate::controller::OTHER_HISTORY;
+use crate::env::{Env, OpenMode};
+use crate::proto::controller::{Group, Overview};
 use crate::proto::remoting::{own_request, Command};
-use crate::store::epoch::EpochFile;
+use crate::store::epoch::{EpochFile, Epochs};
+use crate::store::paths;
 
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 
 pub(super) fn is_member(stage: Option<Stage>) -> bool {
     stage == Some(Stage::Member)
+}
+
+/// Whether the store has run before, and the controllers may have to adopt its group.
+pub(super) fn has_past(file: Option<&MemberFile>, stage: Option<Stage>) -> bool {
+    stage == Some(Stage::MovingIn) || is_member(stage) && file.is_some_and(|file| file.record().group.is_some())
+}
+
+/// Refuses a store of another history as the broker's start would. `up` asks before its controller writes to the same folder.
+#[cfg(feature = "tokio")]
+pub(crate) async fn check_history(env: &Env, settings: &crate::config::broker::BrokerSettings) -> Result<()> {
+    let config = &settings.config;
+    let file = MemberFile::read(env, Path::new(&config.store_path_root_dir))?;
+    if file.as_ref().map_or_else(|| has_run(env, config), |file| file.record().stage == Stage::MovingIn) {
+        let (env, ..) = super::security::open(env, settings).await?;
+        comes_late(&env, config, file.as_ref()).await?;
+    }
+    Ok(())
 }
 
 /// Gives `config` the role that the store opens in, and writes nothing. The stage is `None` without failover.
@@ -39,11 +58,11 @@ pub(super) async fn settle(
         ),
         Some(record) => record.stage,
         None if !has_flag => return Ok((None, None)),
-        None if env.disk.exists(&EpochFile::path(&root)) || has_log(env, config) => Stage::MovingIn,
+        None if has_run(env, config) => Stage::MovingIn,
         None => Stage::Member,
     };
     // A store that comes late must not serve beside the elected master.
-    let is_late = has_flag && stage == Stage::MovingIn && is_adopted(env, config).await;
+    let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, config, file.as_ref()).await?;
     let stage = if is_late { Stage::Member } else { stage };
     let id = file.as_ref().and_then(|file| file.record().id);
     let was_promoted = PromotionRecord::of(env, config).read().is_some();
@@ -79,15 +98,43 @@ pub(super) async fn keep(
     }
 }
 
-/// Apache's stores have no epochs.
-fn has_log(env: &Env, config: &BrokerConfig) -> bool {
-    let store = crate::actors::state::options::store_options(config, env);
-    env.disk.read_dir(&store.commit_log_dir).is_ok_and(|files| !files.is_empty())
+/// Whether a broker has served from the store. Apache's have no epochs, and a first start that crashed leaves an empty segment.
+fn has_run(env: &Env, config: &BrokerConfig) -> bool {
+    let root = Path::new(&config.store_path_root_dir);
+    let files = [EpochFile::path(root), paths::config_dir(root).join("topics.json")];
+    files.iter().any(|path| env.disk.exists(path)) || has_records(env, config)
 }
 
-async fn is_adopted(env: &Env, config: &BrokerConfig) -> bool {
+/// A record begins with its size, so a segment without one begins with zeros.
+fn has_records(env: &Env, config: &BrokerConfig) -> bool {
+    let folder = crate::actors::state::options::store_options(config, env).commit_log_dir;
+    let segments = env.disk.read_dir(&folder).unwrap_or_default();
+    segments.iter().filter(|entry| paths::file_base(&entry.name).is_some()).any(|segment| {
+        let mut size = [0; 4];
+        let read = env.disk.open(&folder.join(&segment.name), OpenMode::Read).and_then(|it| it.read_at(0, &mut size));
+        read.is_ok() && size != [0; 4]
+    })
+}
+
+/// Whether the controllers have adopted the group of a store that moves in. It is refused if they did so with another history.
+async fn comes_late(env: &Env, config: &BrokerConfig, file: Option<&MemberFile>) -> Result<bool> {
+    let Some(group) = adopted_group(env, config).await else { return Ok(false) };
+    let root = Path::new(&config.store_path_root_dir);
+    let is_listed = file.is_some_and(|file| group.id_of(file.record().store).is_some());
+    let fits = match EpochFile::open(&env.disk, root)?.epochs().last() {
+        Some(last) => Epochs::are_related(last.number, group.epoch),
+        None => !has_records(env, config),
+    };
+    if !is_listed && !fits {
+        bail!("{} cannot join {}, and was left as it is: {OTHER_HISTORY}", root.display(), config.broker_name);
+    }
+    Ok(true)
+}
+
+async fn adopted_group(env: &Env, config: &BrokerConfig) -> Option<Group> {
     let request = || Command::request(own_request::GET_CONTROLLERS);
     let answers = join_all(config.name_servers().map(|address| ask(env, address, request(), ASK_LIMIT))).await;
     let overviews = answers.into_iter().flatten().filter_map(|it| serde_json::from_slice::<Overview>(&it.body).ok());
-    overviews.filter_map(|mut it| it.groups.remove(&config.broker_name)?.group).any(|group| !group.manual)
+    let groups = overviews.filter_map(|mut it| it.groups.remove(&config.broker_name)?.group);
+    groups.filter(|group| !group.manual).max_by_key(|group| group.version)
 }

@@ -18,6 +18,8 @@ pub use broker::BrokerHandle;
 pub use embedded::Embedded;
 #[cfg(feature = "tokio")]
 pub(crate) use identity::OwnHosts;
+#[cfg(feature = "tokio")]
+pub(crate) use membership::check_history;
 pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;

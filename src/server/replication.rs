@@ -14,6 +14,7 @@ use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::{ha_options, is_slave, quorum_limits};
 use crate::config::broker::{BrokerConfig, BrokerRole};
 use crate::env::{Canary, Env};
+use crate::proto::PhysicalOffset;
 use crate::store::epoch::EpochFile;
 use crate::store::{LogWriter, Store};
 
@@ -80,7 +81,8 @@ impl OpenedReplication {
         // What an earlier epoch had above the log's end is lost, and its place is another's from now on.
         if is_slave(config) {
             let mut epochs = ha.epochs().as_ref().clone();
-            epochs.cut(ha.store().end());
+            // An empty log keeps its first epoch, from which a promotion counts on.
+            epochs.cut(ha.store().end().max(PhysicalOffset(1)));
             ha.save_epochs(epochs).await?;
         } else if ha.env().canary(Canary::NoNewEpoch) && ha.epochs().last().is_some() {
             // The planted bug keeps the old epoch.

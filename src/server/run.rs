@@ -33,7 +33,7 @@ use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
 use crate::config::broker::{BrokerConfig, ExtraConfig};
-use crate::env::Env;
+use crate::env::{offload, Env};
 use crate::frontend::Backend;
 use crate::proto::PhysicalOffset;
 use crate::store::Opened;
@@ -89,7 +89,16 @@ impl Run {
             (true, None) => Start::Member,
             (true, Some(from)) => Start::LeftBehind(from),
         };
-        let opened = opening::open(env, &config, advertised, start).await?;
+        let is_first_run = |failover: &&Failover| failover.standing().start == 0;
+        let opened = match setup.failover.as_ref().filter(is_first_run) {
+            // Empty members must not found the group meanwhile. Recovery would block the thread that sends the heartbeats.
+            Some(failover) if membership::has_past(file.as_ref(), stage) => {
+                failover.announce_opening(advertised.to_string(), env.rng.next_u64() >> 11);
+                let (own, config) = (env.clone(), config.clone());
+                offload(&*env.disk, async move { opening::open(&own, &config, advertised, start).await }).await?
+            }
+            _ => opening::open(env, &config, advertised, start).await?,
+        };
         let (files, Opened { store, mut writer, dispatcher, .. }) = opened;
         protection.access.add_configured_users(&protection.settings.1).await?;
         if role.is_slave() {

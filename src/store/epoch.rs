@@ -9,7 +9,8 @@
 //! ```
 //! Outside controller mode nobody gives out numbers, so ours cannot be given out twice: the last three digits are the
 //! broker's id, and the first number of a new store is drawn, lest a broker that lost its disk repeat its old numbers.
-//! A master that starts has the id 0, so other digits mark the epoch of a promotion.
+//! A master that starts has the id 0, so other digits mark the epoch of a promotion. An empty log keeps one epoch, its own
+//! or its master's first, so that the numbers of one history stay close together.
 
 use std::cmp::Ordering;
 use std::io;
@@ -28,8 +29,8 @@ const FILE_LEN_MAX: u64 = 1 << 20;
 const IDS: i32 = 1000;
 /// First numbers are drawn below this, in units of [`IDS`].
 const FIRST_MAX: u64 = 1_000_000;
-/// Starts of a master that may follow each other without anything of them staying in its log.
-const EMPTY_STARTS_MAX: i32 = 100;
+/// Starts and elections by which two logs of one history may be apart while they share no epoch.
+const STARTS_APART_MAX: u32 = 100;
 
 /// Why bytes are no epoch file.
 #[derive(Debug, thiserror::Error)]
@@ -167,18 +168,24 @@ impl Epochs {
             _ if end.0 == 0 => Parting::At(end),
             // A log without epochs was copied from somewhere, or is a slave's of the plain protocol.
             (None, _) if end <= master_end => Parting::At(end),
-            // All of the master's log is known, and none of it is here: what it had before it lost on its way down.
-            (Some(_), Some(first)) if first.start.0 == 0 && self.may_precede(first) => Parting::At(first.start),
-            (Some(_), Some(first)) if first.start.0 == 0 => Parting::Foreign,
+            (_, Some(first)) if !self.0.iter().any(|own| Epochs::are_related(own.number, first.number)) => {
+                Parting::Foreign
+            }
+            // All of the master's log is known, and none of it is here: one of the two lost its first record, or never got it.
+            (Some(_), Some(first)) if first.start.0 == 0 => Parting::At(first.start),
             (Some(last), Some(first)) if last.number < first.number => Parting::Before(first.start),
             _ => Parting::Foreign,
         }
     }
 
-    /// Whether a master's first epoch came of a promotion, or counts on from these: one with a new disk draws its number.
-    fn may_precede(&self, first: &Epoch) -> bool {
-        let counts_on = |own: &Epoch| (0..=EMPTY_STARTS_MAX).contains(&(first.number / IDS - own.number / IDS));
-        is_promotion(first) || self.0.iter().any(counts_on)
+    /// Whether two epochs count on from the same first number. Another history has drawn its own.
+    pub(crate) fn are_related(one: i32, other: i32) -> bool {
+        (one / IDS).abs_diff(other / IDS) <= STARTS_APART_MAX
+    }
+
+    /// Whether an epoch is in both lists, which proves that two logs have one history.
+    pub(crate) fn shares_one_with(&self, other: &Epochs) -> bool {
+        self.0.iter().rev().any(|own| other.0.contains(own))
     }
 
     /// The lineage of a log with these epochs that ends at `end`.
@@ -390,6 +397,22 @@ mod tests {
         assert_eq!(parting(&[], 300, &[(1, 0)], 400), at(300), "a copied log");
         assert_eq!(parting(&[(5_000, 0)], 300, &[(6_000, 0)], 0), at(0), "a power cut took all of the master's log");
         assert_eq!(parting(&[(5_000, 0)], 300, &[(900_000, 0)], 0), Parting::Foreign, "the master has a new disk");
+    }
+
+    #[test]
+    fn a_master_that_lost_its_first_record_is_left_behind_by_its_promoted_slave() {
+        let started_again = epochs(&[(501_000, 0)]).up_to(PhysicalOffset(300));
+        let promoted = epochs(&[(500_000, 0), (501_001, 200)]).up_to(PhysicalOffset(250));
+        assert_eq!(started_again.left_behind_by(&promoted), Some(PhysicalOffset(0)));
+    }
+
+    #[test]
+    fn a_log_of_another_history_is_foreign_whatever_the_master_has_been_through() {
+        let own = epochs(&[(5_000, 0)]);
+        for master in [[(900_000, 0)], [(900_001, 0)], [(900_000, 2_000)]].map(|list| epochs(&list)) {
+            assert_eq!(own.parting(PhysicalOffset(300), master.list(), PhysicalOffset(3_000)), Parting::Foreign);
+            assert_eq!(own.up_to(PhysicalOffset(300)).left_behind_by(&master.up_to(PhysicalOffset(3_000))), None);
+        }
     }
 
     #[test]

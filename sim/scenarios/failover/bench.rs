@@ -62,6 +62,18 @@ pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Bench {
     /// Starts all servers, waits until each group is whole, and makes the topic.
     pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Bench, Violation> {
+        let bench = Bench::new(world, plan);
+        bench.servers().into_iter().for_each(|node| bench.launch(node));
+        bench.become_whole().await?;
+        for broker in 0..plan.brokers {
+            bench.cluster().make_topic(broker).await;
+        }
+        bench.routes_name_masters().await?;
+        Ok(bench)
+    }
+
+    /// The machines and the checkers. No server runs yet.
+    pub(super) fn new(world: &World, plan: &Arc<Plan>) -> Bench {
         let machine = |name: &String| world.find(name).unwrap_or_else(|| world.add_node(name));
         let members: Vec<Vec<NodeId>> =
             (0..plan.brokers).map(|broker| plan.members_of(broker).iter().map(machine).collect()).collect();
@@ -85,13 +97,7 @@ impl Bench {
         world.set_operator(Arc::new(bench.clone()));
         world.network().exempt_from_frame_rules(HA_PORT);
         bench.start_watching();
-        bench.servers().into_iter().for_each(|node| bench.launch(node));
-        bench.become_whole().await?;
-        for broker in 0..plan.brokers {
-            bench.cluster().make_topic(broker).await;
-        }
-        bench.routes_name_masters().await?;
-        Ok(bench)
+        bench
     }
 
     /// Starts the plan's clients and faults.

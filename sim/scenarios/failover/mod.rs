@@ -15,6 +15,7 @@ mod sticky;
 
 pub(crate) mod full_disks;
 pub(crate) mod cut_off;
+pub(crate) mod growing;
 mod lost_data;
 mod lost_masters;
 mod new_topics;
@@ -62,6 +63,8 @@ pub const SUBJECT: Subject = Subject {
         (tables::CHANGES, 3),
         (waiting::WAITING, 2),
         (operations::ADOPT, 2),
+        (growing::GROW, 4),
+        (growing::WRONG_ORDER, 3),
         (operations::FORCED, 2),
         (sets::LATECOMER, 2),
         (lost_data::DAMAGED, 4),
@@ -100,6 +103,8 @@ pub const MARKS: &[&str] = &[
     "forwarded calls ended at an election",
     "a running group was moved in",
     "a running group was moved out",
+    "a single broker served while a slow copy made it a group",
+    "a store of another history was refused",
     "a group was adopted after the loss of all controllers",
 ];
 

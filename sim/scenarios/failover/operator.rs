@@ -93,9 +93,18 @@ impl Bench {
 
     /// SIGTERM, a power cut once the process has ended, and a start after `down`. Another fault may overtake it.
     pub async fn restart(&self, node: NodeId, down: Duration) -> Verdict {
+        if self.switch_off(node).await? {
+            self.world.sleep(down).await;
+            self.world.boot(node);
+        }
+        Ok(())
+    }
+
+    /// SIGTERM, and a power cut once the process has ended. `false` if another fault has overtaken it.
+    pub(super) async fn switch_off(&self, node: NodeId) -> Result<bool, Violation> {
         let (world, life) = (&self.world, self.world.incarnation(node));
         if !world.ask_to_stop(node) {
-            return Ok(());
+            return Ok(false);
         }
         let is_same = || world.is_alive(node) && world.incarnation(node) == life;
         let has_ended = || match is_same() && !world.has_stopped(node) {
@@ -103,12 +112,11 @@ impl Bench {
             false => Ok(()),
         };
         self.wait(STOP_LIMIT * 2, "a broker stops cleanly", has_ended).await?;
-        if is_same() {
+        let has_stopped = is_same();
+        if has_stopped {
             world.power_cut(node);
-            world.sleep(down).await;
-            world.boot(node);
         }
-        Ok(())
+        Ok(has_stopped)
     }
 
     /// Forces the election of the running member with the best log.

@@ -7,12 +7,13 @@ mod data_lost;
 pub(crate) mod ending;
 mod fenced_master;
 mod flow_control;
+pub(crate) mod histories;
 mod lag;
 mod quorum_rules;
 pub(crate) mod script;
 pub(crate) mod settings;
 mod slave_pulls;
-mod slave_tables;
+pub(crate) mod slave_tables;
 pub(crate) mod lost_masters;
 mod slave_disks;
 pub(crate) mod slave_metadata;
@@ -48,6 +49,8 @@ pub const SUBJECT: Subject = Subject {
         (copies::ALL_CUT, 2),
         (copies::SLAVE_CUT, 2),
         (lost_masters::CUT, 2),
+        (histories::FOREIGN, 4),
+        (histories::FIRST_RECORD, 4),
         (data_lost::DERIVED, 2),
         (data_lost::SLAVE_DISK, 2),
         (slave_disks::COUNTED, 2),
@@ -67,6 +70,8 @@ pub const MARKS: &[&str] = &[
     "a slave was promoted that lacked the log of a deleted topic",
     "sends got SEND_OK, FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE and a refusal",
     "flow control held a slave back",
+    "a slave met a master of another history",
+    "an old master shared no record with its successor",
     "a slave's pulls were checked without its master",
     "a slave had its master's tables after a power cut, without its master",
 ];

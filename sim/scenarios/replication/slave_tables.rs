@@ -60,7 +60,7 @@ const SETTINGS_WITHIN: Duration = Duration::from_millis(500);
 const PROGRESS_WITHIN: Duration = Duration::from_millis(PROGRESS_EVERY_MS as u64 + 700);
 
 /// Each entry of a broker's tables as text, by its table and key.
-type Entries = BTreeMap<String, String>;
+pub(crate) type Entries = BTreeMap<String, String>;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
@@ -160,7 +160,7 @@ async fn is_copied(cluster: &Cluster, limit: Duration) -> Verdict {
         .map_err(|finding| Violation::new(COPIED, format!("after {limit:?} {SLAVE} {finding}")))
 }
 
-fn compare(own: Option<Entries>, masters: Option<Entries>) -> Result<(), String> {
+pub(crate) fn compare(own: Option<Entries>, masters: Option<Entries>) -> Result<(), String> {
     let (own, masters) = own.zip(masters).ok_or("or its master does not respond")?;
     match masters.keys().chain(own.keys()).find(|key| own.get(*key) != masters.get(*key)) {
         Some(key) => Err(format!("has {:?} for {key}, and its master {:?}", own.get(key), masters.get(key))),
@@ -168,7 +168,7 @@ fn compare(own: Option<Entries>, masters: Option<Entries>) -> Result<(), String>
     }
 }
 
-async fn entries(cluster: &Cluster, node: NodeId) -> Option<Entries> {
+pub(crate) async fn entries(cluster: &Cluster, node: NodeId) -> Option<Entries> {
     let body = |code| async move { Some(ask(cluster, node, Command::request(code)).await?.body) };
     let topics: TopicConfigSerializeWrapper = from_slice(&body(request::GET_ALL_TOPIC_CONFIG).await?).ok()?;
     let groups: SubscriptionGroupWrapper = from_slice(&body(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?).ok()?;

@@ -18,7 +18,7 @@ use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;
 use crate::ha::succession::Succession;
-use crate::proto::controller::{Fitness, MasterRequest, Wish};
+use crate::proto::controller::{Fitness, Heartbeat, MasterRequest, Wish};
 
 /// Begins the reason of a failure that comes from a wrong set-up.
 pub(crate) const REFUSED: &str = "the controllers refuse this broker";
@@ -65,6 +65,12 @@ impl Failover {
             reopen: Notify::new(),
             failure,
         }))
+    }
+
+    /// Until the first run reports, heartbeats say that the broker at `address` opens a store that has run before.
+    pub(crate) fn announce_opening(&self, address: String, start: u64) {
+        let heartbeat = Heartbeat { name: self.name.clone(), start, opening: Some(address), ..Heartbeat::default() };
+        self.links.tell(heartbeat, |_, _| true);
     }
 
     /// A run begins under a new start. The group stays, so that sessions know where to relay.

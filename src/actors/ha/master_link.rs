@@ -31,6 +31,14 @@ const READ_BYTES: usize = 256 << 10;
 /// A slave that catches up at full speed reports after so many bytes.
 const CATCH_UP_REPORT_BYTES: u64 = 4 << 20;
 
+/// How a part of the master's log compares with the slave's.
+pub(super) enum Compared {
+    Equal,
+    Different,
+    /// The master has deleted that part.
+    Expired,
+}
+
 /// The connection to a master.
 pub(super) struct MasterLink<'a> {
     task: &'a Following,
@@ -60,10 +68,11 @@ impl<'a> MasterLink<'a> {
             Either::Right((Either::Left(_), _)) => return Err(End::Stopped),
             Either::Right(_) => return Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         };
-        let slave = SlaveHandshake { sync_from_last_file: false, async_learner: learner, broker_id: task.broker_id };
+        let async_learner = learner || task.copies_before_adoption();
+        let slave = SlaveHandshake { sync_from_last_file: false, async_learner, broker_id: task.broker_id };
         let mut out = task.followed.map(|followed| followed.hello.encode()).unwrap_or_default();
         let mut follower = Follower::new(protocol, slave, task.now(), &mut out);
-        if let Some(member) = task.ha.member() {
+        if let Some(member) = task.ha.member().filter(|_| task.followed.is_some()) {
             // The master needs no more of a slave's heartbeats than to keep the connection.
             follower.set_pulse(Pulse { heartbeat_ms: 4 * member.beat_ms, ..Pulse::of_member(member.beat_ms) });
         }
@@ -71,8 +80,8 @@ impl<'a> MasterLink<'a> {
         Ok(MasterLink { task, stream, follower, out, written: 0, seen: 0, log, more_waits, confirmed, protocol, alarm })
     }
 
-    /// Whether the master's log has other bytes than these at `at`; `false` if it has expired there. Nothing is appended.
-    pub(super) async fn differs(mut self, at: u64, mut own: &[u8]) -> Result<bool, End> {
+    /// Compares the master's log at `at` with these bytes. Nothing is appended.
+    pub(super) async fn compare(mut self, at: u64, mut own: &[u8]) -> Result<Compared, End> {
         if self.protocol == Protocol::Switch {
             self.handshake().await?;
         }
@@ -81,11 +90,11 @@ impl<'a> MasterLink<'a> {
         while !own.is_empty() {
             let taken = self.follower.take(&mut self.log)?;
             if taken.begins_at.is_some() {
-                break;
+                return Ok(Compared::Expired);
             }
             let (now, later) = own.split_at(own.len().min(self.log.len()));
             if !self.log.bytes().starts_with(now) {
-                return Ok(true);
+                return Ok(Compared::Different);
             }
             self.log.drop_front(now.len());
             own = later;
@@ -96,7 +105,7 @@ impl<'a> MasterLink<'a> {
                 self.turn().await?;
             }
         }
-        Ok(false)
+        Ok(Compared::Equal)
     }
 
     /// Writes what the master has before `end` to `fetched`, and returns how many bytes that was. Nothing is appended.

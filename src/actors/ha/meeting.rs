@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::master_link::MasterLink;
+use super::master_link::{Compared, MasterLink};
 use super::replica::{End, Following, CONNECT_LIMIT};
 use crate::actors::log_writer::Change;
 use crate::ha::follower::Protocol;
 use crate::net::{connect, NoRequests, OwnedConnection};
 use crate::proto::body::{from_slice, KvTable};
-use crate::proto::ha::switch::MasterHandshake;
+use crate::proto::ha::switch::{Epoch, MasterHandshake};
 use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
@@ -32,10 +32,10 @@ impl Following {
         let end = store.end();
         let epochs = self.ha.epochs();
         match epochs.parting(end, &master.epochs, master.end) {
-            Parting::At(_) if epochs.last().is_none() => self.compare_tails(Protocol::Switch).await,
-            Parting::At(at) => match self.take_back(Epochs::clone(&epochs), at).await {
+            Parting::At(_) if epochs.last().is_none() && end.0 > 0 => self.compare_tails(Protocol::Switch).await,
+            Parting::At(at) => match self.take_back(at, &master.epochs).await {
                 // Nobody has decided that this whole log is to go.
-                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(foreign()),
+                Err(End::Store(StoreError::Confirmed { .. })) if at.0 == 0 && self.keeps_whole_log() => Err(self.foreign()),
                 Err(End::Store(StoreError::Confirmed { .. })) if epochs.up_to(end).left_behind_by(&master.into()).is_some() => {
                     self.ha.set_left_behind(at);
                     Err(End::Refused(format!(
@@ -60,8 +60,22 @@ impl Following {
                  the master anew",
                 end.0, start.0
             ))),
-            Parting::Foreign => Err(foreign()),
+            Parting::Foreign => Err(self.foreign()),
         }
+    }
+
+    fn foreign(&self) -> End {
+        let way_out = match self.ha.member() {
+            Some(_) => {
+                "start this member on an empty folder, or keep its store as \"A store of another history\" in \
+                 docs/replication.md says"
+            }
+            None => {
+                "check brokerName and --data. If the master lost its disk, promote this slave; otherwise move this store \
+                 away to have it copy the master anew"
+            }
+        };
+        End::Refused(format!("this log has nothing in common with the master's, so nothing is copied: {way_out}"))
     }
 
     /// A member gives up all that it has only for a master that was elected by force since.
@@ -76,7 +90,17 @@ impl Following {
     pub(super) async fn meet_plainly(&self) -> Result<bool, End> {
         let store = self.ha.store();
         let (begin, end) = (store.min().0, store.end().0);
-        let Some((oldest, newest)) = self.extent().await else { return Ok(begin < end) };
+        if end == 0 {
+            // No epoch describes what this master sends.
+            self.take_back(PhysicalOffset(0), &[]).await?;
+        }
+        let Some((oldest, newest)) = self.extent().await else {
+            // At a segment's end, the master may have deleted all that could be compared and still have what comes next.
+            if !end.is_multiple_of(store.options().segment_size) {
+                self.compare_tails(Protocol::Plain).await?;
+            }
+            return Ok(begin < end);
+        };
         let anew = "move this slave's store away to have it copy the master anew";
         if end > newest {
             let parts = format!("this log ends at {end}, and the master's at {newest}");
@@ -108,13 +132,14 @@ impl Following {
         if from >= end || !store.fetch(PhysicalOffset(from), (end - from) as usize, &mut own).await? {
             return Ok(());
         }
-        if MasterLink::open(self, protocol, true).await?.differs(from, &own).await? {
-            return Err(End::Refused(format!(
-                "the master has other records than this log before {end}: move this slave's store away to have it copy the \
-                 master anew"
-            )));
-        }
-        Ok(())
+        let cause = match MasterLink::open(self, protocol, true).await?.compare(from, &own).await? {
+            Compared::Equal => return Ok(()),
+            Compared::Different => "has other records than this log",
+            Compared::Expired => "has deleted the records that could show this log to be a copy of its own,",
+        };
+        Err(End::Refused(format!(
+            "the master {cause} before {end}: move this slave's store away to have it copy the master anew"
+        )))
     }
 
     /// Where the master's log begins and ends, if it answers.
@@ -129,17 +154,17 @@ impl Following {
         Some((number("commitLogMinOffset")?, number("commitLogMaxOffset")?))
     }
 
-    /// Both logs are equal up to `at`, and epochs that begin there have nothing here.
-    async fn take_back(&self, mut epochs: Epochs, at: PhysicalOffset) -> Result<(), End> {
+    /// Both logs are equal up to `at`, and epochs that begin there have nothing here. An empty log takes the master's first
+    /// epoch at once: a promotion counts on from it, so that the old master knows its successor.
+    async fn take_back(&self, at: PhysicalOffset, masters: &[Epoch]) -> Result<(), End> {
         if at < self.ha.store().end() {
             self.operate(Change::Truncate(at)).await?;
         }
+        let mut epochs = Epochs::clone(&self.ha.epochs());
         epochs.cut(at);
+        if let Some(first) = masters.first().filter(|first| at.0 == 0 && first.start == at) {
+            epochs.push(*first);
+        }
         Ok(self.ha.save_epochs(epochs).await?)
     }
-}
-
-fn foreign() -> End {
-    let cause = "it belongs to another broker, or the master lost its disk";
-    End::Refused(format!("this log has nothing in common with the master's: {cause}"))
 }

@@ -32,6 +32,8 @@ const MEMBER_RETRY_AFTER: Duration = Duration::from_millis(20);
 const REFUSED_AGAIN_AFTER: Duration = Duration::from_secs(10);
 /// How soon a task that rests notices that it is to stop.
 const STOP_LOOK: Duration = Duration::from_millis(100);
+/// A store that has no id yet names a drawn one from here on to its master, which tells slaves apart by their ids.
+const DRAWN_IDS_FROM: u64 = 1 << 30;
 
 /// What the actor is told.
 pub enum ReplicaMessage {
@@ -164,7 +166,11 @@ impl Actor for Replica {
                 let (ha, writer, stop) = (ha.clone(), writer.clone(), Arc::clone(&state.stop));
                 let damage = MasterDamage::default();
                 let followed = ha.followed();
-                let broker_id = followed.map_or(*broker_id, |followed| followed.hello.id);
+                let broker_id = match (followed, ha.member()) {
+                    (Some(followed), _) => followed.hello.id,
+                    (None, Some(_)) => DRAWN_IDS_FROM + ha.env().rng.next_u64() % DRAWN_IDS_FROM,
+                    (None, None) => *broker_id,
+                };
                 let lost_before = followed.map_or(0, |followed| followed.hello.lost_before).into();
                 let following = Following { ha, writer, broker_id, followed, master, stop, damage, lost_before };
                 let turn = Arc::clone(&state.turn);
@@ -302,6 +308,12 @@ impl Following {
             }
         })
         .await;
+    }
+
+    /// Whether this is a new member that copies a master without failover. No send may count on it: no promotion by hand
+    /// would know of it.
+    pub(super) fn copies_before_adoption(&self) -> bool {
+        self.followed.is_none() && self.ha.member().is_some()
     }
 
     pub(super) fn is_stopped(&self) -> bool {

@@ -202,11 +202,14 @@ impl HaState {
         Ok(())
     }
 
-    /// The last epoch never was: nothing has been written in it.
+    /// The last epoch never was: nothing has been written in it. An empty log keeps it, as its only tie to its history.
     ///
     /// # Errors
     /// What the disk said; the epochs are as before.
     pub async fn withdraw_epoch(&self) -> Result<(), ConfigSaveError> {
+        if self.0.store.end().0 == 0 {
+            return Ok(());
+        }
         let mut file = self.0.file.lock().await;
         let mut epochs = file.epochs().clone();
         epochs.withdraw();
@@ -232,6 +235,10 @@ impl HaState {
     pub(super) fn set_following(&self, master: Option<String>, state: FollowState) {
         let mut following = lock(&self.0.following);
         (following.0, following.1) = (master, state);
+    }
+
+    pub(crate) fn following(&self) -> FollowState {
+        lock(&self.0.following).1.clone()
     }
 
     /// The master says that this much is confirmed.

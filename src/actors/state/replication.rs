@@ -1,6 +1,6 @@
 //! What a broker knows of its master or its slaves.
 
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::Arc;
 
 use tokio::sync::Notify;
@@ -21,13 +21,16 @@ pub(crate) struct Replication {
     pub metadata_changed: Arc<Notify>,
     /// When the latest registration began in which a NameServer accepted this broker's role, in monotonic ms.
     pub named_master: Arc<AtomicI64>,
+    /// This run has copied the tables of a master that was not elected.
+    pub has_copied_tables: AtomicBool,
 }
 
 impl Replication {
     pub(crate) fn new(node: &Node, ha: HaState, replica: ReplicaHandle, group: KnownGroup) -> Arc<Replication> {
         ha.track(node.role.clone());
         let (group, named_master) = (Arc::new(group), Arc::new(AtomicI64::new(i64::MIN)));
-        Arc::new(Replication { ha, replica, group, metadata_changed: Arc::default(), named_master })
+        let (metadata_changed, has_copied_tables) = Default::default();
+        Arc::new(Replication { ha, replica, group, metadata_changed, named_master, has_copied_tables })
     }
 
     /// Changes and saves a master's replica group, and notifies its slaves if that made a difference.

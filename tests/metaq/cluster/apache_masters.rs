@@ -159,6 +159,22 @@ async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
     slave.stop().await;
 }
 
+#[tokio::test]
+async fn cu_3_a_store_of_another_history_copies_no_table_of_an_apache_master() {
+    let (apache, log) = (Apache::start().await, some_log().await);
+    apache.holds(0, &log);
+    let single = Broker::start(&format!("{SMALL_FILES}haListenPort={}\n", free_port())).await;
+    send_many(&single, 0, 5).await;
+    let slave = single.restarted_with(&apache.slave_settings().await).await;
+    refuses(&slave, "has other records").await;
+    let attempts = || apache.service.asked(request::GET_BROKER_HA_STATUS).len();
+    let before = attempts();
+    until(&slave.env, async || (attempts() > before).then_some(())).await;
+    assert!(apache.service.asked(request::GET_ALL_TOPIC_CONFIG).is_empty());
+    assert!(slave.handle().shared().topics().get("orders").is_some());
+    slave.stop().await;
+}
+
 /// What an Apache master has delivered of messages with a time of delivery is not delivered again by the slave that takes its
 /// place: the master's timer checkpoint says how far it was.
 #[tokio::test]

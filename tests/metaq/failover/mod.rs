@@ -1,6 +1,7 @@
 //! Automatic failover with real processes over TCP. `tests/interop/failover_rounds.py` repeats the faults under load.
 
 mod faults;
+mod growing;
 mod operating;
 mod moving;
 mod released;

@@ -2,6 +2,7 @@
 
 mod fitness;
 mod cut_off;
+mod catch_up;
 mod hand_over;
 pub(crate) mod member_file;
 mod reports;
@@ -14,6 +15,7 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
+use self::catch_up::CatchUp;
 use self::member_file::{MemberFile, Stage};
 use crate::actors::address::Address;
 use crate::actors::broker::handle::RoleHandle;
@@ -83,6 +85,7 @@ pub(crate) struct Agent {
     file: MemberFile,
     began: Millis,
     application: Application,
+    catch_up: CatchUp,
     /// The version that it has acted on, and the epoch whose master it follows or is.
     acted: (u64, Option<i32>),
     /// The disk has lost the log before this position.
@@ -123,6 +126,7 @@ impl Actor for FailoverAgent {
             file,
             began,
             application: Application::default(),
+            catch_up: CatchUp::default(),
             acted: (0, None),
             lost_before: 0,
             unconfirmed: Lack::default(),
@@ -247,6 +251,7 @@ impl Agent {
         if is_committed && self.remember(&group, id).await.is_err() && self.file.record().id.is_none() {
             return;
         }
+        self.end_catch_up().await;
         self.acted.0 = group.version;
         let was_manual = self.phase() == Phase::Manual;
         let leads = matches!(self.phase(), Phase::Promoting | Phase::Master | Phase::HandingOver);

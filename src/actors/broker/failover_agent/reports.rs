@@ -12,6 +12,8 @@ use crate::store::FlushMode;
 
 /// A start that waits says why after this many ms, and then only when the reason changes.
 const SAY_AFTER_MS: u64 = 2_000;
+/// The same while it copies the master, when the reason is its progress.
+const SAY_PROGRESS_AFTER_MS: u64 = 30_000;
 /// How often a new store asks the NameServers whether a master runs without failover, in ms.
 const LOOK_EVERY_MS: u64 = 1_000;
 
@@ -59,7 +61,11 @@ impl Agent {
         let Parts { node, tables, replication, .. } = &self.parts;
         let record = self.file.record();
         // A new store must not found a group beside a master that has yet to be restarted with failover.
-        if record.group.is_none() && record.stage == Stage::Member && node.now().since(self.looked) >= LOOK_EVERY_MS {
+        let is_new = record.group.is_none() && record.stage == Stage::Member;
+        if is_new && replication.ha.epochs().last().is_some() {
+            // Nor may a part of that master's log found one, while the master is down.
+            self.application.past.expected.insert(MASTER_ID);
+        } else if is_new && node.now().since(self.looked) >= LOOK_EVERY_MS {
             let members = members_of(&node.env, &node.settings().config).await;
             let masters = members.iter().filter(|(id, _)| *id == MASTER_ID as i64);
             self.application.past.expected = masters.map(|_| MASTER_ID).collect();
@@ -86,6 +92,7 @@ impl Agent {
         if self.file.record().is_released() {
             return self.parts.failover.links.stop();
         }
+        let behind = self.catch_up_with(leader.and_then(|answer| answer.running_master.as_ref()));
         let must_apply = standing.id.is_none() || leader.is_some_and(|answer| answer.apply);
         let application = if must_apply { Some(self.application().await) } else { None };
         if standing.id.is_none() {
@@ -112,6 +119,7 @@ impl Agent {
             misses_master,
             stuck_ms,
             end,
+            behind,
             epochs: (standing.phase == Phase::Slave && !follows).then(|| ha.epochs().encode()),
             begin: log.store.min().0,
             fitness,
@@ -131,7 +139,7 @@ impl Agent {
 
     fn say_awaited(&mut self, leader: Option<&HeartbeatAnswer>) {
         let now = self.parts.node.now();
-        if now.since(self.said.0) < SAY_AFTER_MS {
+        if now.since(self.said.0) < if self.catch_up.is_copying() { SAY_PROGRESS_AFTER_MS } else { SAY_AFTER_MS } {
             return;
         }
         let troubles = self.parts.failover.links.troubles();

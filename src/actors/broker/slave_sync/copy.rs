@@ -1,14 +1,14 @@
 //! One question of a slave to its master: what has changed, and the tables that have.
 
-use std::sync::Arc;
 use std::time::Duration;
 
+use super::history::connect_to_master;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
 use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS};
 use crate::ha::group::ReplicaGroup;
-use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::net::{ConnectionHandle, OwnedConnection};
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
     from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
@@ -63,10 +63,12 @@ pub(super) async fn copy(
     let connected = known.is_none();
     let connection = match known {
         Some(connection) => connection,
-        None => OwnedConnection(connect(&node.env, address, Arc::new(NoRequests), CONNECT_LIMIT).await?),
+        None => connect_to_master(&replication.ha, address, CONNECT_LIMIT).await?,
     };
     let clock = &*node.env.clock;
-    let question = MetadataMarks { broker_id: node.role.broker_id() as i64, ..header(seen) };
+    // A new member that copies before its group is adopted has no id for the master to remember.
+    let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
+    let question = MetadataMarks { broker_id, ..header(seen) };
     let waiting = Command::request(own_request::WAIT_METADATA_CHANGE).with_ext(&question);
     let answer = connection.call(clock, waiting.with_body(to_vec(&replication.group.get())), WAIT_LIMIT).await?;
     let marks = match answer.code {

@@ -13,6 +13,7 @@ use anyhow::Result;
 use futures::future::{select, Either};
 
 use super::fetch::{Fetch, Fetched, Refusal};
+use super::history::connect_to_master;
 use super::{users, MetadataSyncArguments, RELEASE_LOOK};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
@@ -22,7 +23,7 @@ use crate::broker::table_copy::Question;
 use crate::broker::Effect;
 use crate::env::Millis;
 use crate::net::watched::Changes;
-use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::net::OwnedConnection;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
@@ -163,12 +164,10 @@ impl Mirror {
     }
 
     async fn ask(&self, session: &mut Session) -> Result<Fetched> {
-        let MetadataSyncArguments { node, log, .. } = &self.parts;
+        let MetadataSyncArguments { node, log, replication, .. } = &self.parts;
         let connection = match session.connection.take().filter(|connection| !connection.is_closed()) {
             Some(connection) => connection,
-            None => {
-                OwnedConnection(connect(&node.env, &session.source.address, Arc::new(NoRequests), CONNECT_LIMIT).await?)
-            }
+            None => connect_to_master(&replication.ha, &session.source.address, CONNECT_LIMIT).await?,
         };
         let (rests_until, own_min) = (session.rests_until, log.store.min());
         session.question.rest_ms = rests_until.since(node.now());

@@ -4,10 +4,11 @@
 //! One question is under way at a time, in a task of its own; what it brings is taken over here, one after the other with
 //! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
 //!
-//! With failover the actor only starts and stops a `Mirror`, and [`stamps`] is the master's side.
+//! Once its group is adopted, the actor of a member only starts and stops a `Mirror`, and [`stamps`] is the master's side.
 
 mod copy;
 mod fetch;
+mod history;
 mod mirror;
 pub(crate) mod stamps;
 mod users;
@@ -194,7 +195,8 @@ impl Actor for MetadataSync {
 
 impl State {
     fn follow(&mut self, myself: &ActorRef<MetadataSyncMessage>, address: String) {
-        if let Some(mirror) = &self.mirror {
+        let is_admitted = self.arguments.node.member().is_some_and(|failover| failover.standing().id.is_some());
+        if let Some(mirror) = self.mirror.as_ref().filter(|_| is_admitted) {
             if self.master.replace(address).is_none() {
                 mirror.start();
             }
@@ -209,7 +211,7 @@ impl State {
             self.arguments.tables.submit(effects);
         }
         tracing::info!(master = address, "copying topics, groups and offsets from the master");
-        users::copy_from(&self.arguments.node, address.clone());
+        users::copy_from(&self.arguments.node, self.arguments.replication.ha.clone(), address.clone());
         if self.master.replace(address).is_some() {
             self.master_is_away();
         }
@@ -372,6 +374,7 @@ impl State {
         if let Some(group) = group {
             replication.group.change(|own| *own = group).await;
         }
+        replication.has_copied_tables.store(true, Ordering::Release);
         (self.seen, self.incarnation, self.connection) = (marks, incarnation, Some(connection));
         match marks {
             Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),

@@ -9,12 +9,14 @@ use std::time::Duration;
 use anyhow::{anyhow, bail, Context, Result};
 use futures::future::select;
 
+use super::history::connect_to_master;
 use crate::access::{sealed, Table};
+use crate::actors::ha::HaState;
 use crate::actors::security::Upstream;
 use crate::actors::state::Node;
 use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
 use crate::env::Canary;
-use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::net::ConnectionHandle;
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::WaitAccessChange;
 use crate::proto::remoting::{own_request, request, response, Command};
@@ -24,11 +26,11 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const RESPONSE_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 
 /// Copies from `master` until the broker follows another one, or none. It needs inner credentials.
-pub(super) fn copy_from(node: &Arc<Node>, master: String) {
+pub(super) fn copy_from(node: &Arc<Node>, ha: HaState, master: String) {
     if !are_copied(node) {
         return;
     }
-    let copying = Copying { round: node.access.next_copying(), node: Arc::clone(node), master };
+    let copying = Copying { round: node.access.next_copying(), node: Arc::clone(node), ha, master };
     ractor::concurrency::spawn(async move {
         select(pin!(copying.node.access.copying.since(copying.round)), pin!(copying.run())).await;
     });
@@ -66,6 +68,7 @@ fn unseal(node: &Node, body: &[u8]) -> Result<Table> {
 
 struct Copying {
     node: Arc<Node>,
+    ha: HaState,
     master: String,
     round: u64,
 }
@@ -83,7 +86,7 @@ impl Copying {
 
     async fn over_one_connection(&self, trouble: &mut Trouble) -> Result<()> {
         let Node { env, access, role, .. } = &*self.node;
-        let connection = OwnedConnection(connect(env, &self.master, Arc::new(NoRequests), CONNECT_LIMIT).await?);
+        let connection = connect_to_master(&self.ha, &self.master, CONNECT_LIMIT).await?;
         let mut revision = None;
         loop {
             let header = WaitAccessChange { broker_id: role.broker_id() as i64, revision };

@@ -1,0 +1,47 @@
+//! Whether a copy has caught up with a log that keeps growing.
+
+use crate::env::Millis;
+
+/// A copy has caught up if it gets within this time what the log had, in ms. Sends wait about that long after an adoption.
+const LEVEL_WITHIN_MS: u64 = 1_000;
+
+/// Under load a copy is never quite level, so this measures rounds: each ends when the copy has what the log had at its start.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Pace {
+    round: Option<(u64, Millis)>,
+    is_level: bool,
+}
+
+impl Pace {
+    /// Call it several times a second. Returns whether the copy has caught up.
+    pub(crate) fn note(&mut self, has: u64, wanted: u64, now: Millis) -> bool {
+        let (target, since) = *self.round.get_or_insert((wanted, now));
+        let is_in_time = now.since(since) <= LEVEL_WITHIN_MS;
+        if has >= target {
+            self.round = None;
+        }
+        self.is_level = is_in_time && (self.is_level || has >= target);
+        self.is_level
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_is_level_once_a_round_is_short() {
+        let mut pace = Pace::default();
+        assert!(!pace.note(0, 1_000, Millis(0)));
+        assert!(!pace.note(1_000, 1_500, Millis(5_000)), "the log has grown during a long round");
+        assert!(!pace.note(1_100, 1_510, Millis(5_100)));
+        assert!(pace.note(1_510, 1_550, Millis(5_500)));
+        assert!(pace.note(1_520, 1_560, Millis(5_600)), "it need not have the last byte");
+        assert!(!pace.note(1_520, 1_900, Millis(6_700)), "it has stalled");
+    }
+
+    #[test]
+    fn a_whole_copy_is_level_at_once() {
+        assert!(Pace::default().note(700, 700, Millis(0)));
+    }
+}
