@@ -252,6 +252,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::StaleAlterTaken, "failover_disk", &[failover::COUNTED, failover::TRUSTED]),
     row(Canary::JoinBeforeEpochStart, "failover_chain", &[failover::TRUSTED]),
     row(Canary::TablesNotAwaited, "failover_tables", &[failover::TABLES]),
+    row(Canary::TablesNotAwaited, "failover_drain_users", &[failover::TABLES]),
     row(Canary::LeaseFromAnswer, "failover_order", &[scenarios::failover::order::LEASED]),
     row(Canary::EmptyVoterKeepsId, "failover_voter", &[failover::VOTERS]),
     row(Canary::SlaveLossElects, "failover_slave", &[failover::STAYS]),

@@ -213,6 +213,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         // Between servers.
         WAIT_METADATA_CHANGE
         | WAIT_ACCESS_CHANGE
+        | REPEAT_ACCESS_CHANGE
         | WAIT_TABLE_CHANGE
         | GET_QUEUE_LOCKS
         | CHECK_MASTER

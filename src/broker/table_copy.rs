@@ -78,6 +78,8 @@ pub(crate) struct News {
     /// `None` if the slave has to fetch the whole table.
     pub topics: Option<Delta<TopicConfig>>,
     pub groups: Option<Delta<GroupEntry>>,
+    /// Whether the master's `brokerPermission` allows writes. Older releases do not say.
+    pub writable: Option<bool>,
 }
 
 /// The response to CHECK_MASTER, which closes a fetch of whole tables.

@@ -242,6 +242,19 @@ impl Cluster {
         }
     }
 
+    /// The error of `topic create` or `group create`, by `kind`, for a name that the brokers in `holders` have.
+    pub async fn exists_already(&self, kind: &str, name: &str, holders: &BTreeSet<String>) -> Failure {
+        let failure = Failure::refused(format!("{kind} `{name}` already exists"));
+        let update = self.command(&words!("{} update {}", kind, name));
+        let mut others = self.admin.clusters().await.unwrap_or_default().broker_addr_table.into_keys();
+        let Some(lacking) = others.find(|broker| !holders.contains(broker)) else {
+            return failure.hint(format!("{update} changes it"));
+        };
+        let create = self.command(&words!("{} create {} --broker {}", kind, name, lacking));
+        failure
+            .hint(format!("{lacking} lacks it: add it there with {create}; {update} changes it only where it exists"))
+    }
+
     /// Waits until something is so, at most for `limit`.
     pub async fn until(&self, limit: Duration, mut so: impl AsyncFnMut() -> bool) -> bool {
         let deadline = self.env.clock.monotonic() + limit;

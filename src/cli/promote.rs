@@ -39,8 +39,8 @@ pub enum BrokerCommand {
     Manual(GroupArgs),
     /// Stop routing sends to a broker, while consumers finish its messages
     ///
-    /// This clears the write bit of the master's brokerPermission. The broker saves it, so it lasts across restarts, until
-    /// `metaq broker undrain`.
+    /// This clears the write bit of brokerPermission at the master and its slaves. They save it, so it lasts across
+    /// restarts and elections, until `metaq broker undrain`.
     Drain(DrainArgs),
     /// Route sends to a drained broker again
     Undrain(DrainArgs),

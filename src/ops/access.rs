@@ -93,7 +93,7 @@ async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, B
 }
 
 /// Saves a change of users or policies, puts it in force, and waits for the slaves. Returns the ids of those that lack it.
-/// With failover it fails unless the whole in-sync set has it.
+/// With failover it fails unless the whole in-sync set has it. Without inner credentials no slave copies, so none is awaited.
 pub(crate) async fn change_users(
     node: &Node,
     replication: &Replication,
@@ -110,7 +110,7 @@ pub(crate) async fn change_users(
         return changed.map(|()| Vec::new());
     }
     changed?;
-    if !node.role.takes_writes() || node.env.canary(Canary::RevocationNotAwaited) {
+    if !node.role.takes_writes() || !access.has_members() || node.env.canary(Canary::RevocationNotAwaited) {
         return Ok(Vec::new());
     }
     let lacking =
@@ -118,7 +118,7 @@ pub(crate) async fn change_users(
     let copied = async {
         loop {
             let reports = access.copied.count();
-            if !access.has_members() || lacking().is_empty() {
+            if lacking().is_empty() {
                 return;
             }
             access.copied.since(reports).await;

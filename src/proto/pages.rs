@@ -19,6 +19,8 @@ use super::remoting::{Command, FieldError, HeadError};
 
 /// How much of a table goes into a page, in bytes of JSON, its last entry aside: an entry has 16,384 queues at most, less than 1 MiB.
 pub const PAGE_BYTES: usize = 4 << 20;
+/// A field of GET_ALL_SUBSCRIPTIONGROUP_CONFIG: pages leave out the groups that the broker would create by itself.
+pub(crate) const ONLY_DECLARED: &str = "onlyDeclared";
 /// Pages that a table may have: 4 GiB, several times what the largest tables hold.
 const PAGES_MAX: usize = 1_024;
 

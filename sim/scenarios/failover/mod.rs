@@ -16,6 +16,7 @@ mod sticky;
 pub(crate) mod full_disks;
 pub(crate) mod cut_off;
 pub(crate) mod growing;
+mod administered;
 mod lost_data;
 mod lost_masters;
 mod new_topics;
@@ -61,6 +62,7 @@ pub const SUBJECT: Subject = Subject {
         (cut_off::FORWARDED, 2),
         (order::ORDER, 2),
         (tables::CHANGES, 3),
+        (administered::ADMINISTERED, 2),
         (waiting::WAITING, 2),
         (operations::ADOPT, 2),
         (growing::GROW, 4),
@@ -90,6 +92,7 @@ pub const MARKS: &[&str] = &[
     "a controller was replaced, one added and one removed",
     "a master was lost right after a send had made its topic",
     "an acknowledged change was found at the next master",
+    "a drain was found at the next master",
     "a master was cut off right after a slow probe",
     "all members were restarted in turn",
     "a client kept its connection through all roles of a member",

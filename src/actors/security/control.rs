@@ -45,6 +45,8 @@ pub(crate) struct AccessControl {
     copies: Mutex<BTreeMap<u64, i64>>,
     /// Counts the slaves' reports.
     pub copied: Changes,
+    /// Held while a master without inner credentials makes a change and repeats it at its slaves.
+    pub repeating: futures::lock::Mutex<()>,
     pub audit: AuditLog,
 }
 
@@ -99,6 +101,7 @@ impl AccessControl {
             upstream: Mutex::default(),
             copies: Mutex::default(),
             copied: Changes::default(),
+            repeating: futures::lock::Mutex::default(),
             audit: AuditLog::new(&env.clock),
         }
     }

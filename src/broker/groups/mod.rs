@@ -335,8 +335,27 @@ impl GroupTable {
 
     /// A part of that, with the key it ends with unless it is the last one; see [`pages`](crate::proto::pages).
     pub fn page(&self, after: Option<&str>, bytes: usize) -> (SubscriptionGroupWrapper, Option<String>) {
+        self.page_from(&self.groups, after, bytes)
+    }
+
+    /// The groups that a first heartbeat would not create as they are, so that each broker has to be told of them.
+    pub(crate) fn declared(&self) -> Table<GroupView> {
+        let is_automatic =
+            |group: &GroupView| self.rules.auto_create && group.config == SubscriptionGroupConfig::new(&*group.name);
+        let declared =
+            self.groups.iter().filter(|(name, group)| !system::is_system_group(name) && !is_automatic(group));
+        declared.map(|(name, group)| (name.clone(), group.clone())).collect()
+    }
+
+    /// [`GroupTable::page`] of some of the groups.
+    pub(crate) fn page_from(
+        &self,
+        groups: &Table<GroupView>,
+        after: Option<&str>,
+        bytes: usize,
+    ) -> (SubscriptionGroupWrapper, Option<String>) {
         // Each entry has its name up to three times, and the names and values of its members.
-        let (page, next) = page_of(&self.groups, (after, bytes), |group| {
+        let (page, next) = page_of(groups, (after, bytes), |group| {
             2 * group.config.group_name.len()
                 + group.forbidden.keys().map(|topic| topic.len() + 16).sum::<usize>()
                 + 400
@@ -403,6 +422,17 @@ mod tests {
         assert!(closed.find_or_create("TOOLS_CONSUMER", WALL, &mut out).is_some());
         open.set_rules(GroupRules { auto_create: true, groups_max: 1 });
         assert!(open.find_or_create("h", WALL, &mut out).is_none());
+    }
+
+    #[test]
+    fn a_group_is_declared_if_a_heartbeat_would_not_create_it_so() {
+        let (mut groups, mut out) = (table(true), Vec::new());
+        let billing = SubscriptionGroupConfig { retry_max_times: 3, ..SubscriptionGroupConfig::new("billing") };
+        groups.update(vec![billing, SubscriptionGroupConfig::new("plain")], WALL, &mut out).unwrap();
+        let declared = |groups: &GroupTable| ["billing", "plain"].map(|name| groups.declared().contains_key(name));
+        assert_eq!((declared(&groups), groups.declared().len()), ([true, false], 1));
+        groups.set_rules(GroupRules { auto_create: false, groups_max: 20 });
+        assert_eq!(declared(&groups), [true, true]);
     }
 
     #[test]

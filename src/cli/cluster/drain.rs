@@ -1,7 +1,7 @@
 //! `metaq broker drain` and `undrain`: takes a broker out of producers' routes, and puts it back.
 //!
 //! A drained broker is one whose `brokerPermission` lacks the write bit. The broker saves that setting and applies it to
-//! every registration, so no NameServer has to remember anything.
+//! every registration, so no NameServer has to remember anything. The slaves get the bit too, so that the next master has it.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub async fn drain(cluster: Cluster, args: DrainArgs) -> Result<ExitCode> {
         cluster.hint("undo it with", &words!("broker undrain {} --routes-only", name));
         return Ok(ExitCode::SUCCESS);
     }
-    let was_writable = set_writable(&cluster, master(&members)?, false).await?;
+    let was_writable = set_group_writable(&cluster, &members, false).await?;
     tell!(
         "{name} {}: producers stop sending to it when they refresh their routes, by default within 30 s",
         if was_writable { "is drained" } else { "was drained already" }
@@ -72,13 +72,7 @@ pub async fn undrain(cluster: Cluster, args: DrainArgs) -> Result<ExitCode> {
         tell!("the routes to {name} are readable and writable for all topics, until it restarts or its topics change");
         return Ok(ExitCode::SUCCESS);
     }
-    let was_writable = set_writable(&cluster, master(&members)?, true).await?;
-    // A slave may have been drained while it was the master, and would be drained again after a promotion.
-    for slave in &members[1..] {
-        if let Err(error) = set_writable(&cluster, slave, true).await {
-            tell!("warning: the slave at {} was not checked: {error}", slave.address);
-        }
-    }
+    let was_writable = set_group_writable(&cluster, &members, true).await?;
     if was_writable {
         tell!("{name} was not drained");
     } else {
@@ -105,6 +99,17 @@ async fn members(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
 fn master(members: &[Target]) -> Result<&Target, Failure> {
     let missing = || Failure::unreachable(format!("broker `{}` has no master", members[0].name));
     members.first().filter(|first| first.id == Some(0)).ok_or_else(missing)
+}
+
+/// Returns whether the master was writable. Only slaves with failover take the bit from their master by themselves.
+async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: bool) -> Result<bool> {
+    let was_writable = set_writable(cluster, master(members)?, writable).await?;
+    for slave in &members[1..] {
+        if let Err(error) = set_writable(cluster, slave, writable).await {
+            tell!("warning: the slave at {} was not checked: {error}", slave.address);
+        }
+    }
+    Ok(was_writable)
 }
 
 /// Changes the write bit alone. Returns whether it was set.

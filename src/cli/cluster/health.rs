@@ -1,30 +1,41 @@
 //! `metaq cluster health`: what is well, and what is not.
 
+mod compare;
+mod differences;
 mod failover;
 mod findings;
+mod margin;
+mod reach;
+#[cfg(test)]
+mod tests;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use futures::future::join3;
 use futures::stream::{self, StreamExt};
 
-use self::findings::State;
+pub(super) use self::differences::differing_users;
+use self::findings::{Finding, State};
+use self::reach::Reach;
+use super::seats::find_cut_off;
 use super::{survey_of, Broker, Survey};
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::tell;
 use crate::cli::fail::Failure;
-use crate::cli::show::{seconds, Cell, ListArgs, Listing};
+use crate::cli::show::{count, seconds, Cell, ListArgs, Listing};
 use crate::cli::EXIT_REFUSED;
-use crate::client::Controllers;
+use crate::client::{Controllers, Error};
 use crate::proto::body::unrouted::UnroutedBroker;
-use crate::proto::body::ClusterInfo;
+use crate::proto::body::{BrokerData, ClusterInfo};
 
 /// Pause between looks.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Unrouted brokers that are asked at a time: a dead host takes a whole timeout.
+/// Brokers that are asked at a time: a dead host takes a whole timeout.
 const PROBES_MAX: usize = 32;
 
 /// Check the health of NameServers and brokers; exit code 1 if a check fails
@@ -57,13 +68,14 @@ pub async fn health(cluster: Cluster, args: HealthArgs) -> Result<ExitCode> {
     let deadline = limit.map(|limit| cluster.env.clock.monotonic() + limit);
     let mut shown = None;
     loop {
-        let (listing, healthy) = look(&cluster, &args).await;
+        let rows = look(&cluster, &args).await;
+        let (listing, healthy) = (listing(&rows), rows.iter().all(|row| row.state != State::Failed));
         if shown.as_ref() != Some(&listing.rows) {
             cluster.screen.list(&listing, &args.list)?;
             shown = Some(listing.rows);
         }
         if !args.watch || healthy && args.exit_when_healthy {
-            return Ok(verdict(&args, healthy));
+            return Ok(verdict(&args, &rows));
         }
         if deadline.is_some_and(|deadline| cluster.env.clock.monotonic() >= deadline) {
             if healthy {
@@ -80,19 +92,80 @@ pub(in crate::cli) fn own_failure(runtime: BTreeMap<String, String>) -> Option<S
     // Without the others, a slave would be found to have no master.
     let (cluster, name, address) = Default::default();
     let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None, seat: None };
-    let (state, what) = findings::of_registered(&broker, &[]);
+    let (state, what) = findings::of_registered(&broker, &[], None);
     (state == State::Failed).then_some(what)
 }
 
-fn verdict(args: &HealthArgs, healthy: bool) -> ExitCode {
+fn verdict(args: &HealthArgs, rows: &[Row]) -> ExitCode {
+    let with = |state| rows.iter().filter(|row| row.state == state).count() as i64;
+    let (text, code) = match (with(State::Failed), with(State::Warning)) {
+        (0, 0) => ("healthy".to_owned(), ExitCode::SUCCESS),
+        (0, warnings) => (format!("healthy, but with {}", count(warnings, "warning")), ExitCode::SUCCESS),
+        _ => ("NOT HEALTHY".to_owned(), ExitCode::from(EXIT_REFUSED)),
+    };
     if !args.list.json.json {
-        tell!("{}", if healthy { "healthy" } else { "NOT HEALTHY" });
+        tell!("{text}");
     }
-    if healthy {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::from(EXIT_REFUSED)
+    code
+}
+
+/// One line of the output.
+struct Row {
+    state: State,
+    kind: &'static str,
+    /// The broker name, if it is about one.
+    name: Option<String>,
+    address: String,
+    what: String,
+}
+
+impl Row {
+    fn new(kind: &'static str, name: Option<&str>, address: &str, (state, what): Finding) -> Row {
+        Row { state, kind, name: name.map(str::to_owned), address: address.to_owned(), what }
     }
+}
+
+fn listing(rows: &[Row]) -> Listing {
+    let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "DETAILS")];
+    let mut listing = Listing::new(&columns, "");
+    for Row { state, kind, name, address, what } in rows {
+        let state = match state {
+            State::Ok => "ok",
+            State::Warning => "warning",
+            State::Failed => "FAILED",
+        };
+        let name = Cell::maybe(name.as_deref());
+        listing.push(vec![Cell::text(state), Cell::text(*kind), name, Cell::text(address), Cell::text(what)]);
+    }
+    listing
+}
+
+/// What each NameServer says of the brokers.
+type Answers = [(String, Result<ClusterInfo, Error>)];
+
+async fn look(cluster: &Cluster, args: &HealthArgs) -> Vec<Row> {
+    let answers = cluster.admin.each_nameserver().await;
+    let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
+    let controllers = if responding.is_empty() { None } else { cluster.admin.controllers().await.ok().flatten() };
+    let best = best_informed(&answers, controllers.as_ref());
+    let table = best.map(|info| info.broker_addr_table.clone()).unwrap_or_default();
+    let mut survey = survey_of(cluster, table, controllers).await;
+    let (reach, differences, ()) = join3(
+        Reach::ask(cluster, &responding, survey.controllers.as_ref()),
+        differences::find(cluster, &survey.all),
+        find_cut_off(cluster, &survey.all, &mut survey.unlisted),
+    )
+    .await;
+
+    let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
+    rows.extend(surveyed_rows(&survey, &reach));
+    rows.extend(unrouted_rows(cluster, &survey).await);
+    rows.extend(differences);
+    if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
+        let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
+        rows.push(Row::new("cluster", None, "-", (State::Failed, what)));
+    }
+    rows
 }
 
 /// Masters and slaves.
@@ -100,63 +173,65 @@ fn processes(info: &ClusterInfo) -> usize {
     info.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum()
 }
 
-async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
-    let columns = [("state", "STATE"), ("kind", "KIND"), ("name", "NAME"), ("address", "ADDRESS"), ("what", "DETAILS")];
-    let mut listing = Listing::new(&columns, "");
-    let mut healthy = true;
-    let mut put = |kind: &str, name: Cell, address: &str, state: State, what: String| {
-        healthy &= state != State::Failed;
-        let state = match state {
-            State::Ok => "ok",
-            State::Warning => "warning",
-            State::Failed => "FAILED",
+/// A NameServer that is cut off still names a deposed master, and one that has just started does not know all brokers yet.
+fn best_informed<'a>(answers: &'a Answers, controllers: Option<&Controllers>) -> Option<&'a ClusterInfo> {
+    let deposed = |info: &ClusterInfo| {
+        let is_deposed = |(name, broker): &(&String, &BrokerData)| {
+            let elected = controllers.and_then(|all| all.managed(name)?.0.master_member());
+            elected.zip(broker.broker_addrs.get(&0)).is_some_and(|(elected, routed)| elected.address != *routed)
         };
-        listing.push(vec![Cell::text(state), Cell::text(kind), name, Cell::text(address), Cell::text(what)]);
+        info.broker_addr_table.iter().filter(is_deposed).count()
     };
-    let answers = cluster.admin.each_nameserver().await;
-    let known: Vec<_> = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()).collect();
-    // A NameServer that has just started does not know all brokers yet.
-    let fullest = known.iter().rev().max_by_key(|info| processes(info));
-    let Survey { all, unlisted, controllers } = match fullest {
-        Some(info) => survey_of(cluster, info.broker_addr_table.clone()).await,
-        None => Survey { all: Vec::new(), unlisted: Vec::new(), controllers: None },
-    };
+    let known = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+    known.rev().max_by_key(|info| (processes(info) > 0, Reverse(deposed(info)), processes(info)))
+}
+
+fn nameserver_rows(answers: &Answers, best: Option<&ClusterInfo>, controllers: Option<&Controllers>) -> Vec<Row> {
     // A cluster with failover is made to run without one of its nodes.
-    let if_one_fails =
-        if controllers.as_ref().is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
-    for (address, answer) in &answers {
-        let (state, what) = match answer {
-            Err(error) => (if_one_fails, error.to_string()),
-            Ok(info) => {
-                let count = processes(info);
-                let registered = format!("{count} broker{} registered", if count == 1 { "" } else { "s" });
-                match (count, fullest == Some(&info)) {
-                    (0, _) => (State::Failed, "no broker is registered".to_owned()),
-                    (_, false) => (State::Warning, format!("{registered}; differs from other NameServers")),
-                    (_, true) => (State::Ok, registered),
-                }
+    let if_one_fails = if controllers.is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
+    let finding = |answer: &Result<ClusterInfo, Error>| match answer {
+        Err(error) => (if_one_fails, error.to_string()),
+        Ok(info) if processes(info) == 0 => (State::Failed, "no broker is registered".to_owned()),
+        Ok(info) => {
+            let registered = format!("{} registered", count(processes(info) as i64, "broker"));
+            match best == Some(info) {
+                true => (State::Ok, registered),
+                false => (State::Warning, format!("{registered}; differs from other NameServers")),
             }
-        };
-        put("nameserver", Cell::None, address, state, what);
-    }
-    if let Some(controllers) = &controllers {
-        for (address, (state, what)) in failover::of_controllers(controllers) {
-            put("controller", Cell::None, address, state, what);
+        }
+    };
+    answers.iter().map(|(address, answer)| Row::new("nameserver", None, address, finding(answer))).collect()
+}
+
+/// The controllers, the groups, and the brokers that routes or controllers know.
+fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) -> Vec<Row> {
+    let mut rows = Vec::new();
+    if let Some(controllers) = controllers {
+        for (address, finding) in failover::of_controllers(controllers, reach) {
+            rows.push(Row::new("controller", None, address, finding));
         }
         for (name, report) in &controllers.overview.groups {
-            if let Some((state, what)) = failover::of_group(controllers, name, report, &all) {
-                put("replicas", Cell::text(name), "-", state, what);
-            }
+            let finding = failover::of_group(controllers, name, report, all);
+            rows.extend(finding.map(|finding| Row::new("replicas", Some(name), "-", finding)));
         }
     }
-    for broker in &all {
-        let (state, what) = findings::of_registered(broker, &all);
-        put("broker", Cell::text(&broker.name), &broker.address, state, what);
+    for broker in all {
+        let thin = margin::of_sync_master(broker);
+        rows.extend(thin.map(|what| Row::new("replicas", Some(&broker.name), "-", (State::Warning, what))));
     }
-    for member in &unlisted {
-        let (state, what) = failover::of_unlisted(member);
-        put("broker", Cell::text(&member.name), &member.address, state, what);
+    let controller = controllers.as_ref().map(|controllers| controllers.asked.as_str());
+    for broker in all {
+        let finding = findings::of_registered(broker, all, controller);
+        rows.push(Row::new("broker", Some(&broker.name), &broker.address, finding));
     }
+    for member in unlisted {
+        rows.push(Row::new("broker", Some(&member.name), &member.address, failover::of_unlisted(member, controller)));
+    }
+    rows
+}
+
+/// The brokers that NameServers remember outside their routes.
+async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }: &Survey) -> Vec<Row> {
     let mut unrouted = cluster.admin.unrouted_brokers().await;
     // The controllers know better who is missing from their groups.
     let is_managed = |name: &str| controllers.as_ref().is_some_and(|controllers| controllers.managed(name).is_some());
@@ -167,16 +242,9 @@ async fn look(cluster: &Cluster, args: &HealthArgs) -> (Listing, bool) {
     let probe = async |unrouted: UnroutedBroker| {
         let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
         let state = cluster.admin.broker_state(&address).await;
-        (Broker { cluster: of, name, id, address, state, replication: None, seat: None }, lost)
+        let broker = Broker { cluster: of, name, id, address, state, replication: None, seat: None };
+        let finding = findings::of_unrouted(&broker, lost, all)?;
+        Some(Row::new("broker", Some(&broker.name), &broker.address, finding))
     };
-    for (broker, lost) in stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await {
-        if let Some((state, what)) = findings::of_unrouted(&broker, lost, &all) {
-            put("broker", Cell::text(&broker.name), &broker.address, state, what);
-        }
-    }
-    if let Some(expected) = args.expect_brokers.filter(|expected| all.len() < *expected) {
-        let what = format!("{} of {expected} expected brokers are registered", all.len());
-        put("cluster", Cell::None, "-", State::Failed, what);
-    }
-    (listing, healthy)
+    stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
 }

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use super::seats::{Seat, Unlisted};
+use super::seats::{find_cut_off, Seat, Unlisted};
 use super::{none_registered, survey, Broker, BrokersArgs, Survey};
 use crate::cli::connect::Cluster;
 use crate::cli::console::tell;
@@ -12,7 +12,8 @@ use crate::cli::show::{Cell, Listing};
 
 /// `metaq cluster list`
 pub async fn list(cluster: Cluster, args: BrokersArgs) -> Result<ExitCode> {
-    let Survey { all, unlisted, controllers } = survey(&cluster).await?;
+    let Survey { all, mut unlisted, controllers } = survey(&cluster).await?;
+    find_cut_off(&cluster, &all, &mut unlisted).await;
     let has_seats = !unlisted.is_empty() || all.iter().any(|broker| broker.seat.is_some());
     let if_seats = |title| if has_seats { title } else { "" };
     let columns = [
@@ -88,6 +89,10 @@ fn unlisted_row(broker: &Unlisted, awaited: Cell) -> Vec<Cell> {
     row.extend([awaited, Cell::text(&broker.address), Cell::text(seat.map_or("no", Seat::in_sync))]);
     row.extend([Cell::None, Cell::None, Cell::Flag(false)]);
     row.extend(std::iter::repeat_n(Cell::None, 6));
-    row.push(Cell::text(if broker.is_joining { "joining" } else { "down" }));
+    row.push(Cell::text(match broker {
+        Unlisted { is_joining: true, .. } => "joining",
+        Unlisted { is_cut_off: true, .. } => "cut off",
+        _ => "down",
+    }));
     row
 }

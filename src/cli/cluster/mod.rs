@@ -15,10 +15,14 @@ mod seats;
 pub(super) mod target;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::Future;
+use std::pin::pin;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use futures::future::{select, Either};
 
 use self::config::ConfigArgs;
 use self::controllers::{controllers, ControllersArgs};
@@ -37,6 +41,9 @@ use crate::client::Controllers;
 use crate::config::keys::nearest;
 use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
 use crate::proto::remoting::response;
+
+/// How long a server that the controllers do not reach gets to show that it runs.
+const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(1_500);
 
 /// Arguments of `metaq cluster`.
 #[derive(Debug, Args)]
@@ -198,12 +205,12 @@ struct Survey {
 }
 
 async fn survey(cluster: &Cluster) -> Result<Survey> {
-    Ok(survey_of(cluster, cluster.admin.clusters().await?.broker_addr_table).await)
+    let table = cluster.admin.clusters().await?.broker_addr_table;
+    // Whether the NameServers respond is known from the request for the table.
+    Ok(survey_of(cluster, table, cluster.admin.controllers().await.ok().flatten()).await)
 }
 
-async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Survey {
-    // Whether the NameServers respond is known from the request for the table.
-    let controllers = cluster.admin.controllers().await.ok().flatten();
+async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Survey {
     let mut all = ask_brokers(cluster, table).await;
     let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| seats::assign(controllers, &mut all));
     Survey { all, unlisted, controllers }
@@ -221,6 +228,13 @@ async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> 
         }
     }
     brokers
+}
+
+/// Whether the server responds to `request` soon, if only with a refusal.
+async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, crate::client::Error>>) -> bool {
+    let request = pin!(request);
+    let outcome = select(request, cluster.env.clock.sleep(SIGN_OF_LIFE_LIMIT)).await;
+    matches!(outcome, Either::Left((Ok(_) | Err(crate::client::Error::Refused { .. }), _)))
 }
 
 /// The name and the master's address of a broker that is called by its name or, as Apache's tools do, by an address.

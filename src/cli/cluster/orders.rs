@@ -8,6 +8,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::controllers::{leader, no_controller};
+use super::health::differing_users;
 use super::size;
 use crate::cli::connect::{Cluster, ClusterArgs};
 use crate::cli::console::{tell, words};
@@ -52,6 +53,9 @@ pub async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> R
         Some((group, report)) => choose(&cluster, group, report, wanted, &args)?,
         None => (wanted, adoption(&all.overview.groups[name], &args)?),
     };
+    if let Some(((group, report), id)) = all.managed(name).zip(id) {
+        warn_of_other_users(&cluster, group, report, id).await;
+    }
     if !confirmed(&cluster.screen, &plan, args.confirm, &args.list)? {
         return Ok(ExitCode::SUCCESS);
     }
@@ -72,6 +76,15 @@ pub async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> R
         tell!("warning: the routes do not show it yet");
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Without inner credentials, member `id` may have missed changes of users.
+async fn warn_of_other_users(cluster: &Cluster, group: &Group, report: &GroupReport, id: u64) {
+    let Some(master) = group.master.filter(|master| report.living.contains_key(master)) else { return };
+    let addresses = [master, id].map(|id| group.members[&id].address.as_str());
+    if let Some(users) = differing_users(cluster, addresses).await {
+        tell!("warning: member {id} has other users or rights than the master, and its own will be in force: {users}");
+    }
 }
 
 /// The member to promote, and the plan. With `None` the controllers compare the logs.

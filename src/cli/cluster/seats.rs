@@ -1,6 +1,9 @@
 //! Joins what the controllers know of a group's members to the brokers that are registered.
 
-use super::Broker;
+use futures::future::join_all;
+
+use super::{responds, Broker};
+use crate::cli::connect::Cluster;
 use crate::cli::show::Cell;
 use crate::client::Controllers;
 use crate::proto::controller::{Group, GroupReport};
@@ -17,6 +20,8 @@ pub(super) struct Seat {
     pub is_learner: bool,
     /// It sends heartbeats.
     pub lives: bool,
+    /// Its heartbeats say that it does not hear from the master.
+    pub misses_master: bool,
     /// Of the master's slaves: those that could take over, and all but learners.
     pub slaves: [i64; 2],
 }
@@ -33,6 +38,7 @@ impl Seat {
             is_doubted: group.doubted.contains(&id),
             is_learner: group.members[&id].learner,
             lives: report.living.contains_key(&id),
+            misses_master: report.living.get(&id).is_some_and(|report| report.misses_master),
             slaves: [in_sync.count() as i64, slaves().count() as i64],
         }
     }
@@ -73,6 +79,8 @@ pub(super) struct Unlisted {
     pub seat: Option<Seat>,
     /// It is running, and not yet in the routes.
     pub is_joining: bool,
+    /// It responds, but its heartbeats do not arrive. Only [`find_cut_off`] sets this.
+    pub is_cut_off: bool,
 }
 
 /// Gives each registered member its seat, and returns the others.
@@ -94,17 +102,28 @@ pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlis
                 None => {
                     let is_joining = report.living.contains_key(id) || report.applicants.contains(&member.address);
                     let (cluster, name, address) = (cluster.clone(), name.clone(), member.address.clone());
-                    unlisted.push(Unlisted { cluster, name, address, seat, is_joining });
+                    unlisted.push(Unlisted { cluster, name, address, seat, is_joining, is_cut_off: false });
                 }
             }
         }
         for address in &report.applicants {
             if all.iter().all(|broker| broker.address != *address) && unlisted.iter().all(|it| it.address != *address) {
                 let (cluster, name, address) = (cluster.clone(), name.clone(), address.clone());
-                unlisted.push(Unlisted { cluster, name, address, seat: None, is_joining: true });
+                unlisted.push(Unlisted { cluster, name, address, seat: None, is_joining: true, is_cut_off: false });
             }
         }
     }
     unlisted.sort_by_key(|it| (it.name.clone(), it.seat.as_ref().map_or(u64::MAX, |seat| seat.id)));
     unlisted
+}
+
+/// Asks the members that the controllers do not hear: they may be running behind a broken link.
+pub(super) async fn find_cut_off(cluster: &Cluster, all: &[Broker], unlisted: &mut [Unlisted]) {
+    // Whoever responds at the address of a wiped disk is its successor.
+    let joining = unlisted.iter().filter(|member| member.is_joining).map(|member| member.address.clone());
+    let taken: Vec<String> = all.iter().map(|broker| broker.address.clone()).chain(joining).collect();
+    let ask = async |member: &mut Unlisted| {
+        member.is_cut_off = responds(cluster, cluster.admin.broker_state(&member.address)).await;
+    };
+    join_all(unlisted.iter_mut().filter(|member| !taken.contains(&member.address)).map(ask)).await;
 }

@@ -1,5 +1,6 @@
 //! Making and changing groups.
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -90,10 +91,11 @@ impl GroupSettings {
 /// `metaq group create`
 pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<ExitCode> {
     refuse_system_group(&args.group)?;
-    if !args.replace && !cluster.admin.group_configs(&args.group).await?.is_empty() {
-        let failure = Failure::refused(format!("group `{}` already exists", args.group));
-        let update = cluster.command(&words!("group update {}", args.group));
-        return Err(failure.hint(format!("{update} changes it")).into());
+    if !args.replace {
+        let holders: BTreeSet<String> = cluster.admin.group_configs(&args.group).await?.into_keys().collect();
+        if !holders.is_empty() {
+            return Err(cluster.exists_already("group", &args.group, &holders).await.into());
+        }
     }
     let mut config = SubscriptionGroupConfig::new(&args.group);
     args.settings.apply(&mut config);

@@ -158,10 +158,11 @@ impl Permission {
 
 /// `metaq topic create`
 pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<ExitCode> {
-    if !args.replace && cluster.admin.route(&args.topic).await.is_ok() {
-        let failure = Failure::refused(format!("topic `{}` already exists", args.topic));
-        let update = cluster.command(&words!("topic update {}", args.topic));
-        return Err(failure.hint(format!("{update} changes it")).into());
+    if !args.replace {
+        if let Ok(route) = cluster.admin.route(&args.topic).await {
+            let holders = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
+            return Err(cluster.exists_already("topic", &args.topic, &holders).await.into());
+        }
     }
     let mut config = TopicConfig::new(&args.topic, args.queues, args.perm.bits());
     config.read_queue_nums = args.read_queues.unwrap_or(args.queues);

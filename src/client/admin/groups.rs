@@ -15,6 +15,7 @@ use crate::proto::body::{
 };
 use crate::proto::filter::SubscriptionData;
 use crate::proto::message::names::retry_topic;
+use crate::proto::pages::{Pages, ONLY_DECLARED};
 use crate::proto::remoting::requests::{
     DeleteSubscriptionGroup, GetConsumerConnectionList, GetConsumerRunningInfo, GetProducerConnectionList,
     QueryTopicConsumeByWho, QueryTopicsByConsumer,
@@ -67,6 +68,19 @@ impl Admin {
         let groups: SubscriptionGroupWrapper =
             self.read_with(broker, |address| self.pages(address, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await?;
         Ok(groups.subscription_group_table)
+    }
+
+    /// The first groups of the broker at `address`, and the last name among them if more follow. Those that the broker would
+    /// create by itself may be left out.
+    pub(crate) async fn first_groups_at(
+        &self,
+        address: &str,
+        bytes: usize,
+    ) -> Result<(BTreeMap<String, SubscriptionGroupConfig>, Option<String>), Error> {
+        let pages = Pages::<SubscriptionGroupWrapper>::new(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG, bytes);
+        let answer = self.ask(address, pages.first().with(ONLY_DECLARED, "true")).await?;
+        let groups = read_body::<SubscriptionGroupWrapper>(&answer)?.subscription_group_table;
+        Ok((groups, answer.ext("nextKey").map(str::to_owned)))
     }
 
     /// Deletes a group's settings on every broker and, if wanted, its offsets. Its retry and dead-letter topics stay.

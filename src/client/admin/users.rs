@@ -21,6 +21,12 @@ impl Admin {
         list(&self.read(broker, &Command::request(request::AUTH_LIST_ACL)).await?)
     }
 
+    /// The users and the policies of the master or slave at `address`.
+    pub(crate) async fn users_at(&self, address: &str) -> Result<(Vec<UserInfo>, Vec<AclInfo>), Error> {
+        let users = list(&self.ask(address, Command::request(request::AUTH_LIST_USER)).await?)?;
+        Ok((users, list(&self.ask(address, Command::request(request::AUTH_LIST_ACL)).await?)?))
+    }
+
     /// Sends a request of this `code` about a user to a master. Returns the broker's warning, here and below.
     pub(crate) async fn change_user(&self, master: &str, code: i32, user: &UserInfo) -> Result<Option<String>, Error> {
         let header = UserRequest { username: user.username.as_deref().map(Into::into) };

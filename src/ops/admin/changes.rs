@@ -1,4 +1,4 @@
-//! Changes of topics and groups. Each is saved when its operation returns.
+//! Changes of topics, groups and settings. Each is saved when its operation returns.
 
 use std::sync::Arc;
 
@@ -6,9 +6,12 @@ use futures::channel::oneshot;
 
 use super::topics::unused_topics;
 use crate::actors::address::Stopping;
-use crate::actors::state::{Log, Node, Tables};
+use crate::actors::broker::slave_sync::stamps::stamp;
+use crate::actors::state::{Log, Node, Replication, Tables};
 use crate::broker::groups::GroupView;
+use crate::broker::role::MASTER_ID;
 use crate::broker::{BrokerError, Effect};
+use crate::config::broker::Update;
 use crate::env::Canary;
 use crate::ops::only_on_master;
 use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
@@ -127,6 +130,17 @@ pub(crate) async fn set_readable(
         save(node, tables, effects, Effect::PersistGroups).await?;
     }
     Ok(is_readable)
+}
+
+/// After a change of settings: with failover, waits until the whole in-sync set has saved a drain or its end (INV-FO-8).
+pub(crate) async fn confirm_drain(node: &Node, replication: &Replication, update: &Update) -> Result<(), BrokerError> {
+    // The id stays when a master is deposed, whose last changes must fail.
+    let has_led = node.member().is_some() && node.role.broker_id() == MASTER_ID;
+    if !has_led || !update.now.iter().any(|key| key == "brokerPermission") || node.env.canary(Canary::TablesNotAwaited)
+    {
+        return Ok(());
+    }
+    stamp(replication).await.map_err(|error| BrokerError::NotApplied { what: error.to_string() })
 }
 
 /// A request that changes nothing may repeat one whose save has failed or is not over. So it saves `table` too.

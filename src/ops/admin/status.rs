@@ -7,6 +7,7 @@ use crate::actors::broker::delayed;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
+use crate::broker::admin::digests;
 use crate::broker::admin::health::Health;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
@@ -48,6 +49,15 @@ impl Status<'_> {
             timer: self.timer.facts(node.wall(), offsets::max(log, TIMER_TOPIC, TIMER_QUEUE as i32)),
         };
         runtime_info(&facts, &log.store, &node.statistics, &self.health())
+    }
+
+    /// More keys of the runtime information. They take a pass over the tables, which probes and metrics do without.
+    pub(crate) fn digests(&self) -> [(String, String); 2] {
+        let groups = self.tables.groups().declared();
+        [
+            (digests::USERS.to_owned(), digests::of_users(&self.node.access.snapshot().rules.table)),
+            (digests::GROUPS.to_owned(), digests::of_groups(&groups)),
+        ]
     }
 
     /// Checks every condition that a send has to pass, whatever its topic, and adds the background work that fails.

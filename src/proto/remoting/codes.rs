@@ -251,6 +251,8 @@ pub mod own_request {
         CHANGE_CONTROLLERS = 70019;
         /// Controller to controller: Raft's messages.
         CONTROLLER_RAFT = 70020;
+        /// Master without inner credentials to slave: make the change of users whose request code the field `change` names.
+        REPEAT_ACCESS_CHANGE = 70022;
         /// Member to master: this connection carries the frames of the client that it names.
         RELAY_OPEN = 70025;
         /// Member to former master, one-way: return what is not served, and close after the last response.

@@ -1,5 +1,6 @@
 //! `cluster health`, printed figures, escaping of clients' text, and the cost of many groups and members.
 
+mod differences;
 mod escaping;
 mod figures;
 mod groups;

@@ -1,5 +1,6 @@
 //! Automatic failover with real processes over TCP. `tests/interop/failover_rounds.py` repeats the faults under load.
 
+mod administered;
 mod faults;
 mod growing;
 mod operating;

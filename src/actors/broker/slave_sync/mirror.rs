@@ -14,7 +14,7 @@ use futures::future::{select, Either};
 
 use super::fetch::{Fetch, Fetched, Refusal};
 use super::history::connect_to_master;
-use super::{users, MetadataSyncArguments, RELEASE_LOOK};
+use super::{drain, users, MetadataSyncArguments, RELEASE_LOOK};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
@@ -226,6 +226,7 @@ impl Mirror {
         let mut effects = Vec::new();
         // Only the master knows which messages still wait for their time.
         log.store.pin(Some(PhysicalOffset(news.log_min)));
+        drain::follow(node, tables, news.writable).await?;
         if let Some(users) = users {
             users::replace(node, users).await?;
         }

@@ -7,6 +7,7 @@
 //! Once its group is adopted, the actor of a member only starts and stops a `Mirror`, and [`stamps`] is the master's side.
 
 mod copy;
+mod drain;
 mod fetch;
 mod history;
 mod mirror;

@@ -68,7 +68,8 @@ pub(crate) async fn news(
             let seen = question.seen.filter(|seen| seen.run == run);
             let topics = seen.and_then(|seen| tables.topics().delta(seen.topics));
             let groups = seen.and_then(|seen| tables.groups().delta(seen.groups));
-            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups });
+            let writable = Some(node.settings().config.is_writable());
+            return Ok(News { stamp, marks, log_min: log.store.min().0, topics, groups, writable });
         }
         let rest_ms = question.rest_ms.checked_sub(waited_ms).filter(|left| *left > 0).unwrap_or(LOOK_EVERY_MS);
         let pause = node.env.clock.sleep(Duration::from_millis(rest_ms.min(LOOK_EVERY_MS)));

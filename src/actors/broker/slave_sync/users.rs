@@ -54,10 +54,23 @@ pub(super) async fn fetch(node: &Node, connection: &ConnectionHandle) -> Result<
 /// Saves a fetched table, and puts it in force.
 pub(super) async fn replace(node: &Node, new: Table) -> Result<()> {
     let replace = move |table: &mut Table| {
-        *table = new;
+        overwrite(table, new);
         Ok(())
     };
     Ok(node.access.change(replace).await?)
+}
+
+/// A master that has never had users cannot have deleted any. The slave's are from before the inner credentials, and may be
+/// the only copy.
+fn overwrite(own: &mut Table, masters: Table) {
+    if masters != Table::default() {
+        *own = masters;
+    } else if !own.users.is_empty() {
+        tracing::warn!(
+            "keeping this slave's users, because the master has never had any; promote this slave before the next change \
+             of users replaces them"
+        );
+    }
 }
 
 fn unseal(node: &Node, body: &[u8]) -> Result<Table> {
@@ -129,7 +142,7 @@ impl Copying {
         let (access, round) = (Arc::clone(&self.node.access), self.round);
         let replace = move |table: &mut Table| {
             match access.copying.count() == round {
-                true if has_revision => *table = new,
+                true if has_revision => overwrite(table, new),
                 true => table.users = new.users,
                 false => {}
             }
@@ -140,3 +153,21 @@ impl Copying {
 }
 
 const WHAT: &str = "copy users and policies from the master";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::body::access::UserInfo;
+
+    #[test]
+    fn users_go_by_a_deletion_and_not_by_a_master_that_never_had_any() {
+        let alice = UserInfo { username: Some("alice".into()), password: Some("secret".into()), ..UserInfo::default() };
+        let mut own = Table::of_lists(&[alice], Vec::new()).unwrap();
+        overwrite(&mut own, Table::default());
+        assert_eq!(own.users.len(), 1);
+        let mut emptied = Table::default();
+        emptied.revision = 7;
+        overwrite(&mut own, emptied.clone());
+        assert_eq!(own, emptied);
+    }
+}

@@ -26,8 +26,8 @@ pub enum State {
 /// A state and its reason.
 pub type Finding = (State, String);
 
-/// The worst state of a registered broker, and all reasons, the worst first.
-pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
+/// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was asked.
+pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Finding {
     let table = match &broker.state {
         Ok(table) => table,
         Err(error) if is_spare(broker) => return (State::Warning, error.to_string()),
@@ -54,7 +54,7 @@ pub fn of_registered(broker: &Broker, all: &[Broker]) -> Finding {
     if let Some(behind) = broker.number("dispatchBehindBytes").filter(|behind| *behind >= BEHIND_WARNS) {
         findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));
     }
-    findings.extend(replication(broker, all));
+    findings.extend(replication(broker, all, controller));
     if broker.seat.is_none() {
         findings.extend(missing_slaves(broker, all));
     }
@@ -98,7 +98,7 @@ pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Findin
 }
 
 /// What is not well about a master's slaves, or about a slave.
-fn replication(broker: &Broker, all: &[Broker]) -> Option<Finding> {
+fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Option<Finding> {
     if broker.id == 0 {
         let (needed, in_sync) = (broker.number("haNodesNeeded")?, broker.number("haNodesInSync")?);
         let what = format!("sends need {needed:.0} replicas, but only {in_sync:.0} in sync");
@@ -108,7 +108,7 @@ fn replication(broker: &Broker, all: &[Broker]) -> Option<Finding> {
         return Some((State::Failed, why));
     }
     if let Some(seat) = &broker.seat {
-        return failover::of_slave(seat);
+        return failover::of_slave(seat, controller);
     }
     let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
         let promote = words!("`metaq broker promote {}`", broker.name);

@@ -116,6 +116,7 @@ pub async fn update_config(call: &Call) -> Result<Response, Refused> {
     match tables.flusher.update_settings(text).await? {
         Ok(update) => {
             tracing::info!(now = ?update.now, at_next_start = ?update.at_next_start, "settings were changed by request");
+            changes::confirm_drain(node, &call.backend.replication, &update).await?;
             let (address, mut remarks) = (node.route_address(), vec![update.to_string()]);
             if address != old_address {
                 // A NameServer that misses it is told again.

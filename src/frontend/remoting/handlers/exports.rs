@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{Call, Refused};
 use crate::proto::body::to_vec;
-use crate::proto::pages::PAGE_BYTES;
+use crate::proto::pages::{ONLY_DECLARED, PAGE_BYTES};
 use crate::proto::remoting::requests::{NextPage, TablePage};
 use crate::proto::remoting::Response;
 
@@ -34,7 +34,11 @@ pub fn delay_offsets(call: &Call) -> Response {
 /// 201
 pub fn groups(call: &Call) -> Result<Response, Refused> {
     let groups = call.backend.tables.groups();
-    table(call, || groups.snapshot(), |after, bytes| groups.page(after, bytes))
+    let page = |after: Option<&str>, bytes| match call.command.ext(ONLY_DECLARED) {
+        Some(_) => groups.page_from(&groups.declared(), after, bytes),
+        None => groups.page(after, bytes),
+    };
+    table(call, || groups.snapshot(), page)
 }
 
 /// All of a table, or the page of it that was asked for.

@@ -18,6 +18,7 @@ mod tables;
 mod timers;
 mod transactions;
 mod users;
+mod users_repeat;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -214,6 +215,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::AUTH_LIST_USER => users::list_users(&call),
         request::AUTH_GET_ACL => users::acl(&call),
         request::AUTH_LIST_ACL => users::list_acls(&call),
+        own_request::REPEAT_ACCESS_CHANGE => users::repeated_change(&call).await,
         own_request::WAIT_ACCESS_CHANGE => users::wait_change(&call).await,
         own_request::CHECK_ACCESS => users::check_access(&call),
         code if changes_users(code) => Box::pin(users::change(&call)).await,

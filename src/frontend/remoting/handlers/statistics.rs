@@ -30,7 +30,10 @@ pub(crate) fn settings_response(settings: &BrokerSettings, version: &DataVersion
 
 /// 28
 pub fn runtime(call: &Call) -> Result<Response, Refused> {
-    Ok(runtime_response(call.backend.status().runtime_info()))
+    let status = call.backend.status();
+    let mut table = status.runtime_info();
+    table.extend(status.digests());
+    Ok(runtime_response(table))
 }
 
 /// Adds the protocol's version to the runtime information.

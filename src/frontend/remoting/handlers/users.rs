@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use futures::future::{select, Either};
 
-use super::{json, Call, Refused};
+use super::{json, users_repeat, Call, Refused};
+use crate::access::requests::changes_users;
 use crate::access::{sealed, shown, subject_user, Caller, ChangeError, Entry, PolicyType, Table};
 use crate::actors::security::Upstream;
 use crate::broker::metadata_sync::HOLD_MS;
@@ -46,20 +47,44 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
         }
     }
     let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
-    let (what, change) = match call.command.code {
-        request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL => policy_change(call)?,
-        _ => user_change(call, caller.is_super())?,
-    };
+    let (what, change) = decode_change(call, call.command.code, caller.is_super())?;
+    let is_repeated = node.role.takes_writes() && !node.access.has_members();
+    // The slaves have to get the changes in the master's order.
+    let _turn = if is_repeated { Some(node.access.repeating.lock().await) } else { None };
     let lacking = change_users(node, replication, change).await?;
     node.access.audit.permitted(call.peer, caller.name(), call.command.code, &what);
     let ids = lacking.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
-    let remark = (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}"));
+    let remark = match is_repeated {
+        true => users_repeat::at_slaves(node, replication, &call.command).await,
+        false => (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}")),
+    };
     Ok(Response { remark, ..Response::success() })
 }
 
-/// What is to change, in words without secrets, and the change.
-fn user_change(call: &Call, by_super: bool) -> Result<(String, Change), Refused> {
-    let (code, named) = (call.command.code, UserRequest::decode(&call.ext()?)?.username.map(Into::into));
+/// 70022: the slave's side of [`users_repeat`].
+pub async fn repeated_change(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, replication, .. } = &*call.backend;
+    let code = call.command.ext(users_repeat::CODE).and_then(|code| code.parse().ok()).filter(|it| changes_users(*it));
+    let code = code.ok_or_else(|| format!("the field `{}` names no change of users", users_repeat::CODE))?;
+    if node.role.takes_writes() || node.access.has_members() || node.access.is_on() {
+        return Err("only a slave without inner credentials and access control repeats a change".to_owned().into());
+    }
+    let (what, change) = decode_change(call, code, true)?;
+    change_users(node, replication, change).await?;
+    node.access.audit.permitted(call.peer, None, code, &what);
+    Ok(Response::success())
+}
+
+/// What a request with this `code` is to change, in words without secrets, and the change.
+fn decode_change(call: &Call, code: i32, by_super: bool) -> Result<(String, Change), Refused> {
+    match code {
+        request::AUTH_CREATE_ACL | request::AUTH_UPDATE_ACL | request::AUTH_DELETE_ACL => policy_change(call, code),
+        _ => user_change(call, code, by_super),
+    }
+}
+
+fn user_change(call: &Call, code: i32, by_super: bool) -> Result<(String, Change), Refused> {
+    let named = UserRequest::decode(&call.ext()?)?.username.map(Into::into);
     let mut info = match code {
         request::AUTH_DELETE_USER => UserInfo::default(),
         _ => from_slice(&call.command.body)
@@ -80,13 +105,13 @@ fn user_change(call: &Call, by_super: bool) -> Result<(String, Change), Refused>
     Ok((parts.into_iter().flatten().collect::<Vec<_>>().join(", "), Box::new(change)))
 }
 
-fn policy_change(call: &Call) -> Result<(String, Change), Refused> {
+fn policy_change(call: &Call, code: i32) -> Result<(String, Change), Refused> {
     let ext = call.ext()?;
     let header = AclRequest::decode(&ext)?;
     let user = |subject: Option<&str>| {
         subject_user(subject.unwrap_or_default()).map(str::to_owned).map_err(ChangeError::Invalid)
     };
-    if call.command.code == request::AUTH_DELETE_ACL {
+    if code == request::AUTH_DELETE_ACL {
         let (name, resource) =
             (user(header.subject.as_deref())?, header.resource.map(|resource| resource.into_owned()));
         let policy = PolicyType::parse(header.policy_type.as_deref()).map_err(ChangeError::Invalid)?;

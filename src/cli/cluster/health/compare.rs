@@ -1,0 +1,153 @@
+//! Which settings, users and consumer groups differ between two brokers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::proto::body::access::{AclInfo, UserInfo};
+use crate::proto::body::SubscriptionGroupConfig;
+use crate::proto::message::system::is_system_group;
+
+/// Differences that one row names.
+const NAMED_MAX: usize = 5;
+
+/// A key with one of these in its name says where a broker is, or where its files are.
+const PLACES: [&str; 8] = ["Addr", "Dir", "Host", "IP", "Path", "Port", "aclFile", ".file"];
+/// The other keys in which members differ on purpose: who each is, the size of its machine, and secrets.
+const OWN_KEYS: [&str; 13] = [
+    "asyncLearner",
+    "brokerId",
+    "brokerRole",
+    "enableFailover",
+    "haPlainText",
+    "inSyncReplicas",
+    "initAuthenticationUser",
+    INNER_CREDENTIALS[0],
+    INNER_CREDENTIALS[1],
+    "metricsExporterType",
+    "regionId",
+    "sessionThreads",
+    "sessionsMax",
+];
+/// A broker has inner credentials if either of these is set.
+pub const INNER_CREDENTIALS: [&str; 2] = ["innerClientAuthenticationCredentials", "innerCredentialsFile"];
+/// The keys by which one client's request would fare differently from one broker name to the next.
+const CLUSTER_KEYS: [&str; 14] = [
+    "aclEnable",
+    "authenticationEnabled",
+    "authorizationEnabled",
+    "autoCreateSubscriptionGroup",
+    "deduplicationWindowMs",
+    "defaultMessageRequestMode",
+    "enablePropertyFilter",
+    "fileReservedTime",
+    "flushDiskType",
+    "maxMessageSize",
+    "messageDelayLevel",
+    "recallMessageEnable",
+    "timerMaxDelaySec",
+    "timerWheelEnable",
+];
+
+pub type Settings = BTreeMap<String, String>;
+
+/// Whether the members of a group should agree on this key.
+pub fn is_group_key(key: &str) -> bool {
+    key == "serviceAddress" || !OWN_KEYS.contains(&key) && PLACES.iter().all(|place| !key.contains(place))
+}
+
+/// Whether the masters of a cluster should.
+pub fn is_cluster_key(key: &str) -> bool {
+    CLUSTER_KEYS.contains(&key)
+}
+
+/// The shared keys that differ, in words. A key that only one side has is one that the other's release lacks.
+pub fn settings([one, other]: [&Settings; 2], is_shared: fn(&str) -> bool) -> Option<String> {
+    let differing = one.iter().filter_map(|(key, value)| {
+        let theirs = other.get(key).filter(|theirs| *theirs != value && is_shared(key))?;
+        Some(format!("{key} (`{value}`, `{theirs}`)"))
+    });
+    named(differing.collect())
+}
+
+/// Users or consumer groups, each with a text that is equal where they are.
+#[derive(Default)]
+pub struct Table {
+    entries: BTreeMap<String, String>,
+    /// The entry that a name gets at its first use, if any.
+    automatic: Option<String>,
+    /// The last name that was read, if more follow.
+    read_to: Option<String>,
+}
+
+impl Table {
+    pub fn of_users(users: &[UserInfo], acls: &[AclInfo]) -> Table {
+        // Sorted, because the order of grants means nothing.
+        let mut facts: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+        for UserInfo { username, user_type, user_status, rotating, .. } in users {
+            let fact = format!("{user_type:?} {user_status:?} {rotating}");
+            facts.entry(username.as_deref().unwrap_or_default()).or_default().insert(fact);
+        }
+        for AclInfo { subject, policies } in acls {
+            let name = subject.as_deref().and_then(|subject| subject.strip_prefix("User:")).unwrap_or_default();
+            for policy in policies {
+                let rights = policy.entries.iter().map(|entry| format!("{:?} {entry:?}", policy.policy_type));
+                facts.entry(name).or_default().extend(rights);
+            }
+        }
+        let entries = facts.into_iter().map(|(name, facts)| (name.to_owned(), format!("{facts:?}")));
+        Table { entries: entries.collect(), ..Table::default() }
+    }
+
+    /// `creates` is the broker's `autoCreateSubscriptionGroup`.
+    pub fn of_groups(
+        groups: BTreeMap<String, SubscriptionGroupConfig>,
+        read_to: Option<String>,
+        creates: bool,
+    ) -> Table {
+        let text = |config| format!("{:?}", SubscriptionGroupConfig { group_name: String::new(), ..config });
+        let entries = groups.into_iter().filter(|(name, _)| !is_system_group(name));
+        Table {
+            entries: entries.map(|(name, config)| (name, text(config))).collect(),
+            automatic: creates.then(|| text(SubscriptionGroupConfig::default())),
+            read_to,
+        }
+    }
+
+    fn get(&self, name: &str) -> Option<&String> {
+        self.entries.get(name).or(self.automatic.as_ref())
+    }
+}
+
+/// One broker's part in a comparison of tables.
+#[derive(Clone, Copy)]
+pub struct Side<'a> {
+    pub label: &'a str,
+    /// Older releases report none.
+    pub digest: Option<&'a str>,
+    /// `None` if it could not be read, as without the right to list it.
+    pub table: Option<&'a Table>,
+}
+
+/// The names that differ, in words.
+pub fn tables([one, other]: [Side<'_>; 2]) -> Option<String> {
+    let digests_differ = one.digest.zip(other.digest).is_some_and(|(one, other)| one != other);
+    let Some((ours, theirs)) = one.table.zip(other.table) else {
+        return digests_differ.then(|| "their lists cannot be read".to_owned());
+    };
+    let read_to = ours.read_to.iter().chain(&theirs.read_to).min();
+    let names: BTreeSet<&String> = ours.entries.keys().chain(theirs.entries.keys()).collect();
+    let read = names.into_iter().take_while(|name| read_to.is_none_or(|last| *name <= last));
+    let differing = read.filter_map(|name| match (ours.get(name), theirs.get(name)) {
+        (Some(_), None) => Some(format!("`{name}` (only at {})", one.label)),
+        (None, Some(_)) => Some(format!("`{name}` (only at {})", other.label)),
+        (ours, theirs) => (ours != theirs).then(|| format!("`{name}`")),
+    });
+    named(differing.collect())
+        .or_else(|| read_to.filter(|_| digests_differ).map(|last| format!("names after `{last}`")))
+}
+
+fn named(mut all: Vec<String>) -> Option<String> {
+    let more = all.len().saturating_sub(NAMED_MAX);
+    all.truncate(NAMED_MAX);
+    all.extend((more > 0).then(|| format!("and {more} more")));
+    (!all.is_empty()).then(|| all.join(", "))
+}
