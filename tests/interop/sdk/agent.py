@@ -1,4 +1,4 @@
-"""The gRPC SDK for Python, in its default of plain text. Start it through loopback.py.
+"""The gRPC SDK for Python, in its default of plain text unless a request has `tls`. Start it through loopback.py.
 
 Makes the calls that the harness asks for; harness/sdk/agent.py describes the protocol.
 """
@@ -63,19 +63,20 @@ class Callbacks(rocketmq.MessageListener, rocketmq.TransactionChecker):
 
 def start(request: Json) -> None:
     credentials = rocketmq.Credentials(request.get("user"), request.get("secret"))
-    config = rocketmq.ClientConfiguration(request["endpoint"], credentials, request_timeout=request["seconds"])
+    defaults, tls = request.get("defaults"), request.get("tls", False)
+    timeout = {} if defaults else {"request_timeout": request["seconds"]}
+    config = rocketmq.ClientConfiguration(request["endpoint"], credentials, **timeout)
     callbacks = Callbacks(request["client"])
     if request["op"] == "producer":
-        client = rocketmq.Producer(config, [request["topic"]], callbacks)
+        client = rocketmq.Producer(config, [request["topic"]], callbacks, tls_enable=tls)
     else:
         kind = FilterType.SQL if request.get("sql") else FilterType.TAG
         subscription = {request["topic"]: rocketmq.FilterExpression(request["filter"], kind)}
         if request["op"] == "simple":
-            client = rocketmq.SimpleConsumer(config, request["group"], subscription, await_duration=5)
+            client = rocketmq.SimpleConsumer(config, request["group"], subscription, await_duration=5, tls_enable=tls)
         else:
-            client = rocketmq.PushConsumer(
-                config, request["group"], callbacks, subscription, consumption_thread_count=4
-            )
+            threads = {} if defaults else {"consumption_thread_count": 4}
+            client = rocketmq.PushConsumer(config, request["group"], callbacks, subscription, tls_enable=tls, **threads)
     client.startup()
     clients[request["client"]] = client
 

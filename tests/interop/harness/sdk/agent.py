@@ -2,11 +2,14 @@
 
 Both ways a line is a JSON object. A request has `id`, `op`, the `client`'s name and the arguments; its answer has the
 same `id`, and `result` or `error`. Requests run side by side. `producer`, `simple` and `push` start a client, with
-`seconds` as its request timeout; the other operations are `Client`'s methods.
+`seconds` as its request timeout; the other operations are `Client`'s methods. With `defaults`, a producer or push
+consumer of Java or Python keeps its library's timeouts and threads.
 
 A listener or transaction checker reports each message as {`client`, `message`}. It refuses a body that begins with
 "refuse", and on the first attempt one that begins with "once". An agent ends when its standard input does.
 """
+
+from __future__ import annotations
 
 import itertools
 import json
@@ -14,7 +17,7 @@ import os
 import subprocess
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
@@ -38,50 +41,59 @@ class Failed(Exception):
     """The library raised an error."""
 
 
-def command(name: str, home: Path) -> tuple[list[str], dict[str, str]]:
+def command(name: str, home: Path, defaults: bool = False) -> tuple[list[str], dict[str, str]]:
     """Builds or installs an agent; returns its command and environment."""
     if name == "python":
         return [str(toolchain.python_sdk()), str(SOURCES / "loopback.py"), str(SOURCES / "agent.py")], {}
     if name == "node":
         return ["node", str(SOURCES / "agent.cjs")], {"NODE_PATH": str(toolchain.node_sdk())}
     main = {"java": "interop.GrpcAgent", "remoting": "interop.RemotingAgent"}[name]
-    properties = ["rocketmq.client.rebalance.waitInterval=1000"]
+    properties = [] if defaults else ["rocketmq.client.rebalance.waitInterval=1000"]
     return java_argv(toolchain.java_sdk(), home, main, heap="384m", properties=properties), {}
 
 
 class Agent:
-    def __init__(self, name: str, directory: Path):
+    def __init__(
+        self,
+        name: str,
+        directory: Path,
+        defaults: bool = False,
+        prefix: Sequence[str] = (),
+        environment: Mapping[str, str] | None = None,
+    ):
+        """`prefix` goes before the agent's command, to run it on another host."""
         self.name = name
+        self.defaults = defaults
         self.home = directory / name
         self.home.mkdir(parents=True, exist_ok=True)
-        argv, env = command(name, self.home)
+        argv, env = command(name, self.home, defaults)
         self._numbers = itertools.count()
         self._waiting: dict[int, Future] = {}
         self._told: dict[str, list[Message]] = {}
         self._lock = threading.Lock()
         with open(self.home / "agent.log", "w") as log:
             self._process = subprocess.Popen(
-                argv,
+                [*prefix, *argv],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
                 encoding="utf-8",
                 cwd=self.home,
-                env={**os.environ, "HOME": str(self.home), **env},
+                env={**os.environ, "HOME": str(self.home), **env, **(environment or {})},
             )
         threading.Thread(target=self._read, daemon=True).start()
 
-    def __enter__(self) -> "Agent":  # noqa: PYI034 (Python 3.9 has no Self)
+    def __enter__(self) -> Agent:  # noqa: PYI034 (Python 3.9 has no Self)
         return self
 
     def __exit__(self, *_: object) -> None:
         self._process.kill()
         self._process.wait()
 
-    def start(self, kind: str, **arguments: object) -> "Client":
+    def start(self, kind: str, **arguments: object) -> Client:
         name = f"client-{next(self._numbers)}"
         client = Client(self, name, self._told.setdefault(name, []))
-        client.call(kind, seconds=REQUEST_SECONDS, **arguments)
+        client.call(kind, seconds=REQUEST_SECONDS, defaults=self.defaults, **arguments)
         return client
 
     def ask(self, **request: object) -> Future:

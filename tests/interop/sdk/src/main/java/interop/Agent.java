@@ -29,6 +29,7 @@ abstract class Agent {
         String filter;
         boolean sql;
         boolean assigned;
+        boolean defaults;
         Letter message;
         String transaction;
         String handle;

@@ -16,6 +16,7 @@ import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
 import org.apache.rocketmq.client.apis.consumer.PushConsumer;
+import org.apache.rocketmq.client.apis.consumer.PushConsumerBuilder;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.message.Message;
 import org.apache.rocketmq.client.apis.message.MessageBuilder;
@@ -61,9 +62,10 @@ public final class GrpcAgent extends Agent {
     }
 
     private static ClientConfiguration configuration(Request request) {
-        ClientConfigurationBuilder builder = ClientConfiguration.newBuilder()
-            .setEndpoints(request.endpoint)
-            .setRequestTimeout(Duration.ofSeconds(request.seconds));
+        ClientConfigurationBuilder builder = ClientConfiguration.newBuilder().setEndpoints(request.endpoint);
+        if (!request.defaults) {
+            builder.setRequestTimeout(Duration.ofSeconds(request.seconds));
+        }
         if (request.user != null) {
             builder.setCredentialProvider(new StaticSessionCredentialsProvider(request.user, request.secret));
         }
@@ -97,11 +99,14 @@ public final class GrpcAgent extends Agent {
     }
 
     private PushConsumer push(Request request) throws ClientException {
-        return provider.newPushConsumerBuilder()
+        PushConsumerBuilder builder = provider.newPushConsumerBuilder();
+        if (!request.defaults) {
+            builder.setConsumptionThreadCount(4);
+        }
+        return builder
             .setClientConfiguration(configuration(request))
             .setConsumerGroup(request.group)
             .setSubscriptionExpressions(subscription(request))
-            .setConsumptionThreadCount(4)
             .setMessageListener(view -> {
                 Letter letter = letter(view);
                 tell(request.client, letter);

@@ -5,6 +5,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
@@ -15,6 +17,7 @@ import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.RPCHook;
 
 /** The remoting client: plain sends and push consumers. Its endpoint is a NameServer. */
 public final class RemotingAgent extends Agent {
@@ -42,28 +45,38 @@ public final class RemotingAgent extends Agent {
     private static void configure(ClientConfig client, Request request) {
         client.setNamesrvAddr(request.endpoint);
         client.setInstanceName(request.client);
-        client.setMqClientApiTimeout(request.seconds * 1000);
-        client.setClientCallbackExecutorThreads(2);
+        if (!request.defaults) {
+            client.setMqClientApiTimeout(request.seconds * 1000);
+            client.setClientCallbackExecutorThreads(2);
+        }
+    }
+
+    private static RPCHook signing(Request request) {
+        return request.user == null ? null : new AclClientRPCHook(new SessionCredentials(request.user, request.secret));
     }
 
     private void producer(Request request) throws Exception {
-        DefaultMQProducer producer = new DefaultMQProducer(request.client);
+        DefaultMQProducer producer = new DefaultMQProducer(request.client, signing(request));
         configure(producer, request);
-        producer.setSendMsgTimeout(request.seconds * 1000);
+        if (!request.defaults) {
+            producer.setSendMsgTimeout(request.seconds * 1000);
+        }
         producer.start();
         producers.put(request.client, producer);
         closers.put(request.client, producer::shutdown);
     }
 
     private void push(Request request) throws Exception {
-        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(request.group);
+        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(request.group, signing(request));
         configure(consumer, request);
         consumer.setClientRebalance(!request.assigned);
-        consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
-        consumer.setPersistConsumerOffsetInterval(1000);
-        consumer.setAwaitTerminationMillisWhenShutdown(5000);
-        consumer.setConsumeThreadMin(4);
-        consumer.setConsumeThreadMax(4);
+        if (!request.defaults) {
+            consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
+            consumer.setPersistConsumerOffsetInterval(1000);
+            consumer.setAwaitTerminationMillisWhenShutdown(5000);
+            consumer.setConsumeThreadMin(4);
+            consumer.setConsumeThreadMax(4);
+        }
         consumer.subscribe(request.topic, request.filter);
         consumer.registerMessageListener((MessageListenerConcurrently) (one, context) -> {
             Letter letter = letter(one.get(0));

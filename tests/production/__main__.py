@@ -1,0 +1,173 @@
+"""The command line of tests/production/run."""
+
+import argparse
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from dataclasses import replace
+from pathlib import Path
+
+from harness import process, toolchain
+from harness.report import Report
+
+from . import figures, keep, trial
+from .cases import CASES, MANUAL, SHORT
+from .deployment import Plan, hosts_for
+from .load import Shape
+
+# The Debian package of each program.
+FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
+FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
+ROUTE_POLL_SECONDS = 30
+
+
+def main() -> int:
+    match sys.argv[1:]:
+        case ["fault", directory, *words]:
+            if error := keep.order(Path(directory), words):
+                sys.exit(f"error: {error}")
+            return 0
+        case ["up", *words]:
+            options, action, programs = up_parser().parse_args(words), up, FOR_HOSTS
+        case words:
+            options, action, programs = parse_for_cases(words), play_cases, FOR_HOSTS | FOR_CLIENTS
+    if problem := lacking(options, programs):
+        sys.exit(f"error: {problem}")
+    process.clean_up_at_exit()
+    # Unwinding also removes the run's folder.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    folder = Path(tempfile.mkdtemp(prefix="metaq-production-"))
+    is_kept = True
+    try:
+        code = action(options, folder)
+        is_kept = options.keep or code != 0
+    except KeyboardInterrupt:
+        code, is_kept = 128 + signal.SIGINT, options.keep
+    finally:
+        if is_kept:
+            print(f"logs are in {folder}", file=sys.stderr)
+        else:
+            shutil.rmtree(folder, ignore_errors=True)
+    return code
+
+
+def play_cases(options: argparse.Namespace, folder: Path) -> int:
+    # The hosts reach no registry.
+    toolchain.java_sdk()
+    toolchain.python_sdk()
+    shape = Shape(options.clients, options.rate, options.size, options.spread)
+    report, outcomes, began = Report(), [], time.monotonic()
+    for name in options.cases:
+        case = CASES[name] if options.hold is None else replace(CASES[name], hold_seconds=options.hold)
+        if case.starts_with_old_binary and not options.old:
+            report.skip(trial.TARGET, name, "all", "needs --from OLD_BINARY")
+            continue
+        its_plan = plan(options, case.service_address, options.old if case.starts_with_old_binary else None)
+        if outcome := trial.play(name, case, its_plan, shape, report, folder / name):
+            outcomes.append(outcome)
+    print(f"{figures.by_case(outcomes)}\n")
+    print(f"took {time.monotonic() - began:.0f} s", file=sys.stderr)
+    code: int = report.close()
+    return code
+
+
+def up(options: argparse.Namespace, folder: Path) -> int:
+    with hosts_for(plan(options, options.service_address, options.old), folder) as deployment:
+        deployment.start()
+        keep.keep(deployment)
+    return 0
+
+
+def plan(options: argparse.Namespace, service_address: bool, old: Path | None) -> Plan:
+    binary = options.binary.resolve()
+    return Plan(binary, old.resolve() if old else binary, service_address, options.disk, dict(options.set))
+
+
+def lacking(options: argparse.Namespace, programs: dict[str, str]) -> str | None:
+    if os.geteuid() != 0:
+        return "only root can make the hosts' namespaces; run this with sudo"
+    if packages := [package for program, package in programs.items() if not shutil.which(program)]:
+        return f"programs are missing; run `apt-get install {' '.join(packages)}`"
+    for binary in filter(None, (options.binary, options.old)):
+        if not os.access(binary, os.X_OK):
+            return f"no binary at {binary}; build one with `cargo build --release`"
+    return None
+
+
+def common_parser(program: str, description: str) -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog=program, description=description)
+    add = parser.add_argument
+    release = toolchain.REPOSITORY / "target/release/metaq"
+    add(
+        "--binary",
+        type=Path,
+        default=release,
+        metavar="PATH",
+        help="the binary under test (default: the release build)",
+    )
+    add("--from", type=Path, dest="old", metavar="OLD_BINARY", help="what the nodes run before an upgrade")
+    add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting of all nodes")
+    add("--disk", type=count, default=1024, metavar="MIB", help="each node's disk, in memory (default: 1024)")
+    add("--keep", action="store_true", help="keep the logs, also if nothing failed")
+    return parser
+
+
+def up_parser() -> argparse.ArgumentParser:
+    parser = common_parser("tests/production/run up", "Start the set-up without clients, and keep it until Ctrl-C.")
+    parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    return parser
+
+
+def parse_for_cases(words: list[str]) -> argparse.Namespace:
+    about = "Faults of three secure nodes under foreign clients. `tests/production/run up` only starts the set-up."
+    parser = common_parser("tests/production/run", about)
+    add = parser.add_argument
+    add("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(CASES)}")
+    add("--short", action="store_true", help=f"for CI: {' and '.join(SHORT)}; --clients 3 --spread 0 --hold 10")
+    add("--manual", action="store_true", help="the cases whose pauses the manual gives")
+    add("--clients", type=count, default=6, metavar="N", help="producers, and consumers, of each library (default: 6)")
+    add("--rate", type=rate, default=5, metavar="N", help="sends a second of each producer, at most (default: 5)")
+    add("--size", type=count, default=200, metavar="BYTES", help="of a message's body (default: 200)")
+    add("--spread", type=seconds, default=ROUTE_POLL_SECONDS, metavar="S", help="clients start over it (default: 30)")
+    add("--hold", type=seconds, metavar="S", help="a fault lasts at least so long (default: by case, mostly 60)")
+    if parser.parse_intermixed_args(words).short:
+        parser.set_defaults(clients=3, spread=0, hold=10)
+    options = parser.parse_intermixed_args(words)
+    if unknown := [name for name in options.cases if name not in CASES]:
+        parser.error(f"no such case: {', '.join(unknown)}; there are {', '.join(CASES)}")
+    if not options.old and any(CASES[name].starts_with_old_binary for name in options.cases):
+        parser.error("an upgrade needs --from OLD_BINARY")
+    chosen = options.cases or (MANUAL if options.manual else SHORT if options.short else CASES)
+    options.cases = list(dict.fromkeys(chosen))
+    return options
+
+
+def setting(text: str) -> tuple[str, str]:
+    key, value = text.split("=", 1)
+    return key, value
+
+
+def count(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
+
+
+def rate(text: str) -> float:
+    if not float(text) > 0:
+        raise argparse.ArgumentTypeError("must be above 0")
+    return float(text)
+
+
+def seconds(text: str) -> float:
+    if not float(text) >= 0:
+        raise argparse.ArgumentTypeError("must be at least 0")
+    return float(text)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

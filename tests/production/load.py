@@ -1,0 +1,203 @@
+"""Foreign clients with default settings, and what they send and receive.
+
+Each topic has one producer and one push consumer of each library, and each consumer has a group of its own. So a
+consumer has messages to get as long as any of three producers works.
+"""
+
+import contextlib
+import itertools
+import json
+import secrets
+import threading
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+
+from harness.process import wait_until
+from harness.sdk.agent import Agent, Client, Failed
+
+from .deployment import LIMIT_SECONDS, USER, Deployment
+
+JAVA_REMOTING, JAVA_GRPC, PYTHON_GRPC = "Java remoting", "Java gRPC", "Python gRPC"
+AGENTS = {JAVA_REMOTING: "remoting", JAVA_GRPC: "java", PYTHON_GRPC: "python"}
+# A client works if it has made progress for so long, with no longer gap than the second figure and a producer's rest.
+STEADY_SECONDS, GAP_SECONDS = 5, 2
+START_ATTEMPTS = 3
+
+
+@dataclass(frozen=True)
+class Shape:
+    topics: int
+    # Of each producer, at most: it sends one message at a time, and rests after each call.
+    sends_per_second: float
+    body_bytes: int
+    # The clients start over this time, which spreads their route polls.
+    spread_seconds: float
+
+
+@dataclass
+class Pair:
+    """The producer and the consumer of one library on one topic."""
+
+    library: str
+    name: str
+    topic: str
+    endpoint: str
+    producer: Client
+    consumer: Client
+    # The time of each acknowledgement, by the message's label.
+    acknowledged: dict[str, float] = field(default_factory=dict)
+    failures: list[tuple[float, str]] = field(default_factory=list)
+
+    def send_times(self) -> list[float]:
+        return list(self.acknowledged.values())
+
+    def deliveries(self) -> list[tuple[str, float]]:
+        return [(label(message["body"]), message["came"]) for message in list(self.consumer.told)]
+
+    def delivery_times(self) -> list[float]:
+        return [message["came"] for message in list(self.consumer.told)]
+
+
+def body(its_label: str, size: int) -> str:
+    return f"{its_label} {secrets.token_hex(max(size - len(its_label) - 1, 0) // 2)}"
+
+
+def label(its_body: str) -> str:
+    return its_body.partition(" ")[0]
+
+
+class Load(contextlib.ExitStack):
+    def __init__(self, deployment: Deployment, shape: Shape) -> None:
+        super().__init__()
+        self.deployment = deployment
+        self.shape = shape
+        self.pairs: list[Pair] = []
+        # A new group starts at the end of its topic, so consumers owe only what is acknowledged after this time.
+        self.warm_since = 0.0
+        self._topics = [f"Load{number}" for number in range(shape.topics)]
+        self._backlog: dict[str, set[str]] = {}
+        self._stopping = threading.Event()
+        self._senders: list[threading.Thread] = []
+        self.callback(self._stopping.set)
+
+    def start(self) -> None:
+        """Returns once every client works."""
+        deployment = self.deployment
+        verifying = (
+            f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
+        )
+        tls = {
+            "JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}",
+            "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
+        }
+        host = deployment.client
+        agents = {
+            library: self.enter_context(Agent(name, host.home, defaults=True, prefix=host.prefix, environment=tls))
+            for library, name in AGENTS.items()
+        }
+        for number, topic in enumerate(self._topics):
+            deployment.metaq("topic", "create", topic, "--queues", "4")
+            for name in AGENTS.values():
+                deployment.metaq("group", "create", f"{name}-{number}")
+        pool = ThreadPoolExecutor()
+        self.callback(pool.shutdown, wait=False)
+        for pairs in pool.map(self._start_pairs, agents, agents.values()):
+            self.pairs += pairs
+        self.await_working(self.pairs, LIMIT_SECONDS)
+        self.warm_since = time.time()
+
+    def _start_pairs(self, library: str, agent: Agent) -> list[Pair]:
+        pairs = []
+        endpoints = [self.deployment.nameservers] if library == JAVA_REMOTING else self.deployment.grpc_endpoints
+        began = time.monotonic()
+        for number, topic in enumerate(self._topics):
+            due = began + self.shape.spread_seconds * number / len(self._topics)
+            if self._stopping.wait(due - time.monotonic()):
+                break
+            # The producers of one topic begin at different nodes.
+            endpoint = endpoints[(number + list(AGENTS).index(library)) % len(endpoints)]
+            name = f"{agent.name}-{number}"
+            consumer = self._start_client(agent, "push", endpoint=endpoint, topic=topic, group=name, filter="*")
+            producer = self._start_client(agent, "producer", endpoint=endpoint, topic=topic)
+            pairs.append(Pair(library, name, topic, endpoint, producer, consumer))
+            sender = threading.Thread(target=self._send, args=(pairs[-1],), daemon=True)
+            sender.start()
+            self._senders.append(sender)
+        return pairs
+
+    def _start_client(self, agent: Agent, kind: str, **arguments: object) -> Client:
+        """On a busy machine, a cold JVM can miss its library's timeout of 3 s."""
+        arguments |= {"user": USER, "secret": self.deployment.secret, "tls": True}
+        for _ in range(START_ATTEMPTS - 1):
+            try:
+                return agent.start(kind, **arguments)
+            except Failed as problem:
+                print(f"note: a {agent.name} client starts again after {str(problem)[:200]}")
+        return agent.start(kind, **arguments)
+
+    def _send(self, pair: Pair) -> None:
+        while not self._stopping.wait(1 / self.shape.sends_per_second):
+            its_label = f"{pair.name}-{len(pair.acknowledged) + len(pair.failures)}"
+            try:
+                pair.producer.send(pair.topic, body(its_label, self.shape.body_bytes))
+                pair.acknowledged[its_label] = time.time()
+            except (Failed, OSError, RuntimeError) as problem:
+                pair.failures.append((time.time(), str(problem)))
+
+    def send_backlog(self, count: int, size: int) -> None:
+        """Sends messages that nobody consumes."""
+        topic = "Backlog"
+        self.deployment.metaq("topic", "create", topic)
+        pair = next(pair for pair in self.pairs if pair.library == PYTHON_GRPC)
+        producer = self._start_client(pair.producer.agent, "producer", endpoint=pair.endpoint, topic=topic)
+        sent = (producer.send(topic, body(f"backlog-{number}", size)) for number in range(count))
+        self._backlog[topic] = {label(message["body"]) for message in sent}
+
+    def stop_sending(self) -> None:
+        self._stopping.set()
+        for sender in self._senders:
+            sender.join()
+
+    def await_working(self, pairs: list[Pair], seconds: float) -> None:
+        """Waits until these clients all work at once, judging by what they do from now on."""
+        rest = 1 / self.shape.sends_per_second
+        window = STEADY_SECONDS + rest
+
+        def works(times: list[float]) -> bool:
+            now = time.time()
+            recent = [now - window, *(at for at in times if at > now - window), now]
+            return all(later - earlier < GAP_SECONDS + rest for earlier, later in itertools.pairwise(recent))
+
+        def stopped() -> list[str]:
+            time.sleep(0.5)
+            producers = [f"producer {pair.name}" for pair in pairs if not works(pair.send_times())]
+            return producers + [f"consumer {pair.name}" for pair in pairs if not works(pair.delivery_times())]
+
+        time.sleep(window)
+        try:
+            wait_until(lambda: not stopped(), seconds, "the clients to work")
+        except TimeoutError as late:
+            _, error = max((pair.failures[-1] for pair in pairs if pair.failures), default=(0, "none"))
+            raise TimeoutError(f"{late}; stopped: {', '.join(stopped())}; the last error: {error}") from None
+
+    def acknowledged(self, topic: str) -> dict[str, float]:
+        return {key: at for pair in self.pairs if pair.topic == topic for key, at in dict(pair.acknowledged).items()}
+
+    def owed(self, pair: Pair) -> dict[str, float]:
+        """What the pair's consumer has to get."""
+        return {key: at for key, at in self.acknowledged(pair.topic).items() if at > self.warm_since}
+
+    def unconsumed(self) -> Counter[str]:
+        """How many acknowledged messages each consumer lacks, if any."""
+        return +Counter({pair.name: len(self.owed(pair).keys() - dict(pair.deliveries())) for pair in self.pairs})
+
+    def read_back(self) -> tuple[int, list[str]]:
+        """Reads every topic from its start. Returns the number of acknowledged messages, and those that are lost."""
+        expected = {topic: set(self.acknowledged(topic)) for topic in self._topics} | self._backlog
+        lost = []
+        for topic, labels in expected.items():
+            lines = self.deployment.metaq("tail", topic, "--from", "begin", "--json").splitlines()
+            lost += sorted(labels - {label(json.loads(line)["body"]) for line in lines})
+        return sum(map(len, expected.values())), lost

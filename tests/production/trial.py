@@ -1,0 +1,96 @@
+"""Plays one case on a deployment of its own: load, fault, repair, and the count of what is left."""
+
+import contextlib
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from harness.process import wait_until
+from harness.report import Report
+
+from . import figures
+from .cases import Case
+from .deployment import LIMIT_SECONDS, Deployment, Plan, hosts_for
+from .load import Load, Shape
+
+TARGET = "production"
+
+
+def play(name: str, case: Case, plan: Plan, shape: Shape, report: Report, directory: Path) -> figures.Outcome | None:
+    with hosts_for(plan, directory) as deployment, Load(deployment, shape) as load:
+        trial = Trial(name, case, deployment, load, report)
+        outcome = trial.play()
+        if not trial.passed:
+            for node in deployment.nodes.values():
+                node.kill()
+                node.save_disk()
+        return outcome
+
+
+class Trial:
+    def __init__(self, name: str, case: Case, deployment: Deployment, load: Load, report: Report) -> None:
+        self.name = name
+        self.case = case
+        self.deployment = deployment
+        self.load = load
+        self.report = report
+        self.passed = True
+        self._fault = time.time()
+        self._counts: tuple[int, int] | None = None
+
+    def play(self) -> figures.Outcome | None:
+        load = self.load
+        if not self._check("starts", self.deployment.start, load.start, lambda: self.case.prepare(load)):
+            return None
+        self._check("clients-go-on", self._bring_about_fault, self._await_clients)
+        repair = time.time()
+        self._check("heals", self.deployment.heal, self.deployment.await_whole, self._await_all_clients)
+        timeline = figures.Timeline(self._fault, repair, time.time())
+        load.stop_sending()
+        self._check("nothing-lost", self._read_back)
+        self._check("all-consumed", self._await_consumers)
+        self._log_failures()
+        rows = [figures.measure(pair, load.owed(pair), timeline) for pair in load.pairs]
+        print(f"\n{figures.by_client(rows)}\n")
+        return figures.Outcome(self.name, rows, *self._counts) if self._counts else None
+
+    def _check(self, check: str, *actions: Callable[[], object]) -> bool:
+        passed: bool = self.report.run(TARGET, self.name, check, *actions)
+        self.passed &= passed
+        return passed
+
+    def _bring_about_fault(self) -> None:
+        master = self.deployment.master()
+        self._fault = time.time()
+        print(f"{self.name}: the fault begins at {_clock(self._fault)}; the master is {master.name}")
+        self.case.fault(self.deployment, master)
+
+    def _await_clients(self) -> None:
+        time.sleep(self.case.hold_seconds)
+        bound = [pair for pair in self.load.pairs if pair.library not in self.case.excused]
+        self.load.await_working(bound, max(LIMIT_SECONDS - self.case.hold_seconds, LIMIT_SECONDS / 4))
+
+    def _await_all_clients(self) -> None:
+        # TCP doubles its wait at each retransmission, up to 120 s.
+        self.load.await_working(self.load.pairs, LIMIT_SECONDS + 120)
+
+    def _read_back(self) -> None:
+        acknowledged, lost = self.load.read_back()
+        self._counts = acknowledged, len(lost)
+        if lost:
+            raise AssertionError(f"{len(lost)} of {acknowledged} acknowledged messages are lost: {lost[:10]}")
+
+    def _await_consumers(self) -> None:
+        with contextlib.suppress(TimeoutError):
+            wait_until(lambda: not self.load.unconsumed(), LIMIT_SECONDS, "the consumers")
+        if lacking := self.load.unconsumed():
+            raise AssertionError(f"after {LIMIT_SECONDS} s, consumers lack acknowledged messages: {dict(lacking)}")
+
+    def _log_failures(self) -> None:
+        failures = sorted((at, pair.name, error) for pair in self.load.pairs for at, error in pair.failures)
+        lines = (f"{_clock(at)} {name} {' '.join(error.split())}\n" for at, name, error in failures)
+        (self.deployment.client.home / "failed-calls.log").write_text("".join(lines))
+
+
+def _clock(at: float) -> str:
+    return f"{time.strftime('%H:%M:%S', time.gmtime(at))}.{int(at % 1 * 1000):03}Z"
