@@ -170,6 +170,12 @@ impl Draft {
         self
     }
 
+    /// NameServers are known by their names, not by their IP addresses.
+    pub fn named(&mut self) -> &mut Draft {
+        self.plan.named = true;
+        self
+    }
+
     /// Takes back the settings that were drawn: intervals are RocketMQ's, files still small, and clients have no habits.
     pub fn usual(&mut self) -> &mut Draft {
         self.is_usual = true;

@@ -23,6 +23,7 @@
 
 pub(crate) mod address;
 pub mod broker;
+mod by_name;
 pub mod controller;
 pub mod failover;
 pub mod ha;

@@ -24,6 +24,7 @@ mod send;
 mod serve;
 mod serve_addresses;
 mod serve_grpc;
+mod serve_own_name;
 mod serve_peers;
 mod settings;
 mod show;

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
+use std::pin::pin;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use super::console::{say, start_logging, tell, words};
 use super::http::{Host, Http, HttpArgs, Protection};
 use super::secure::{Secrets, SecureArgs};
 use super::serve_grpc::{self, GrpcArgs};
+use super::serve_own_name::{self, Waited};
 use super::serve_peers::{self, PeersArgs};
 use super::settings::{self, Given, OfNameServer};
 use super::{signals, BrokerArgs, NameserverArgs, UpArgs, UsageError, EXIT_BUG};
@@ -49,7 +51,7 @@ pub fn up(
     let has_peers = !controller.peers().is_empty();
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
-        let stop = signals::stop_requested();
+        let mut stop = pin!(signals::stop_requested());
         let env = real::env();
         let broker_address = resolve(&args.broker)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
@@ -65,6 +67,9 @@ pub fn up(
             let security = with_tls_file(&env, &configs[0].security)?;
             serve_peers::check_secrets(&configs[0], &security)?;
             serve_peers::advertise_certified(&env, &mut configs[0].config, &security, &controller, broker_address)?;
+        }
+        if serve_own_name::wait(&env, &configs[0].config, &mut stop).await? == Waited::Stopped {
+            return Ok(ExitCode::SUCCESS);
         }
         let (root, is_new) = store_of(&configs[0].config);
         let security = share_with_nameserver(&env, &mut configs[0], &args.data).await?;
@@ -326,8 +331,11 @@ pub fn broker(args: BrokerArgs, failover: bool, grpc: GrpcArgs, http: HttpArgs) 
     }
     run(async move {
         // From here on: one that comes while the store is opened must end it in order, too.
-        let stop = signals::stop_requested();
+        let mut stop = pin!(signals::stop_requested());
         let env = real::env();
+        if serve_own_name::wait(&env, &settings.config, &mut stop).await? == Waited::Stopped {
+            return Ok(ExitCode::SUCCESS);
+        }
         let nameservers = settings.config.namesrv_addr.clone();
         let (root, is_new) = store_of(&settings.config);
         let mut address = address;

@@ -69,7 +69,7 @@ impl Channel {
     ) -> Result<Channel, GrpcError> {
         let tls = options.tls.map(|tls| Connector::follow(env, tls)).transpose().map_err(broken)?;
         let handshake = async {
-            let mut stream = env.net.connect(address).await.map_err(broken)?;
+            let mut stream = env.connect_plain(address).await.map_err(broken)?;
             if let Some(tls) = tls {
                 stream = tls.get().connect(stream, address).await.map_err(broken)?;
             }

@@ -166,7 +166,7 @@ pub(crate) fn reachable_address(address: &str) -> Result<(&str, u16), &'static s
     }
 }
 
-fn is_host(host: &str) -> bool {
+pub(crate) fn is_host(host: &str) -> bool {
     let is_name = (1..=NAME_BYTES_MAX).contains(&host.len())
         && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
     let is_numeric = host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');

@@ -341,6 +341,12 @@ pub enum Canary {
     CutOffMemberKeepsClients,
     /// A forwarded gRPC call waits for a master that has been replaced.
     ForwardOutlivesMaster,
+    /// Each attempt to connect looks the name up anew, and drops an answer that is late.
+    LookUpEndsWithAttempt,
+    /// A controller keeps a connection by name at which another controller answers.
+    MisledControllerStays,
+    /// A broker keeps a connection to a NameServer although its name leads elsewhere.
+    MisledBrokerStays,
     /// A slave copies its master's tables without looking at the history of its log.
     TablesBeforeHistory,
     /// A running group is adopted although no second member has its log.

@@ -6,6 +6,7 @@
 
 mod clock;
 mod descriptors;
+mod dial;
 mod disk;
 mod failures;
 mod faults;
@@ -13,6 +14,7 @@ mod file_cache;
 mod identity;
 mod log_limit;
 mod marks;
+mod names;
 mod net;
 #[cfg(feature = "client")]
 pub mod real;
@@ -32,6 +34,7 @@ pub use identity::Credentials;
 pub(crate) use identity::{Identity, Secret};
 pub use log_limit::{LogLimit, Pass};
 pub use marks::{is_listed, listen, reached, MARKS};
+pub(crate) use names::name_and_port;
 pub use net::{ConnectionId, Executor, Listener, Net, Stream};
 pub use rng::Rng;
 
@@ -50,6 +53,7 @@ pub struct Env {
     /// What fails at present. Each broker has a list of its own.
     pub(crate) failures: Failures,
     descriptors: Arc<Descriptors>,
+    names: Arc<names::Names>,
     /// Without one, connections are plain and requests unsigned.
     pub(crate) identity: Option<Arc<dyn Identity>>,
 }
@@ -65,6 +69,7 @@ impl Env {
             faults: None,
             failures: Failures::default(),
             descriptors: Descriptors::new(|| usize::MAX),
+            names: Arc::default(),
             identity: None,
         }
     }
@@ -89,15 +94,6 @@ impl Env {
     /// The same environment with an empty list of failures, for one of several brokers in a process.
     pub(crate) fn with_own_failures(&self) -> Self {
         Env { failures: Failures::default(), ..self.clone() }
-    }
-
-    /// Connects to `host:port`, with TLS if this process is configured for it. Bound it by a timeout.
-    pub(crate) async fn connect(&self, address: &str) -> std::io::Result<Box<dyn Stream>> {
-        let stream = self.net.connect(address).await?;
-        match &self.identity {
-            Some(identity) => identity.secure(stream, address).await,
-            None => Ok(stream),
-        }
     }
 
     /// True in a simulation, where one thread runs everything. Constant `false` in the shipped build.

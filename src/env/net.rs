@@ -25,10 +25,10 @@ pub trait Net: Send + Sync + 'static {
         String::new()
     }
 
-    /// The IP addresses of a host name. By default no name is known.
+    /// The IP addresses of a host name. By default this is `Unsupported`, and [`Net::connect`] gets the names.
     fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
         let _ = host;
-        Box::pin(async { Err(io::ErrorKind::NotFound.into()) })
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
     }
 
     /// The processor cores that this process may use.

@@ -2,17 +2,14 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
 use std::sync::atomic::AtomicU64;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{select, Either};
-
 use super::listener::next_connection_id;
 use super::session::Session;
 use super::{Budget, BudgetOptions, ConnectionHandle, Output, Service};
-use crate::env::Env;
+use crate::env::{Env, Stream};
 use crate::proto::remoting::{Head, RawFrame};
 
 /// A service for connections on which the peer sends no requests: they are ignored.
@@ -35,17 +32,23 @@ impl Service for NoRequests {
 /// Connects to `host:port` within `limit` and serves the connection in a task of its own.
 ///
 /// # Errors
-/// The operating system's, or `TimedOut`.
+/// Of the operating system's kind, or `TimedOut`. The text names the step that failed.
 pub async fn connect<S: Service>(
     env: &Env,
     address: &str,
     service: Arc<S>,
     limit: Duration,
 ) -> io::Result<ConnectionHandle> {
-    let stream = match select(pin!(env.connect(address)), env.clock.sleep(limit)).await {
-        Either::Left((stream, _)) => stream?,
-        Either::Right(_) => return Err(io::ErrorKind::TimedOut.into()),
-    };
+    Ok(serve_dialed(env, env.connect_within(address, limit).await?, address, service))
+}
+
+/// Serves a connection that was opened to `address` in a task of its own.
+pub(crate) fn serve_dialed<S: Service>(
+    env: &Env,
+    stream: Box<dyn Stream>,
+    address: &str,
+    service: Arc<S>,
+) -> ConnectionHandle {
     let (handle, outbound) = ConnectionHandle::new(next_connection_id());
     let session = Session {
         stream,
@@ -62,5 +65,5 @@ pub async fn connect<S: Service>(
         let end = session.run().await;
         tracing::debug!(address, %end, "connection ended");
     });
-    Ok(handle)
+    handle
 }

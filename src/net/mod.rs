@@ -20,6 +20,7 @@ pub(crate) mod watched;
 
 pub(crate) use admission::within_open_files;
 pub(crate) use budget::{Budget, BudgetOptions};
+pub(crate) use client::serve_dialed;
 pub use client::{connect, NoRequests};
 pub use connection::{CallError, ConnectionHandle, OwnedConnection, Request};
 pub(crate) use dialer::Dialer;

@@ -51,6 +51,14 @@ impl OwnHosts {
 
     /// The address clients dial of a broker that listens on `address`: `brokerIP1` or this machine's own, never a wildcard.
     pub(super) fn advertised(&self, env: &Env, address: SocketAddr) -> SocketAddr {
+        let mut hosts = [self.for_clients, self.for_slaves].into_iter().flatten();
+        if let Some(ip) = hosts.find(|ip| ip.is_ipv6() && address.is_ipv4()) {
+            tracing::warn!(
+                "this broker advertises the IPv6 address {ip}, but listens on IPv4 only. [::] serves both families: give \
+                 `up` --broker [::]:{0} --nameserver [::]:9876, or `broker` --listen [::]:{0}",
+                address.port()
+            );
+        }
         let ip = self.for_clients.unwrap_or_else(|| match address.ip() {
             ip if !ip.is_unspecified() => ip.to_canonical(),
             IpAddr::V4(_) if env.net.own_address().is_ipv6() => {
@@ -79,7 +87,7 @@ async fn resolve(env: &Env, key: &str, host: &str, who: &str) -> Result<Option<I
     let bare = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
     let found = match bare.parse() {
         Ok(ip) => Some(ip),
-        Err(_) => env.net.resolve(host).await.unwrap_or_default().into_iter().min_by_key(IpAddr::is_ipv6),
+        Err(_) => env.resolve(host).await.unwrap_or_default().into_iter().min_by_key(IpAddr::is_ipv6),
     };
     let ip = found.with_context(|| format!("{key} `{host}` is neither an IP address nor a host name that resolves"))?;
     anyhow::ensure!(!ip.to_canonical().is_unspecified(), "{key} {ip} is a wildcard: {who} cannot connect to it");

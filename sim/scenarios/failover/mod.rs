@@ -19,6 +19,7 @@ pub(crate) mod growing;
 mod administered;
 mod lost_data;
 mod lost_masters;
+pub(crate) mod names;
 mod new_topics;
 mod operations;
 pub(crate) mod order;
@@ -73,6 +74,8 @@ pub const SUBJECT: Subject = Subject {
         (new_topics::NEW_TOPICS, 2),
         (full_disks::FULL_MASTER, 6),
         (full_disks::ALL_FULL, 1),
+        (names::SLOW, 2),
+        (names::STALE, 4),
         (operations::SWARM, 8),
     ],
 };
@@ -104,6 +107,8 @@ pub const MARKS: &[&str] = &[
     "the clients of a node that was cut off went on",
     "clients were served without a controller majority",
     "forwarded calls ended at an election",
+    "a cluster formed with slow names",
+    "a cluster formed after stale names",
     "a running group was moved in",
     "a running group was moved out",
     "a single broker served while a slow copy made it a group",

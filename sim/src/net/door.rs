@@ -205,6 +205,18 @@ impl Net for SimNet {
         inner.hosts.get(&self.node).map_or_else(String::new, |host| host.name.clone())
     }
 
+    fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
+        Box::pin(async move {
+            let delay = self.network.lock().names.delay;
+            if !delay.is_zero() {
+                self.network.agenda.sleep(delay).await;
+            }
+            self.life.check()?;
+            let (ip, _) = self.network.lock().look_up(self.node, host)?;
+            Ok(vec![ip])
+        })
+    }
+
     fn connect<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
         Box::pin(self.open(address))
     }

@@ -6,6 +6,7 @@ use std::io;
 use super::connection::{Segment, Socket, WayId, WINDOW};
 use super::frames::{FrameFault, FrameRule, Piece};
 use super::link::{LinkSettings, LinkState};
+use super::names::NameFaults;
 use super::network::{Inner, Network};
 use crate::marks;
 use crate::trace::tap;
@@ -50,11 +51,12 @@ impl Default for HostFaults {
 }
 
 impl Network {
-    /// Ends all faults: links are open and as good as they were made, ports take connections, frames come through.
-    /// Connections that broke stay broken.
+    /// Ends all faults: links are open and as good as they were made, ports take connections, frames come through,
+    /// names are right. Connections that broke stay broken.
     pub fn heal(&self) {
         let nodes: BTreeSet<NodeId> = self.lock().hosts.keys().copied().collect();
         self.lock().rules.clear();
+        self.lock().names = NameFaults::default();
         self.heal_among(&nodes);
     }
 

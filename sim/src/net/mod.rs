@@ -12,8 +12,8 @@
 //! half open: the other machine has lost its power, or something between has forgotten the connection.
 //!
 //! Faults: links that are cut or clogged, in one direction or both, in shapes ([`Shape`]); latency, loss, bandwidth and
-//! segment size of a link; ports that refuse or are silent; names that do not resolve; too few sockets, a short backlog, a
-//! small window; connections that are forgotten or reset from between; frames that are dropped, delayed, doubled or
+//! segment size of a link; ports that refuse or are silent; names that do not resolve, are slow or mislead; too few
+//! sockets, a short backlog, a small window; connections that are forgotten or reset from between; frames that are dropped, delayed, doubled or
 //! damaged ([`FrameRule`]).
 //!
 //! Handles of a dead incarnation do nothing.
@@ -26,6 +26,7 @@ mod fault_tests;
 mod faults;
 mod frames;
 mod link;
+mod names;
 mod network;
 mod shapes;
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::connection::{Connections, Segment, Socket};
 use super::faults::HostFaults;
 use super::frames::Rules;
 use super::link::{Link, LinkSettings, LinkState};
+use super::names::NameFaults;
 use crate::agenda::Agenda;
 use crate::random::Stream;
 use crate::trace::Trace;
@@ -41,6 +42,7 @@ pub(super) struct Inner {
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
     pub(super) connections: Connections,
     pub(super) rules: Rules,
+    pub(super) names: NameFaults,
     /// Connections to this port carry no remoting frames, so rules leave them alone.
     pub(super) unframed_port: Option<u16>,
 }
@@ -63,6 +65,7 @@ impl Network {
             links: BTreeMap::new(),
             connections: Connections::default(),
             rules: Rules::new(Stream::new(seed, "frame rules")),
+            names: NameFaults::default(),
             unframed_port: None,
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
@@ -255,15 +258,8 @@ impl Inner {
             };
             return Ok((SocketAddr::new(ip, port), owner));
         }
-        if self.hosts.get(&node).is_some_and(|host| host.faults.no_names) {
-            crate::marks::mattered("names_fail");
-            return Err(io::Error::new(io::ErrorKind::NotFound, format!("no name server answers for {text}")));
-        }
-        if host == "localhost" {
-            return Ok((SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), Some(node)));
-        }
-        let (owner, found) = self.hosts.iter().find(|(_, known)| known.name == host).ok_or_else(unknown)?;
-        Ok((SocketAddr::new(found.ip.into(), port), Some(*owner)))
+        let (ip, owner) = self.look_up(node, host)?;
+        Ok((SocketAddr::new(ip, port), Some(owner)))
     }
 
     /// The port of a machine that answers at `address`, if a program listens there.

@@ -18,7 +18,7 @@ use ractor::Actor;
 
 use self::actor::{Arguments, ControllerActor, Message};
 use self::raft::Consensus;
-pub(crate) use self::raft::Setup;
+pub(crate) use self::raft::{address_in_cluster, Setup};
 use super::address::{Address, Stopping};
 use crate::controller::{Ordered, Refusal};
 use crate::env::{Clock, ConnectionId};

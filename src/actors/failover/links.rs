@@ -9,10 +9,11 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+use crate::actors::by_name;
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
 use crate::env::{Env, Millis};
-use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::net::{ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::controller::{Group, Heartbeat, HeartbeatAnswer, MasterRequest};
 use crate::proto::remoting::{own_request, response, Command};
 
@@ -128,7 +129,7 @@ impl Links {
     async fn beat(self: &Arc<Self>, link: &Link) {
         let mut pause = self.interval;
         while self.heartbeat.borrow().is_some() {
-            let trouble = match connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT).await {
+            let trouble = match by_name::connect(&self.env, &link.address, Arc::new(NoRequests), LIMIT, || {}).await {
                 Ok(connection) => {
                     pause = self.interval;
                     *lock(&link.connection) = Some(connection.clone());

@@ -105,7 +105,7 @@ impl Membership {
     /// The slave's side.
     pub(super) async fn connect(&self, address: &str) -> io::Result<Box<dyn Stream>> {
         let stream =
-            if self.is_plain { self.env.net.connect(address).await? } else { self.env.connect(address).await? };
+            if self.is_plain { self.env.connect_plain(address).await? } else { self.env.connect(address).await? };
         let credentials = self.env.identity.as_ref().and_then(|identity| identity.credentials());
         Ok(Box::new(Proving { stream, credentials, step: Step::First, is_writing: false }))
     }

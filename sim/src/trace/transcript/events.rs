@@ -75,6 +75,8 @@ const EVENTS: &[(&str, Kind, &str)] = &[
     ("frame rule", Fault, "frame rule count={limit}: {words}"),
     ("port barred", Fault, "port {n}: {words}"),
     ("names fail", Fault, "name resolution fails: {yes}"),
+    ("names slow", Fault, "each look-up of a name takes {ms}"),
+    ("name misleads", Fault, "its name leads to {machine}"),
     ("sockets limited", Fault, "socket limit: {limit}"),
     ("backlog limited", Fault, "accept backlog: {limit}"),
     ("window limited", Fault, "receive window: {n} bytes"),

@@ -67,8 +67,8 @@ async fn check_hosts(node: &Node, before: &Settings, update: &Update) -> Result<
         if known.contains(&host) || values::ip(host).is_some() {
             continue;
         }
-        let found = select(node.env.net.resolve(host), node.env.clock.sleep(RESOLVE_LIMIT)).await;
-        if !matches!(found, Either::Left((Ok(ips), _)) if !ips.is_empty()) {
+        let found = select(Box::pin(node.env.resolve(host)), node.env.clock.sleep(RESOLVE_LIMIT)).await;
+        if !matches!(found, Either::Left((Ok(_), _))) {
             let reason = "the broker cannot resolve this name; give an IP address".to_owned();
             return Err(SetError::bad_value(key, host, reason).into());
         }

@@ -380,6 +380,7 @@ impl State {
             let clock = Arc::clone(&node.env.clock);
             let on_notice = move |notice| match notice {
                 Notice::NewMaster => registrar.look_for_master(),
+                Notice::Misled => registrar.tell(RegistrarMessage::Tick),
                 Notice::Closed => {
                     registrar.retry_at(&clock, clock.monotonic_ms().plus(RECONNECT_AFTER.as_millis() as i64))
                 }

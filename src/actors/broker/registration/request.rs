@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actors::by_name;
 use crate::actors::state::options::boot_options;
 use crate::actors::state::{Node, Tables};
 use crate::broker::topics::hide_switched_off;
@@ -72,7 +73,9 @@ pub(super) async fn reach(
         return Ok((known.connection, None));
     }
     let notices = Arc::new(Notices(on_notice));
-    Ok((connect(&node.env, address, notices, CONNECT_LIMIT).await?, None))
+    let told = Arc::clone(&notices);
+    let on_misled = move || (told.0)(Notice::Misled);
+    Ok((by_name::connect(&node.env, address, notices, CONNECT_LIMIT, on_misled).await?, None))
 }
 
 pub(super) async fn register_on(
@@ -187,6 +190,8 @@ pub(super) enum Notice {
     NewMaster,
     /// The NameServer has forgotten this broker, or has stopped.
     Closed,
+    /// The name had led to another NameServer, which may have forgotten this broker when that connection was closed.
+    Misled,
 }
 
 /// Calls its function with each [`Notice`].

@@ -8,8 +8,8 @@ use futures::future::{FutureExt, Shared};
 
 use super::formats::{Call, Envelope, Hello, Reply, WIRE_VERSION};
 use crate::config::keys::shown;
-use crate::env::{BoxFuture, Env};
-use crate::net::{connect, NoRequests, OwnedConnection};
+use crate::env::{BoxFuture, Clock, Env};
+use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::remoting::{own_request, response, Command};
 
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
@@ -45,6 +45,12 @@ impl Links {
         self.links().retain(|address, _| is_needed(address));
     }
 
+    /// Closes the connection, unless it is a new one. The next call looks the name up again.
+    pub(super) fn redial(&self, address: &str) {
+        let now = self.env.clock.monotonic();
+        self.links().retain(|known, link| known != address || now < link.dialed + REDIAL_AFTER);
+    }
+
     pub(super) async fn hello(&self, address: &str) -> Result<Hello, String> {
         match self.call(address, Call::Hello, CALL_LIMIT).await? {
             Reply::Hello(hello) => Ok(hello),
@@ -55,16 +61,11 @@ impl Links {
     /// The error is the reason, without the address.
     pub(super) async fn call(&self, address: &str, call: Call, limit: Duration) -> Result<Reply, String> {
         let connection = self.connection(address).await?;
-        let body = serde_json::to_vec(&Envelope { version: WIRE_VERSION, call }).map_err(|error| error.to_string())?;
-        let request = Command::request(own_request::CONTROLLER_RAFT).with_body(body);
-        let answer = connection.call(&*self.env.clock, request, limit).await.map_err(|error| error.to_string())?;
+        let answer = send(&*self.env.clock, &connection, call, limit).await?;
         if let Some(link) = self.links().get_mut(address) {
             link.unanswered_since = None;
         }
-        match answer.code {
-            response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|_| UNEXPECTED.to_owned()),
-            code => Err(answer.remark.as_deref().map_or_else(|| format!("it responded with code {code}"), shown)),
-        }
+        reply_in(&answer)
     }
 
     fn connection(&self, address: &str) -> Shared<BoxFuture<'static, Result<Arc<OwnedConnection>, String>>> {
@@ -89,6 +90,31 @@ impl Links {
             Link { connection: connection.clone(), dialed: now, unanswered_since: Some(now) },
         );
         connection
+    }
+}
+
+/// The address that the controller at the other end has in its cluster. `None` if no such controller responds.
+pub(crate) async fn address_in_cluster(clock: &dyn Clock, connection: &ConnectionHandle) -> Option<String> {
+    let answer = send(clock, connection, Call::Hello, CALL_LIMIT).await.ok()?;
+    let Ok(Reply::Hello(mut hello)) = reply_in(&answer) else { return None };
+    hello.roster.addresses.remove(&hello.voter)
+}
+
+async fn send(
+    clock: &dyn Clock,
+    connection: &ConnectionHandle,
+    call: Call,
+    limit: Duration,
+) -> Result<Command, String> {
+    let body = serde_json::to_vec(&Envelope { version: WIRE_VERSION, call }).map_err(|error| error.to_string())?;
+    let request = Command::request(own_request::CONTROLLER_RAFT).with_body(body);
+    connection.call(clock, request, limit).await.map_err(|error| error.to_string())
+}
+
+fn reply_in(answer: &Command) -> Result<Reply, String> {
+    match answer.code {
+        response::SUCCESS => serde_json::from_slice(&answer.body).map_err(|_| UNEXPECTED.to_owned()),
+        code => Err(answer.remark.as_deref().map_or_else(|| format!("it responded with code {code}"), shown)),
     }
 }
 

@@ -30,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
 use self::files::Files;
+pub(crate) use self::links::address_in_cluster;
 use self::runtime::{scoped, EnvRuntime};
 use self::site::Site;
 use self::voter::{End, Voter};

@@ -8,10 +8,11 @@ use openraft::{ChangeMembers, ReadPolicy};
 use super::formats::{Call, Hello, Message};
 use super::links::CALL_LIMIT;
 use super::serve::text;
-use super::survey::{list, other_cluster};
+use super::survey::{list, misled, other_cluster};
 use super::voter::Voter;
 use super::Id;
 use crate::config::controller::{check_peer, CONTROLLERS_MAX};
+use crate::env::name_and_port;
 
 /// How long [`Voter::add`] waits for the newcomer to learn the log, and how often it looks.
 const LEARN_LIMIT: Duration = Duration::from_secs(8);
@@ -123,9 +124,11 @@ impl Voter {
 
     /// The process at `address` has the id of the voter at `home`. It may discard its files only if they are a copy.
     async fn check_copy(&self, address: &str, home: &str, hello: &Hello) -> Result<(), String> {
+        let may_be_stale = name_and_port(address).is_some() && self.roster().at(address).next().is_some();
         match self.site.links.hello(home).await {
+            Ok(original) if original.voter == hello.voter && original.run != hello.run => Ok(()),
+            _ if may_be_stale => Err(misled(address, home)),
             Ok(original) if original.run == hello.run => Err(format!("{address} and the controller {home} are one process")),
-            Ok(original) if original.voter == hello.voter => Ok(()),
             _ => Err(format!(
                 "{address} has the folder controller/ of {home}. Start it with its own --data, or remove that folder to \
                  let it rejoin empty"

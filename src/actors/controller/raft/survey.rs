@@ -1,10 +1,11 @@
 //! What a controller concludes from the responses of its peers: when to found a cluster, and what is set up wrongly.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::formats::Hello;
 use super::Id;
 use crate::config::keys::shown;
+use crate::env::name_and_port;
 
 /// Each address that was asked, with its response or the reason why there is none.
 pub(super) type Responses = BTreeMap<String, Result<Hello, String>>;
@@ -26,11 +27,33 @@ pub(super) fn list(addresses: &[String]) -> String {
 
 pub(super) fn other_cluster(address: &str, theirs: u64, ours: u64) -> String {
     format!(
-        "two clusters are mixed up: {address} is a controller of cluster {}, and this is cluster {}. Correct --peers or \
+        "two clusters are mixed up: {address} is a controller of cluster {}, and this is cluster {}. {}Correct --peers or \
          --data; or stop the controller that is in the wrong place, remove its folder controller/ and start it again",
         Id(theirs),
-        Id(ours)
+        Id(ours),
+        unless_stale(address)
     )
+}
+
+/// The name `address` leads to the controller that the cluster has at `home`.
+pub(super) fn misled(address: &str, home: &str) -> String {
+    format!(
+        "{address} leads to the controller {home}. {}Correct the name, or start each node with its own --data",
+        unless_stale(address)
+    )
+}
+
+/// What comes before advice about an address that is a name.
+fn unless_stale(address: &str) -> &'static str {
+    name_and_port(address).map_or("", |_| "If the name is stale, this ends by itself. If it lasts: ")
+}
+
+/// Whether `address` is a name that may have led to the wrong node, which has sent `hello`. An empty controller knows nobody.
+pub(super) fn is_unverified(own: &Hello, address: &str, hello: &Hello) -> bool {
+    let Some(cluster) = own.cluster else { return name_and_port(address).is_some() };
+    let expected: Vec<u64> = own.roster.at(address).collect();
+    let is_other_voter = !expected.is_empty() && !expected.contains(&hello.voter);
+    name_and_port(address).is_some() && (is_other_voter || hello.cluster.is_some_and(|theirs| theirs != cluster))
 }
 
 /// `responses` has the addresses of `own.peers` and of `own.roster`.
@@ -80,7 +103,10 @@ fn first_start(own: &Hello, answered: &[(&String, &Hello)], silent: &str) -> Fin
         if let Some(first) = voters.insert(hello.voter, (*address).clone()) {
             let is_one = answered.iter().all(|(_, other)| other.voter != hello.voter || other.run == hello.run);
             return Finding::Wrong(if is_one {
-                format!("{first} and {address} are one process. List each controller once in --peers")
+                format!(
+                    "{first} and {address} are one process. {}List each controller once in --peers",
+                    unless_stale(address)
+                )
             } else {
                 format!("{first} and {address} have copies of one folder controller/. Stop one, remove its copy and start it")
             });
@@ -121,10 +147,20 @@ fn newcomer(own: &Hello, answered: &[(&String, &Hello)]) -> Finding {
 /// This controller is in a cluster that has no leader, as far as it knows.
 fn without_leader(own: &Hello, responses: &Responses, silent: &str) -> Finding {
     let voters = own.roster.voters.first().cloned().unwrap_or_default();
-    let answer = |id: &u64| responses.get(own.roster.addresses.get(id)?)?.as_ref().ok();
-    let lost: Vec<&u64> = voters.iter().filter(|id| answer(id).is_some_and(|hello| hello.voter != **id)).collect();
-    if lost.len() * 2 >= voters.len().max(1) {
-        let lost: Vec<String> = lost.iter().filter_map(|id| own.roster.addresses.get(id).cloned()).collect();
+    let stranger = |id: &u64| {
+        let address = own.roster.addresses.get(id)?;
+        Some((address, responses.get(address)?.as_ref().ok().filter(|hello| hello.voter != *id)?))
+    };
+    let strangers: Vec<(&String, &Hello)> = voters.iter().filter_map(stranger).collect();
+    for (address, hello) in strangers.iter().filter(|(address, _)| name_and_port(address).is_some()) {
+        if let Some(home) = own.roster.addresses.get(&hello.voter).filter(|home| home != address) {
+            return Finding::Waiting(misled(address, home));
+        }
+    }
+    // Several names can lead to one process.
+    let processes: BTreeSet<u64> = strangers.iter().map(|(_, hello)| hello.run).collect();
+    if processes.len() * 2 >= voters.len().max(1) {
+        let lost: Vec<String> = strangers.iter().map(|(address, _)| (*address).clone()).collect();
         return Finding::Wrong(format!(
             "no controller majority can form: `{}` do not have their folders controller/. Give them back; or stop all \
              controllers, remove that folder at each and start them again, and the brokers' groups are adopted anew",
@@ -169,6 +205,31 @@ mod tests {
         let responses = (1..).zip(PEERS).map(|(voter, at)| (at.to_owned(), Ok(empty(voter)))).collect();
         assert!(matches!(judge(&empty(2), &responses), Finding::Waiting(_)));
         assert!(matches!(judge(&empty(4), &responses), Finding::Wrong(why) if why.contains("Add its own address")));
+    }
+
+    #[test]
+    fn cu_4_stale_names_are_waited_out_and_dialed_again() {
+        for hellos in [[member(1), member(3), member(2)], [member(1), member(1), member(1)]] {
+            let finding = finding(hellos.map(Some));
+            assert!(
+                finding.starts_with("Waiting(\"b:1 leads to the controller") && !finding.contains("remove"),
+                "{finding}"
+            );
+        }
+        assert!(finding([member(1), empty(4), empty(4)].map(Some)).starts_with("Waiting"), "one folder is lost");
+
+        let foreign = Hello { cluster: Some(8), ..member(2) };
+        for (own, address, hello, expected) in [
+            (member(1), "b:1", member(2), false),
+            (member(1), "b:1", member(3), true),
+            (member(1), "b:1", empty(4), true),
+            (member(1), "b:1", foreign.clone(), true),
+            (empty(1), "b:1", empty(2), true),
+            (member(1), "alias:1", member(2), false),
+            (member(1), "10.0.0.2:1", foreign, false),
+        ] {
+            assert_eq!(is_unverified(&own, address, &hello), expected, "{address}: {hello:?}");
+        }
     }
 
     #[test]

@@ -6,9 +6,10 @@ use std::time::Duration;
 use futures::future::join_all;
 
 use super::site::draw_id;
-use super::survey::{judge, list, Finding, Responses};
+use super::survey::{is_unverified, judge, list, Finding, Responses};
 use super::voter::Voter;
 use super::Id;
+use crate::env::Canary;
 
 const PAUSE: Duration = Duration::from_millis(100);
 /// How often a controller asks its peers about themselves: while it is empty, while one is absent, and otherwise.
@@ -85,7 +86,14 @@ impl Voter {
             absent.clear();
             None
         };
-        match refusal.map_or_else(|| judge(&self.hello(), &responses), Finding::Wrong) {
+        let own = self.hello();
+        for (address, response) in &responses {
+            let may_be_misled = response.as_ref().is_ok_and(|hello| is_unverified(&own, address, hello));
+            if may_be_misled && !self.site.env.canary(Canary::MisledControllerStays) {
+                self.site.links.redial(address);
+            }
+        }
+        match refusal.map_or_else(|| judge(&own, &responses), Finding::Wrong) {
             Finding::Fine => self.site.clear_trouble(),
             Finding::Found(voters) => self.found(voters).await,
             Finding::Waiting(text) => self.site.report(text, false),

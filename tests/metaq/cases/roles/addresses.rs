@@ -97,6 +97,30 @@ async fn fld_7_a_flag_gives_the_advertised_address() {
     }
 }
 
+/// `up` with small files, free ports and these flags.
+fn up(directory: &TempDir, flags: &[&str]) -> Process {
+    let place = ["up", "--data", text(directory.path()), "--nameserver", ANY, "--broker", ANY];
+    let sets = SMALL.lines().flat_map(|line| ["--set", line]);
+    Process::start(&place.into_iter().chain(sets).chain(flags.iter().copied()).collect::<Vec<_>>())
+}
+
+#[test]
+fn as_8_a_node_waits_for_its_own_name_and_can_be_stopped_meanwhile() {
+    let directory = TempDir::new().unwrap();
+    // The resolver refuses an empty label without asking a server.
+    let mut node = up(&directory, &["--advertise", "not..yet:10911"]);
+    node.line_with("for this broker's own name `not..yet`");
+    node.signal(libc::SIGTERM);
+    assert_eq!(node.ended().code, Some(0));
+}
+
+#[test]
+fn as_8_a_node_that_advertises_ipv6_and_listens_on_ipv4_warns() {
+    let directory = TempDir::new().unwrap();
+    let warning = up(&directory, &["--set", "brokerIP1=::1"]).line_with("listens on IPv4 only");
+    assert!(warning.contains("--broker [::]:"), "{warning}");
+}
+
 #[tokio::test]
 async fn mm_14_a_broker_with_an_ipv6_address_serves_both_families() {
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_err() {

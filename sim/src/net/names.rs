@@ -1,0 +1,94 @@
+//! The name service, which all machines share. It can be slow, and a name can lead to another machine than its own.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
+
+use super::network::{Inner, Network};
+use crate::world::NodeId;
+
+/// What is wrong with the name service.
+#[derive(Default)]
+pub(super) struct NameFaults {
+    /// How long `Net::resolve` takes.
+    pub(super) delay: Duration,
+    /// The name of the first machine leads to the second.
+    misled: BTreeMap<NodeId, NodeId>,
+}
+
+impl Network {
+    /// Each look-up of the product takes this long, until [`Network::heal`].
+    pub fn slow_names(&self, delay: Duration) {
+        self.trace.note(NodeId::WORLD, "names slow", &[delay.as_millis() as u64], "");
+        self.lock().names.delay = delay;
+    }
+
+    /// The name of `node` leads to the machine `to`, until [`Network::heal`].
+    pub fn mislead_name(&self, node: NodeId, to: NodeId) {
+        self.trace.note(node, "name misleads", &[u64::from(to.0)], "");
+        self.lock().names.misled.insert(node, to);
+    }
+}
+
+impl Inner {
+    /// The address that `name` means on `node`, and the machine that has it.
+    pub(super) fn look_up(&self, node: NodeId, name: &str) -> io::Result<(IpAddr, NodeId)> {
+        let not_found = |reason: &str| io::Error::new(io::ErrorKind::NotFound, format!("{reason} for {name}"));
+        if self.hosts.get(&node).is_some_and(|host| host.faults.no_names) {
+            crate::marks::mattered("names_fail");
+            return Err(not_found("no name server answers"));
+        }
+        if name == "localhost" {
+            return Ok((Ipv4Addr::LOCALHOST.into(), node));
+        }
+        let (named, _) =
+            self.hosts.iter().find(|(_, host)| host.name == name).ok_or_else(|| not_found("no address"))?;
+        let owner = self.names.misled.get(named).unwrap_or(named);
+        Ok((self.hosts[owner].ip.into(), *owner))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use metaq::actors::net::{connect, NoRequests};
+    use metaq::env::Env;
+
+    use super::super::tests::{nodes, PORT};
+    use super::*;
+    use crate::testing::simulate;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// The product's attempt to connect within a second.
+    async fn attempt(env: &Env) -> Result<(), String> {
+        connect(env, PORT, Arc::new(NoRequests), SECOND).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn as_2_a_slow_look_up_serves_later_attempts_and_errors_name_their_step() {
+        simulate(1, |world| async move {
+            let (client, server, _listener) = nodes(&world).await;
+            let (env, network) = (world.env(client), world.network());
+            network.fail_names(client, true);
+            assert!(attempt(&env).await.unwrap_err().starts_with("the look-up of the name failed"));
+            network.heal();
+            network.slow_names(5 * SECOND);
+            assert_eq!(attempt(&env).await.unwrap_err(), "the look-up of the name timed out");
+            world.sleep(6 * SECOND).await;
+            attempt(&env).await.expect("the look-up went on");
+
+            network.heal();
+            network.fail_names(client, true);
+            world.sleep(6 * SECOND).await;
+            attempt(&env).await.expect("the last answer is kept");
+
+            network.heal();
+            network.mislead_name(server, client);
+            let refused = attempt(&env).await.unwrap_err();
+            assert!(refused.ends_with(&format!("refused at {}:7000", world.ip(client))), "{refused}");
+        });
+    }
+}

@@ -1,0 +1,56 @@
+//! A broker's lasting connections to NameServers and controllers, which end if their name has led to the wrong node.
+//!
+//! When nodes come back with each other's addresses, DNS caches lag behind, and every node answers on the same port. So the
+//! name of such a connection is looked up again and again. Once it leads elsewhere, either the connection or the name is
+//! wrong. A controller can say which: it knows its own address in the cluster.
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::controller::address_in_cluster;
+use crate::env::{name_and_port, Canary, Env};
+use crate::net::{serve_dialed, ConnectionHandle, Service};
+
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+
+/// As [`crate::net::connect`]. `on_misled` is called after the connection was closed because another node has the name.
+pub(crate) async fn connect<S: Service>(
+    env: &Env,
+    address: &str,
+    service: Arc<S>,
+    limit: Duration,
+    on_misled: impl FnOnce() + Send + 'static,
+) -> io::Result<ConnectionHandle> {
+    let stream = env.connect_within(address, limit).await?;
+    let peer = stream.peer_addr()?.ip();
+    let connection = serve_dialed(env, stream, address, service);
+    if name_and_port(address).is_some() && !env.canary(Canary::MisledBrokerStays) {
+        let (env, address, connection) = (env.clone(), address.to_owned(), connection.clone());
+        ractor::concurrency::spawn(async move {
+            if turns_out_misled(&env, &address, peer, &connection).await {
+                tracing::info!(address, was = %peer, "the name leads to another address now; connecting again");
+                connection.close();
+                on_misled();
+            }
+        });
+    }
+    Ok(connection)
+}
+
+/// False once the connection has closed, or its peer has turned out to be the right one.
+async fn turns_out_misled(env: &Env, address: &str, peer: IpAddr, connection: &ConnectionHandle) -> bool {
+    let Some((name, _)) = name_and_port(address) else { return false };
+    // The wildcard address leads to this machine.
+    let is_peer = |ip: &IpAddr| ip.to_canonical() == peer || ip.is_unspecified();
+    loop {
+        env.clock.sleep(CHECK_EVERY).await;
+        if connection.is_closed() {
+            return false;
+        }
+        if env.resolve(name).await.is_ok_and(|found| !found.iter().any(is_peer)) {
+            return address_in_cluster(&*env.clock, connection).await.as_deref() != Some(address);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Host names. Every look-up for a connection or an advertised address happens here.
+//!
+//! A look-up can take longer than any attempt to connect: 5 s if the first DNS server is silent. So it outlives the attempt
+//! that began it, all callers share it, and its answer is kept for the times when the next one is slow or fails.
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures::future::{select, Either, FutureExt, Shared};
+
+use super::{BoxFuture, Canary, Clock, Env, Net};
+
+/// How long a look-up may take. glibc tries up to three servers twice, for 5 s each.
+const LOOK_UP_LIMIT: Duration = Duration::from_secs(30);
+/// For this long after a look-up began, its answer is used without another one.
+const FRESH_FOR: Duration = Duration::from_secs(1);
+/// For this long after a look-up began, callers wait for it although there is an earlier answer.
+const PATIENCE: Duration = Duration::from_millis(200);
+/// Names that are kept, at most.
+const NAMES_MAX: usize = 1024;
+
+/// At least one address, or the kind of the error and its text.
+type Outcome = Result<Vec<IpAddr>, (ErrorKind, String)>;
+
+/// What a process knows of names.
+#[derive(Default)]
+pub(super) struct Names(Mutex<BTreeMap<String, Name>>);
+
+#[derive(Clone)]
+struct Name {
+    look_up: Shared<BoxFuture<'static, Outcome>>,
+    began: Duration,
+    /// The last answer before this look-up.
+    kept: Option<Vec<IpAddr>>,
+}
+
+impl Names {
+    /// The look-up that counts at `now`, and whether it is a new one from `begin`.
+    fn ask(&self, host: &str, now: Duration, begin: impl FnOnce() -> BoxFuture<'static, Outcome>) -> (Name, bool) {
+        let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = match names.get(host).map(|name| (name, name.look_up.peek())) {
+            Some((name, Some(Ok(answer)))) if now >= name.began + FRESH_FOR => Some(answer.clone()),
+            Some((name, Some(Err(_)))) => name.kept.clone(),
+            Some((name, _)) => return (name.clone(), false),
+            None => None,
+        };
+        let name = Name { look_up: begin().shared(), began: now, kept };
+        names.insert(host.to_owned(), name.clone());
+        if names.len() > NAMES_MAX {
+            let oldest = names.iter().min_by_key(|(_, name)| name.began).map(|(host, _)| host.clone());
+            names.remove(&oldest.unwrap_or_default());
+        }
+        (name, true)
+    }
+}
+
+impl Env {
+    /// The addresses of a host name: at least one. If the look-up is slow or fails, they are those of the last that succeeded.
+    /// A caller may give up early; the look-up goes on for the next.
+    pub(crate) async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
+        let begin = || look_up(Arc::clone(&self.net), Arc::clone(&self.clock), host.to_owned()).boxed();
+        let now = self.clock.monotonic();
+        if self.canary(Canary::LookUpEndsWithAttempt) {
+            return begin().await.map_err(failed);
+        }
+        let (Name { look_up, began, kept }, is_new) = self.names.ask(host, now, begin);
+        let outcome = match look_up.clone().now_or_never() {
+            Some(outcome) => outcome,
+            None => {
+                if is_new {
+                    ractor::concurrency::spawn(look_up.clone().map(drop));
+                }
+                match &kept {
+                    None => look_up.await,
+                    Some(kept) => match select(look_up, self.clock.sleep((began + PATIENCE).saturating_sub(now))).await
+                    {
+                        Either::Left((outcome, _)) => outcome,
+                        Either::Right(_) => Ok(kept.clone()),
+                    },
+                }
+            }
+        };
+        outcome.or_else(|failure| kept.ok_or_else(|| failed(failure)))
+    }
+}
+
+async fn look_up(net: Arc<dyn Net>, clock: Arc<dyn Clock>, host: String) -> Outcome {
+    let late = async { clock.sleep(LOOK_UP_LIMIT).await }.boxed();
+    let found = match select(net.resolve(&host), late).await {
+        Either::Left((found, _)) => found,
+        Either::Right(_) => Err(ErrorKind::TimedOut.into()),
+    };
+    match found {
+        Ok(addresses) if addresses.is_empty() => Err((ErrorKind::NotFound, "it has no address".to_owned())),
+        Ok(addresses) => Ok(addresses),
+        Err(error) => Err((error.kind(), error.to_string())),
+    }
+}
+
+fn failed((kind, reason): (ErrorKind, String)) -> io::Error {
+    io::Error::new(kind, format!("the look-up of the name failed: {reason}"))
+}
+
+/// The parts of `host:port`, if the host is a name and no IP address.
+pub(crate) fn name_and_port(address: &str) -> Option<(&str, u16)> {
+    let (host, port) = address.rsplit_once(':')?;
+    let is_name = !host.is_empty() && !host.contains(':') && host.parse::<IpAddr>().is_err();
+    is_name.then_some((host, port.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::{pending, ready};
+
+    use super::*;
+
+    /// Asks at second `at`. Returns whether a look-up began, and what is kept from before it.
+    fn ask(names: &Names, host: &str, at: u64, outcome: Option<Outcome>) -> (bool, Option<Vec<IpAddr>>) {
+        let begin = || outcome.map_or_else(|| pending().boxed(), |outcome| ready(outcome).boxed());
+        let (name, is_new) = names.ask(host, Duration::from_secs(at), begin);
+        name.look_up.now_or_never();
+        (is_new, name.kept)
+    }
+
+    #[test]
+    fn look_ups_are_shared_and_the_last_answer_outlasts_failures() {
+        let (names, answer) = (Names::default(), vec![IpAddr::from([10, 0, 0, 1])]);
+        let failure = Err((ErrorKind::NotFound, String::new()));
+        assert_eq!(ask(&names, "a", 0, Some(Ok(answer.clone()))), (true, None));
+        assert_eq!(ask(&names, "a", 0, None), (false, None), "the answer is fresh");
+        assert_eq!(ask(&names, "a", 1, Some(failure)), (true, Some(answer.clone())));
+        assert_eq!(ask(&names, "a", 1, None), (true, Some(answer.clone())), "a failure is not kept");
+        assert_eq!(ask(&names, "a", 9, None), (false, Some(answer)), "one look-up at a time");
+    }
+
+    #[test]
+    fn the_name_that_was_looked_up_longest_ago_makes_room() {
+        let names = Names::default();
+        for n in 0..=NAMES_MAX as u64 {
+            ask(&names, &format!("host-{n}"), n, None);
+        }
+        let kept = names.0.lock().unwrap();
+        assert_eq!((kept.len(), kept.contains_key("host-0")), (NAMES_MAX, false));
+    }
+
+    #[test]
+    fn ip_addresses_and_nonsense_are_no_names() {
+        assert_eq!(name_and_port("a.test:9876"), Some(("a.test", 9876)));
+        for address in ["10.0.0.1:1", "[::1]:1", "[fe80::1%eth0]:1", "::1:1", "a", "a:", "a:99999", ":1"] {
+            assert_eq!(name_and_port(address), None, "{address}");
+        }
+    }
+}
