@@ -111,6 +111,14 @@ impl RegistrarHandle {
         });
     }
 
+    fn tick_after(&self, clock: &dyn Clock, pause: Duration) {
+        let (registrar, pause) = (self.clone(), clock.sleep(pause));
+        ractor::concurrency::spawn(async move {
+            pause.await;
+            registrar.tell(RegistrarMessage::Tick);
+        });
+    }
+
     /// Takes this broker out of all routes, and waits `limit` at most.
     pub(crate) async fn unregister(&self, limit: Duration) {
         if let Some(actor) = self.actor() {
@@ -380,7 +388,8 @@ impl State {
             let clock = Arc::clone(&node.env.clock);
             let on_notice = move |notice| match notice {
                 Notice::NewMaster => registrar.look_for_master(),
-                Notice::Misled => registrar.tell(RegistrarMessage::Tick),
+                // Later, so that the close does not overtake the registration that makes up for it.
+                Notice::Misled => registrar.tick_after(&*clock, RECONNECT_AFTER),
                 Notice::Closed => {
                     registrar.retry_at(&clock, clock.monotonic_ms().plus(RECONNECT_AFTER.as_millis() as i64))
                 }
