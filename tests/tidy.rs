@@ -87,12 +87,22 @@ fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// The lines that ship: no comments, and nothing from the unit tests on, which stand last in a file.
+/// The lines that ship: no comments, and no item that is marked `#[cfg(test)]`.
+///
+/// rustfmt indents an item's last line as far as its first, which is how the end is found.
 fn shipped_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    text.lines()
-        .enumerate()
-        .take_while(|(_, line)| !line.trim_start().starts_with("#[cfg(test)]"))
-        .map(|(at, line)| (at + 1, line.split("//").next().unwrap_or("")))
+    let mut marked_at = None;
+    text.lines().enumerate().filter_map(move |(at, line)| {
+        let code = line.split("//").next().unwrap_or("").trim_end();
+        let indent = code.len() - code.trim_start().len();
+        match marked_at {
+            None if code.trim_start() == "#[cfg(test)]" => marked_at = Some(indent),
+            None => return Some((at + 1, code)),
+            Some(marked) if marked == indent && code.ends_with([';', '}', ',']) => marked_at = None,
+            Some(_) => {}
+        }
+        None
+    })
 }
 
 /// `a::{b, c::{d, e}}` as `a::b`, `a::c::d` and `a::c::e`, up to the end of the path that `text` begins with.
@@ -285,6 +295,8 @@ fn each_way_to_leave_the_plan_is_seen() {
     seen(&[("ops/a.rs", "use crate::actors::broker::shared::Shared;")], "released path");
     seen(&[("ops/a.rs", "node.role.fence();")], "only ha::leadership");
     seen(&[("actors/a.rs", "Effect::Register => register(),\n_ => {}")], "would be dropped");
+    let tests = "#[cfg(test)]\nmod tests {\n    fn f() {\n        tokio::spawn(g());\n    }\n    use ractor;\n}\n";
+    seen(&[("ha/a.rs", &format!("#[cfg(test)]\nmod more;\n{tests}use std::fs;"))], "a.rs:10: `std::fs`");
     let circle = [
         ("actors/broker/a/mod.rs", "use super::{b, c};"),
         ("actors/broker/b.rs", "use crate::actors::state::Log;"),
