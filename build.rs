@@ -4,9 +4,11 @@ use std::path::Path;
 use std::process::Command;
 
 fn main() {
-    println!("cargo::rerun-if-changed=build.rs");
-    // `include_dir!` does not tell cargo which files it reads.
-    println!("cargo::rerun-if-changed=src/cli/http/assets");
+    // Each run of this script recompiles the library, so a commit that changes none of these does not start one. After it, an
+    // incremental build names the commit of its last change; a clean build always names its own.
+    for path in ["build.rs", "Cargo.toml", "src"] {
+        println!("cargo::rerun-if-changed={path}");
+    }
     let commit = packaged_commit().or_else(checked_out_commit);
     println!("cargo::rustc-env=METAQ_COMMIT={}", commit.as_deref().and_then(|id| id.get(..12)).unwrap_or("unknown"));
 }
@@ -22,16 +24,6 @@ fn checked_out_commit() -> Option<String> {
     if !Path::new(".git").exists() {
         return None;
     }
-    // The reflog grows with each commit. Cargo would rerun this script for ever on a path that does not exist.
-    for file in ["HEAD", "logs/HEAD"] {
-        if let Some(path) = git(&["rev-parse", "--git-path", file]).filter(|path| Path::new(path).exists()) {
-            println!("cargo::rerun-if-changed={path}");
-        }
-    }
-    git(&["rev-parse", "HEAD"])
-}
-
-fn git(arguments: &[&str]) -> Option<String> {
-    let output = Command::new("git").args(arguments).output().ok().filter(|output| output.status.success())?;
+    let output = Command::new("git").args(["rev-parse", "HEAD"]).output().ok().filter(|it| it.status.success())?;
     Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
 }

@@ -1,6 +1,5 @@
 //! The console's page and its files, which are part of the binary.
 
-use askama::Template;
 use hyper::StatusCode;
 use include_dir::{include_dir, Dir};
 
@@ -8,15 +7,9 @@ use super::reply::{reply, Reply};
 
 static ASSETS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/cli/http/assets");
 
-#[derive(Template)]
-#[template(path = "index.html", config = "src/cli/http/askama.toml")]
-struct Index {
-    version: &'static str,
-}
-
 pub(super) fn find(path: &str) -> Option<Reply> {
     if path == "/" {
-        let page = Index { version: env!("CARGO_PKG_VERSION") }.render().ok()?;
+        let page = ASSETS.get_file("index.html")?.contents_utf8()?.replace("{{ version }}", env!("CARGO_PKG_VERSION"));
         return Some(reply(StatusCode::OK, "text/html; charset=utf-8", page));
     }
     let name = path.strip_prefix("/assets/")?;
