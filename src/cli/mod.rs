@@ -306,6 +306,8 @@ pub struct UsageError(pub String);
 
 #[cfg(test)]
 mod reference;
+#[cfg(test)]
+mod released;
 
 #[cfg(test)]
 mod tests {
@@ -321,23 +323,5 @@ mod tests {
             lines.chain(command.get_subcommands().flat_map(too_long)).collect()
         }
         assert_eq!(too_long(&Cli::command()), [""; 0]);
-    }
-
-    /// A line is a command, then after each ` | ` more arguments that it took.
-    #[test]
-    fn every_released_command_and_flag_parses() {
-        let mut broken = Vec::new();
-        for line in include_str!("../../tests/released/1/commands.txt").lines() {
-            let mut parts = line.split(" | ");
-            let command = parts.next().expect("a line has a command");
-            for more in std::iter::once("").chain(parts) {
-                let words = command.split_whitespace().chain(more.split_whitespace());
-                match Cli::try_parse_from(words) {
-                    Err(error) if error.use_stderr() => broken.push(format!("{command} {more}: {error}")),
-                    Ok(_) | Err(_) => (),
-                }
-            }
-        }
-        assert!(broken.is_empty(), "{}", broken.join("\n"));
     }
 }

@@ -1,5 +1,6 @@
 //! A program written against a release still compiles. The test is the build: see tests/released/README.md.
 #![allow(
+    dead_code,
     unused_imports,
     unreachable_code,
     irrefutable_let_patterns,
@@ -9,8 +10,18 @@
     reason = "the generated code names everything and runs nothing"
 )]
 
-/// A user's type that implements our traits.
-#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
-pub struct Theirs;
+/// The program of one release.
+macro_rules! release {
+    ($name:ident, $file:literal) => {
+        mod $name {
+            /// A user's type that implements our traits.
+            #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+            pub struct Theirs;
 
-include!("1/api.rs");
+            include!($file);
+        }
+    };
+}
+
+release!(commit_47131a2, "1/api.rs");
+release!(commit_761a9389, "5/api.rs");

@@ -35,6 +35,7 @@ PUBLIC_MODULES = {
     "tokio::sync": "Notify",
     "serde": "Serialize Deserialize Deserializer",
     "serde::de": "DeserializeOwned",
+    "bytes": "Bytes",
     "ractor": "ActorRef ActorCell RpcReplyPort",
 }
 PUBLIC_PATHS = {name: f"{module}::{name}" for module, names in PUBLIC_MODULES.items() for name in names.split()}
@@ -84,6 +85,7 @@ class Api:
                 return str(path[-1])
             text = re.sub(r"^(core|alloc)::", "std::", "::".join(path))
             text = text.replace("io::error::", "io::").replace("serde_core::", "serde::")
+            text = text.replace("prost::message::", "prost::")
             return PUBLIC_PATHS.get(path[-1], text)
         if number not in self.best:
             raise UnnameableError
@@ -269,6 +271,9 @@ class Api:
             yield lambda: f"fn @() {{ let _: {self.type(inner['type'])} = {path}; }}"
         elif kind in ("struct", "enum"):
             yield from self.uses_of_type(path, item)
+        elif kind == "trait" and "prost::Message" in self.bounds(inner["bounds"]):
+            # `Theirs` is no protobuf message, so the trait is only required.
+            yield lambda: f"fn @<T: {path}>() {{}}"
         elif kind == "trait":
             yield lambda: self.implementation(path, inner)
             arguments = angled([parameter["name"] for parameter in inner["generics"]["params"]])

@@ -2,6 +2,7 @@
 
 mod api;
 mod probes;
+mod released;
 mod safety;
 
 use std::io::{Read, Write};

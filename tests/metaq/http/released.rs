@@ -1,0 +1,142 @@
+//! The routes, parameters and JSON keys of a release still work. tests/released/README.md describes the files.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::{Port, ANY};
+use crate::cli::process::{metaq, Process};
+use crate::failover::trio::{until, Trio};
+use crate::released::{unpack, SETTINGS};
+
+#[test]
+fn released_routes_and_commands_give_their_keys() {
+    let folder = unpack("2/stopped.tar.gz");
+    let mut args = vec!["up", "--data", folder.path().to_str().unwrap(), "--slaves", "1"];
+    args.extend(["--nameserver", ANY, "--broker", ANY, "--http", ANY, "--set", "traceTopicEnable=true"]);
+    args.extend(SETTINGS.iter().flat_map(|pair| ["--set", pair]));
+    let mut process = Process::start(&args);
+    let (nameservers, port) = (process.line("nameserver "), Port::of(&mut process, "console "));
+    process.line("ready");
+    let described: Value = serde_json::from_str(&port.get("/api/v1/openapi.json").body).unwrap();
+    keeps("parameters.txt", parameters(&described));
+    Tour { port, nameservers, id: String::new() }.take("keys.txt");
+}
+
+#[test]
+fn released_routes_of_failover_give_their_keys() {
+    let trio = Trio::start(&[]);
+    let mut console = Process::start(&["console", "-n", &trio.peers, "--http", ANY]);
+    let port = Port::of(&mut console, "console ");
+    Tour { port, nameservers: trio.peers.clone(), id: String::new() }.take("failover-keys.txt");
+}
+
+fn released(file: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/5").join(file)).unwrap()
+}
+
+/// Where to write the files of a new release.
+fn new_release() -> Option<PathBuf> {
+    std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from)
+}
+
+fn keeps(file: &str, present: BTreeSet<String>) {
+    let released = released(file);
+    assert_eq!(released.lines().filter(|line| !present.contains(*line)).collect::<Vec<_>>(), [""; 0]);
+    if let Some(folder) = new_release() {
+        std::fs::write(folder.join(file), present.into_iter().map(|line| line + "\n").collect::<String>()).unwrap();
+    }
+}
+
+/// `GET /topics` for each route, and `GET /topics all` for each of its parameters.
+fn parameters(described: &Value) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for (path, methods) in described["paths"].as_object().unwrap() {
+        for (method, operation) in methods.as_object().unwrap() {
+            let route = format!("{} {path}", method.to_uppercase());
+            let in_query = operation["parameters"].as_array().into_iter().flatten().filter(|it| it["in"] == "query");
+            let in_body = operation["requestBody"]["content"]["application/json"]["schema"]["properties"].as_object();
+            let names = in_query.filter_map(|it| it["name"].as_str());
+            let names = names.chain(in_body.into_iter().flatten().map(|(name, _)| name.as_str()));
+            lines.extend(names.map(|name| format!("{route} {name}")).chain([route.clone()]));
+        }
+    }
+    lines
+}
+
+/// Requests and commands, in their order, on one cluster.
+struct Tour {
+    port: Port,
+    nameservers: String,
+    /// That of the last message sent; it replaces `{id}`.
+    id: String,
+}
+
+impl Tour {
+    fn take(mut self, file: &str) {
+        let mut written = String::new();
+        for block in released(file).split("\n\n") {
+            let mut lines = block.lines();
+            let (step, promised): (_, Vec<&str>) = (lines.next().unwrap(), lines.map(str::trim).collect());
+            let (expected, step) = step.split_once(' ').unwrap();
+            // The index, the slaves and traces follow a change a little later.
+            let present = until(step, || {
+                let (status, result) = self.run(step);
+                let mut present = BTreeSet::new();
+                add_keys(&result, "$", &mut present);
+                let has = |key: &str| present.iter().any(|it| it == key || it.starts_with(&format!("{key} ")));
+                let missing: Vec<_> = promised.iter().filter(|key| !has(key)).collect();
+                let holds = status == expected && missing.is_empty();
+                if !holds {
+                    eprintln!("{step}: status {status}, lacks {missing:?}: {result}");
+                }
+                holds.then_some(present)
+            });
+            let keys: String = present.iter().map(|key| format!("  {key}\n")).collect();
+            written += &format!("\n{expected} {step}\n{keys}");
+        }
+        if let Some(folder) = new_release() {
+            std::fs::write(folder.join(file), written.trim_start()).unwrap();
+        }
+    }
+
+    /// The status or exit code, and the JSON.
+    fn run(&mut self, step: &str) -> (String, Value) {
+        let step = step.replace("{id}", &self.id);
+        if let Some(command) = step.strip_prefix("metaq ") {
+            let args: Vec<&str> = command.split(' ').collect();
+            let output = metaq(&args).env("NAMESRV_ADDR", &self.nameservers).output().unwrap();
+            let first = serde_json::Deserializer::from_slice(&output.stdout).into_iter().next();
+            let failure = || String::from_utf8_lossy(&output.stderr).into();
+            return (output.status.code().unwrap().to_string(), first.and_then(Result::ok).unwrap_or_else(failure));
+        }
+        let (request, body) = step.find(" {").map_or((&*step, ""), |at| step.split_at(at));
+        let response = self.port.ask(request, &[], body);
+        let result: Value = serde_json::from_str(&response.body).unwrap_or_default();
+        if let (true, Some(id)) = (request.starts_with("POST"), result["data"][0]["id"].as_str()) {
+            self.id = id.to_owned();
+        }
+        (response.status.to_string(), result)
+    }
+}
+
+/// `$.data[].topic string` for each value. A null has no type, so any may take its place. Notes and hints are free.
+fn add_keys(value: &Value, path: &str, keys: &mut BTreeSet<String>) {
+    let kind = match value {
+        Value::Null => "",
+        Value::Bool(_) => " boolean",
+        Value::Number(_) => " number",
+        Value::String(_) => " string",
+        Value::Array(items) => {
+            let items = items.iter().filter(|_| !["$.notes", "$.hints"].contains(&path));
+            items.for_each(|item| add_keys(item, &format!("{path}[]"), keys));
+            " array"
+        }
+        Value::Object(fields) => {
+            fields.iter().for_each(|(name, field)| add_keys(field, &format!("{path}.{name}"), keys));
+            " object"
+        }
+    };
+    keys.extend((path != "$").then(|| format!("{path}{kind}")));
+}
