@@ -275,6 +275,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopTokenWithoutEpoch, "pop_old_handle", &[pop::HANDLE]),
     row(Canary::PopGapNotOpened, "pop_lost_record", &[pop::ACCOUNTED]),
     row(Canary::PopDeadLetterUnchecked, "pop_dead_letters", &[pop::ACCOUNTED]),
+    row(Canary::PopUnconfirmedIsLost, "pop_unconfirmed", &[pop::ACCOUNTED]),
     row(Canary::RetentionTakesPopJournal, "pop_retention", &[pop::ACKED, pop::INVISIBLE]),
     row(Canary::PopOneAttemptMore, "pop_calm", &[pop::ATTEMPTS]),
     row(Canary::PopChangeWakesNobody, "pop_calm", &[pop::PROMPT]),

@@ -303,6 +303,8 @@ pub enum Canary {
     PopFifoNotBlocked,
     /// A promoted broker ends FIFO leases by its own wall clock.
     PopFifoTrustsClock,
+    /// A message that is due for its dead letter counts as lost while it is not confirmed.
+    PopUnconfirmedIsLost,
     /// A promoted slave keeps the offsets of a topic that its log shows to be deleted and made again.
     OldTopicsOffsetsKept,
     /// One slave's report confirms a byte for the whole in-sync set.

@@ -34,6 +34,7 @@ pub const MARKS: &[&str] = &[
     "a crash took the dead letter of a POP message",
     "a receive was cancelled after its lease",
     "a receive repeated its attempt id",
+    "a dead letter waited for its message to be confirmed",
     "a group was reset while it pulled",
     "a lock that ran out went to another client",
     "a late goodbye was left out",

@@ -51,6 +51,21 @@ pub const LOST_RECORD: Scenario = Scenario {
     play: |world, plan| lost_record(world, plan).boxed_local(),
 };
 
+pub const UNCONFIRMED: Scenario = Scenario {
+    name: "pop_unconfirmed",
+    mark: "a dead letter waited for its message to be confirmed",
+    story: "SYNC_MASTER: both brokers die while a last delivery is out, and the master comes back first; the message ends as \
+            one dead letter",
+    draft: |d| {
+        let mut random = d.lan().usual().slaves(1..=1).set("brokerRole", "SYNC_MASTER").random("kills");
+        let slave = (d.plan().roster().slaves.remove(0), random.between(6_000_000, 9_000_000));
+        for (machine, down_us) in [(broker_name(0), random.below(500_000)), slave] {
+            at_step(d, LEASED, 1, 0, Fault::Process(ProcessFault::Kill { machine, down_us }));
+        }
+    },
+    play: |world, plan| unconfirmed(world, plan).boxed_local(),
+};
+
 pub const RETENTION: Scenario = Scenario {
     name: "pop_retention",
     mark: "retention deleted the first State of a ledger",
@@ -83,6 +98,7 @@ pub const RETENTION: Scenario = Scenario {
 };
 
 const CUTS: u32 = 3;
+const LEASED: &str = "the last delivery is out";
 const EXPIRED: &str = "the first segment has expired";
 const DELETED: &str = "the first segment is deleted";
 const COPIED: &str = "the slave has the log";
@@ -132,6 +148,18 @@ async fn lost_record(world: World, plan: Arc<Plan>) -> Verdict {
     let is_flipped = disk.flip_bit(&Path::new(LOG).join(format!("{:020}", 0)), position + BODY_AT + 1, 0).is_ok();
     sometimes!(is_flipped, "a record of the POP journal rotted");
     started(&bench.cluster, master).await;
+    bench.end().await
+}
+
+async fn unconfirmed(world: World, plan: Arc<Plan>) -> Verdict {
+    let (bench, mut script) = Bench::begin(&world, &plan, Terms { attempts_max: 1, ..Terms::default() }).await?;
+    let [mut holder, mut next, _] = bench.consumers();
+    bench.send(0, 1, 8).await?;
+    gets(&mut holder, Ask::of(0, 1_000), "the only delivery", &[0]).await?;
+    script.step(LEASED, &[]).await;
+    world.sleep(Duration::from_secs(3)).await;
+    next.receive(Ask { wait_ms: 2_000, ..Ask::of(0, 1_000) }).await;
+    bench.recover(&script).await;
     bench.end().await
 }
 

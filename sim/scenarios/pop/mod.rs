@@ -31,6 +31,7 @@ pub const SUBJECT: Subject = Subject {
         (load::DEAD_LETTERS, 3),
         (journal::POWER_CUT, 2),
         (journal::LOST_RECORD, 2),
+        (journal::UNCONFIRMED, 2),
         (journal::RETENTION, 4),
         (promotions::OLD_HANDLE, 1),
         (promotions::RESET, 4),

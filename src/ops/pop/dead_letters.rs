@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::read::{Candidate, OneEntry};
+use super::read::Candidate;
 use super::Popper;
 use crate::actors::address::Stopping;
 use crate::actors::state::{store_failure, DeadLetter, Lane, Log, Node, Tables};
@@ -14,11 +14,12 @@ use crate::broker::groups::GroupView;
 use crate::broker::pop::{Burial, Handle, Validity};
 use crate::broker::send_back::dead_letter;
 use crate::broker::{BrokerError, Effect, QueueKey, Report};
+use crate::env::Canary;
 use crate::ops::send::tags_code;
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, ids, parse, BodyCrc, NewRecord, Parsed};
 use crate::proto::QueueOffset;
-use crate::store::ReadLimits;
+use crate::store::{Presence, Wait};
 
 /// A consumer gives up on a message that it holds. Its dead letter is stored when this returns `Valid`.
 pub(crate) async fn give_up(
@@ -64,6 +65,15 @@ pub(super) fn bury_exhausted(
     Ok(())
 }
 
+/// What came of copying a message for its dead letter.
+enum Copied {
+    Letter(DeadLetter),
+    /// The message is not confirmed, so it stays open.
+    NotYet,
+    /// The message has expired or is corrupt.
+    Never,
+}
+
 struct Mover {
     node: Arc<Node>,
     log: Arc<Log>,
@@ -93,8 +103,13 @@ impl Mover {
     async fn bury(&self, queue: &QueueKey, burial: Burial) -> Result<(), BrokerError> {
         let (Mover { node, tables, group, .. }, (saved, result)) = (self, oneshot::channel());
         match self.copy(queue, burial, saved).await {
-            Ok(Some(letter)) => tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter)),
-            Ok(None) => {
+            Ok(Copied::Letter(letter)) => tables.ledgers.gather(|gathered| gathered.dead_letters.push(letter)),
+            Ok(Copied::NotYet) => {
+                crate::sometimes!("a dead letter waited for its message to be confirmed");
+                tables.ledgers.change(|book| book.end_burial(&burial, false, node.now()))?;
+                return Err(BrokerError::Overload);
+            }
+            Ok(Copied::Never) => {
                 tables.ledgers.change(|book| {
                     book.end_burial(&burial, false, node.now());
                     book.finish(burial.number, burial.offset, node.now());
@@ -117,24 +132,26 @@ impl Mover {
         Ok(())
     }
 
-    /// `None` if the message has expired or is corrupt. The dead-letter topic is saved when this returns.
+    /// The dead-letter topic is saved when this returns.
     async fn copy(
         &self,
         from: &QueueKey,
         burial: Burial,
         saved: oneshot::Sender<Result<(), BrokerError>>,
-    ) -> Result<Option<DeadLetter>, BrokerError> {
+    ) -> Result<Copied, BrokerError> {
         let Mover { node, log, tables, lane, group } = self;
-        let Some(queue) = log.queue(&from.topic, from.queue_id) else { return Ok(None) };
+        let Some(queue) = log.queue(&from.topic, from.queue_id) else { return Ok(Copied::Never) };
         let store = Arc::clone(&log.store);
         let read = lane.run(move || {
-            let (mut bytes, limits) = (Vec::new(), ReadLimits::new(1, 0));
-            store
-                .read(&queue, QueueOffset(burial.offset), &limits, &mut OneEntry(burial.offset), &mut bytes)
-                .map(|_| bytes)
+            let mut bytes = Vec::new();
+            store.read_one(Wait::ForDevice, &queue, QueueOffset(burial.offset), &mut bytes).map(|read| (read, bytes))
         });
-        let bytes = read.await.map_err(|error| store_failure(&error))?;
-        let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(None) };
+        let bytes = match read.await.map_err(|error| store_failure(&error))? {
+            (Presence::Found, bytes) => bytes,
+            (Presence::Unconfirmed, _) if !node.env.canary(Canary::PopUnconfirmedIsLost) => return Ok(Copied::NotYet),
+            (Presence::Unconfirmed | Presence::Gone, _) => return Ok(Copied::Never),
+        };
+        let Ok(Parsed::Record(view)) = parse(&bytes, BodyCrc::Verify) else { return Ok(Copied::Never) };
         let id = ids::offset_message_id(view.store_host(), view.physical_offset());
         let reconsume_times = view.reconsume_times().saturating_add(burial.attempts as i32);
         let plan = dead_letter(group, &view, (Origin::consumed(group, &from.topic), &id), reconsume_times);
@@ -153,6 +170,6 @@ impl Mover {
         };
         let mut record = Vec::new();
         encode_record(&mut record, &copy).map_err(|_| node.settings().send.illegal())?;
-        Ok(Some(DeadLetter { burial, record, queue, tags_code: tags_code(plan.entry_code), saved }))
+        Ok(Copied::Letter(DeadLetter { burial, record, queue, tags_code: tags_code(plan.entry_code), saved }))
     }
 }

@@ -12,7 +12,7 @@ use crate::proto::filter::parse_tags;
 use crate::proto::filter::{ExpressionType, Filter};
 use crate::proto::message::{parse, properties, record, BodyCrc, Parsed};
 use crate::proto::QueueOffset;
-use crate::store::{EntryForFilter, MessageFilter, Portion, ReadLimits, StoreError, Wait};
+use crate::store::{EntryForFilter, MessageFilter, Portion, Presence, ReadLimits, StoreError, Wait};
 
 /// A subscription. Unlike a pull's, it compares tags as text: a message that only shares a tag's hash would stay open.
 pub(super) struct Subscription {
@@ -117,13 +117,14 @@ impl Reading {
             if room.is_full() || room.due == 0 {
                 break;
             }
-            let (before, limits) = (records.len(), ReadLimits::new(1, 0));
-            log.store.read_as(wait, &source.queue, QueueOffset(offset), &limits, &mut OneEntry(offset), records)?;
-            if records.len() > before {
-                pick.due.push(offset);
-                room.take((1, 0), records.len() - before);
-            } else if offset < source.queue.max().0 {
-                lost.push(offset);
+            let before = records.len();
+            match log.store.read_one(wait, &source.queue, QueueOffset(offset), records)? {
+                Presence::Found => {
+                    pick.due.push(offset);
+                    room.take((1, 0), records.len() - before);
+                }
+                Presence::Unconfirmed => {}
+                Presence::Gone => lost.push(offset),
             }
         }
         let Some(from) = new_from.filter(|_| !room.is_full() && room.new > 0 && (pick.due.is_empty() || !is_apart))
@@ -165,19 +166,6 @@ impl Room {
         self.messages = self.messages.saturating_sub(due + new);
         (self.due, self.new) = (self.due.saturating_sub(due), self.new.saturating_sub(new));
         self.bytes = self.bytes.saturating_sub(bytes);
-    }
-}
-
-/// Ends a read after its first entry.
-pub(super) struct OneEntry(pub u64);
-
-impl MessageFilter for OneEntry {
-    fn matches_entry(&mut self, entry: &EntryForFilter) -> bool {
-        entry.offset.0 == self.0
-    }
-
-    fn is_exhausted(&self) -> bool {
-        true
     }
 }
 
