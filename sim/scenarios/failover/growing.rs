@@ -55,7 +55,7 @@ pub const WRONG_ORDER: Scenario = Scenario {
     ..Scenario::new(
         "failover_wrong_order",
         "a single broker's store meets a group that was formed without it, and is refused; the way out keeps all that it has",
-        |draft| drop(cluster(draft)),
+        |draft| _ = cluster(draft),
     )
 }
 .reaches("a store of another history was refused");
