@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn attempts_that_fail_become_rare() {
         let mut bench = Bench::elected(Fit, &[Fit, Fit]);
-        assert!(bench.attempts(Full, 8) >= 5);
+        assert_eq!(bench.attempts(Full, 8), 4, "after 2, 3, 4 and 6 s");
         bench.attempts(Full, 600);
         assert_eq!(bench.attempts(Full, 600), 10);
     }
