@@ -5,6 +5,7 @@
 use clap::{Arg, Command, CommandFactory};
 
 use super::Cli;
+use crate::env::{real, OpenMode};
 
 const RELEASES: [&str; 2] =
     [include_str!("../../tests/released/1/commands.txt"), include_str!("../../tests/released/5/commands.txt")];
@@ -51,12 +52,12 @@ fn every_released_command_and_flag_parses() {
 
 /// `METAQ_WRITE_RELEASED=DIR` writes the list into that folder.
 #[test]
-#[allow(clippy::disallowed_methods, reason = "it writes a file of the repository")]
 fn every_present_flag_can_be_listed_for_a_release() {
     let mut list = List { root: Cli::command(), text: String::new(), unlisted: Vec::new() };
     list.add(&Cli::command(), "metaq");
     if let Some(folder) = std::env::var_os("METAQ_WRITE_RELEASED") {
-        std::fs::write(std::path::Path::new(&folder).join("commands.txt"), list.text).unwrap();
+        let path = std::path::Path::new(&folder).join("commands.txt");
+        real::env().disk.open(&path, OpenMode::Truncate).unwrap().write_at(0, list.text.as_bytes()).unwrap();
     }
     assert_eq!(list.unlisted, [""; 0], "add a value to SAMPLES");
 }
