@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
+use metaq::proto::remoting::{request, Command};
 
 use super::calm::{self, all_caught_up, becomes, send_some, visible, AT_ONCE, REJOINED};
 use super::ending::slaves_are_copies;
@@ -67,6 +69,8 @@ async fn foreign(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(master).wipe();
     started(&cluster, master).await;
     cluster.make_topic(0).await;
+    let make_group = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP);
+    cluster.ask(0, make_group.with_body(to_vec(&SubscriptionGroupConfig::new(GROUP)))).await?;
     for number in 2..8 {
         cluster.ask(0, make_topic(number)).await?;
     }
