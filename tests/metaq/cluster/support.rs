@@ -22,6 +22,8 @@ use tempfile::TempDir;
 
 /// How long anything may take before a test fails.
 const LIMIT: Duration = Duration::from_secs(20);
+/// Ends a test that hangs. Some waits take seconds of CPU time, and other tests share the cores.
+const HANG_LIMIT: Duration = Duration::from_secs(120);
 /// Small files, and nothing but the address from outside.
 const SETTINGS: &str =
     "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=4194304\nmappedFileSizeConsumeQueue=20000\n\
@@ -326,7 +328,7 @@ pub fn next_offset(answer: &Command) -> i64 {
 
 /// Asks until there is an answer.
 pub async fn until<T>(env: &Env, mut ask: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = env.clock.monotonic() + LIMIT;
+    let deadline = env.clock.monotonic() + HANG_LIMIT;
     loop {
         if let Some(found) = ask().await {
             return found;
