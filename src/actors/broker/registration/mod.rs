@@ -42,6 +42,8 @@ const UNREGISTER_LIMIT: Duration = Duration::from_secs(3);
 /// A NameServer that does not answer is asked again after this, sooner than at the next period.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// The same for one whose port is closed. It starts without routes, so it has to hear of this broker soon.
+const RETRY_REFUSED_AFTER: Duration = Duration::from_secs(1);
+/// The first attempt after a NameServer has closed its connection.
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 
 /// With failover: how often a master registers, and how long a member without topics waits for the response.
@@ -189,7 +191,7 @@ impl NameServer {
     fn pause(&self, now: Millis) -> Duration {
         let is_quick = Duration::from_millis(now.since(self.tried)) < RECONNECT_AFTER;
         match is_quick && self.given_up.as_ref().is_none_or(|connection| connection.is_closed()) {
-            true => RECONNECT_AFTER,
+            true => RETRY_REFUSED_AFTER,
             false => RETRY_AFTER,
         }
     }
