@@ -92,7 +92,15 @@ fn begin_pull(backend: &Backend) -> Pull {
         connection: CONNECTION,
         peer: peer(),
     };
-    let wanted = Wanted { request, from: 0, commit_offset: 0, hold_ms: 60_000, records_max: 32, bytes_max: None };
+    let wanted = Wanted {
+        request,
+        from: 0,
+        commit_offset: 0,
+        hold_ms: 60_000,
+        records_max: 32,
+        bytes_max: None,
+        compares_tags: false,
+    };
     let (mut topics, mut groups, mut consumed, mut expressions) = Default::default();
     let lookups =
         Lookups { topics: &mut topics, groups: &mut groups, consumed: &mut consumed, expressions: &mut expressions };

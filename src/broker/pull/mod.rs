@@ -141,6 +141,28 @@ pub fn check(
     registered_filter(rules, (group, request.connection), (request.topic, request.sub_version), registered)
 }
 
+/// The filter of a pull whose group has sent no heartbeat to this member yet, if its client compares tags itself.
+///
+/// Java's client sends one over a new connection only if the route has an IP address. With a host name, it would stand still
+/// for up to 30 s after an election.
+pub(crate) fn filter_before_heartbeat(
+    request: &PullRequest<'_>,
+    group: &GroupView,
+) -> Result<Arc<Filter>, BrokerError> {
+    if ExpressionType::of_name(request.expression_type) != ExpressionType::Tag {
+        return Err(BrokerError::GroupNotRegistered);
+    }
+    check_topic_allowed(group, request.topic)?;
+    Ok(Arc::new(Filter::ALL))
+}
+
+fn check_topic_allowed(group: &GroupView, topic: &str) -> Result<(), BrokerError> {
+    match group.is_read_forbidden(topic) {
+        true => Err(BrokerError::GroupTopicForbidden { group: group.name().to_string(), topic: topic.to_owned() }),
+        false => Ok(()),
+    }
+}
+
 /// Whether expressions of this type are evaluated here.
 fn check_language(rules: &PullRules, kind: &ExpressionType) -> Result<(), BrokerError> {
     match kind {
@@ -171,9 +193,7 @@ pub fn registered_filter(
     if broadcasting && !group.broadcast_enabled() {
         return Err(BrokerError::BroadcastForbidden { group: group.name().to_string() });
     }
-    if group.is_read_forbidden(topic) {
-        return Err(BrokerError::GroupTopicForbidden { group: group.name().to_string(), topic: topic.to_owned() });
-    }
+    check_topic_allowed(group, topic)?;
     let subscribed = subscribed.ok_or(BrokerError::SubscriptionMissing)?;
     check_language(rules, &subscribed.data.expression_type)?;
     // The client subscribed to something new and its heartbeat is still on the way: the old filter would skip messages

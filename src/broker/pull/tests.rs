@@ -284,3 +284,19 @@ fn a_slave_is_suggested_only_if_slaves_serve_pulls() {
     assert_eq!(suggested_broker_id(&slaves_serve, &known, &far), 1);
     assert_eq!(suggested_broker_id(&slaves_serve, &known, &read(ReadStatus::Found, 50)), 0);
 }
+
+#[test]
+fn before_its_heartbeat_a_client_gets_all_tags_of_a_topic_that_its_group_may_read() {
+    let known = group(SubscriptionGroupConfig::default());
+    let of_kind = |kind| PullRequest { expression_type: kind, ..request(0) };
+    assert_eq!(filter_before_heartbeat(&of_kind(Some("TAG")), &known), Ok(Arc::new(Filter::ALL)));
+    assert_eq!(refusal(filter_before_heartbeat(&of_kind(Some("SQL92")), &known)), (24, None));
+
+    let saved = SubscriptionGroupWrapper {
+        subscription_group_table: [("g".to_owned(), SubscriptionGroupConfig::default())].into(),
+        forbidden_table: [("g".to_owned(), [("t".to_owned(), 4)].into())].into(),
+        ..SubscriptionGroupWrapper::default()
+    };
+    let groups = GroupTable::new(GroupRules { auto_create: true, groups_max: 100 }, saved, Millis(0), &mut Vec::new());
+    assert_eq!(refusal(filter_before_heartbeat(&of_kind(None), groups.get("g").unwrap())).0, 16);
+}

@@ -20,7 +20,7 @@ use crate::net::{Answer, Output};
 use crate::ops::access::Ticket;
 use crate::ops::pull::{Attempt, Lookups, Pull, Pulled, Wanted};
 use crate::proto::remoting::requests::PullHeader;
-use crate::proto::remoting::{request, response, ExtSink, Head, Response, ResponseFrame};
+use crate::proto::remoting::{request, response, ExtSink, Head, Language, Response, ResponseFrame};
 
 thread_local! {
     /// The header of the response being written.
@@ -58,6 +58,7 @@ pub(super) fn take(
         hold_ms: header.suspend_timeout_millis,
         records_max: header.max_msg_nums,
         bytes_max: header.max_msg_bytes,
+        compares_tags: head.language == Language::Java,
     };
     let BrokerConnection { topics, groups, consumed, expressions, .. } = connection;
     match Pull::begin(backend.reader(), Lookups { topics, groups, consumed, expressions }, &wanted) {

@@ -28,6 +28,8 @@ pub(crate) struct Wanted<'a> {
     pub hold_ms: i64,
     pub records_max: i32,
     pub bytes_max: Option<i32>,
+    /// The client is known to drop messages whose tags it has not subscribed to.
+    pub compares_tags: bool,
 }
 
 /// What a connection remembers between pulls.
@@ -53,7 +55,13 @@ impl Pull {
         let mut clients = tables.clients();
         let (known_group, known_topic) = (group.as_deref(), topic.as_deref());
         let members = &clients.consumers;
-        let filter = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions)?;
+        let checked = pull::check(&settings.pull, request, known_group, known_topic, members, lookups.expressions);
+        let filter = match (checked, known_group) {
+            (Err(BrokerError::GroupNotRegistered), Some(group)) if wanted.compares_tags && node.member().is_some() => {
+                pull::filter_before_heartbeat(request, group)?
+            }
+            (checked, _) => checked?,
+        };
         let (Some(group), Some(topic), Some(counters)) = (group, topic, counters) else {
             return Err(BrokerError::PullTopicNotExist { topic: request.topic.to_owned() });
         };

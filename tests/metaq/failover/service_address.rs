@@ -1,22 +1,26 @@
 //! A group with one address for its clients, and the probe by which a load balancer finds the master.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use metaq::env::real;
 use metaq::proto::body::{from_slice, TopicRouteData};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::{request, response, Command, Language};
 
 use super::operating::get;
 use super::trio::{until, Trio};
-use crate::cluster::support::{free_port, Client};
+use crate::cluster::support::{bodies, free_port, messages, pull_command, Client};
+
+/// Over a new connection.
+fn ask(address: &str, command: Command) -> Command {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async { Client::connect(&real::env(), address.parse().unwrap()).await.ask(command).await })
+}
 
 /// The addresses that a foreign client gets for `Orders`.
 fn routed(nameserver: &str) -> BTreeMap<i64, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let response = runtime.block_on(async {
-        let client = Client::connect(&real::env(), nameserver.parse().unwrap()).await;
-        client.get(Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", "Orders")).await
-    });
+    let response = ask(nameserver, Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", "Orders"));
+    assert_eq!(response.code, response::SUCCESS, "{:?}", response.remark);
     let mut route: TopicRouteData = from_slice(&response.body).unwrap();
     assert_eq!(route.queue_datas.iter().map(|queues| queues.perm).collect::<Vec<_>>(), [6]);
     route.broker_datas.remove(0).broker_addrs
@@ -52,6 +56,15 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     });
     trio.send("b");
     assert_eq!(trio.bodies(), ["a", "b"].map(str::to_owned).into());
+
+    // A push consumer's first pull at the new master comes before its heartbeat.
+    let pull = |language, queue_id: i32| {
+        let pull = pull_command("billing", "Orders", 0, Duration::ZERO).with("sysFlag", "0");
+        ask(&trio.nodes[second].broker, Command { language, ..pull.with("queueId", queue_id.to_string().as_str()) })
+    };
+    let pulled: Vec<_> = (0..4).flat_map(|queue_id| messages(&pull(Language::Java, queue_id).body)).collect();
+    assert!(bodies(&pulled).contains(&"b"), "{:?}", bodies(&pulled));
+    assert_eq!(pull(Language::Go, 0).code, response::SUBSCRIPTION_NOT_EXIST);
 
     // To the last node, this is the same as being cut off.
     trio.kill(others.into_iter().find(|n| *n != second).unwrap());
