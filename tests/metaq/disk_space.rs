@@ -41,6 +41,10 @@ async fn a_large_disk_is_not_full_while_16_gib_are_free_unless_a_ratio_is_set() 
     assert!(health().await.contains("ok disk 95% full"));
 
     leave_gib(15);
+    assert!(health().await.contains("warning disk 99% full: old messages are deleted early"));
+    send().await.unwrap();
+
+    leave_gib(7);
     let refusal = until(&env, async || send().await.err()).await;
     assert!(refusal.contains("or with 17179869184 bytes free (diskSpaceEnoughBytes)"), "{refusal}");
     assert!(health().await.contains("FAILED"));

@@ -329,9 +329,10 @@ mod tests {
         guard.policy.enough_bytes = Some(5 * LEN);
         let segments = segments(&[100, 2, 2, 2, 1, 0]);
         assert_eq!(pass(&mut guard, 95, 3, &segments), []);
-        let effects = pass(&mut guard, 97, 3, &segments);
-        assert!(matches!(effects[0], RetentionEffect::StopWrites(DiskRefusal::TooFull { used_percent: 97, .. })));
-        assert_eq!(effects[1..], [delete(2, DeleteReason::Forced)]);
+        assert_eq!(pass(&mut guard, 97, 3, &segments), [delete(2, DeleteReason::Forced)], "writes go on");
+        let effects = pass(&mut guard, 98, 3, &segments);
+        assert!(matches!(effects[0], RetentionEffect::StopWrites(DiskRefusal::TooFull { used_percent: 98, .. })));
+        assert_eq!(effects[1..], [delete(3, DeleteReason::Forced)]);
         assert_eq!(pass(&mut guard, 95, 3, &segments), [RetentionEffect::ResumeWrites]);
         guard.policy.enough_bytes = Some(1_000 * LEN);
         assert_eq!(pass(&mut guard, 50, 3, &segments), [], "a small disk goes by its ratios");

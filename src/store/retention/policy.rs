@@ -135,9 +135,14 @@ impl RetentionPolicy {
     }
 
     /// The usage in percent that is compared with the limits; `None` for a partition without a size.
+    ///
+    /// Writes go on down to half of `enough_bytes`. Without that gap, each new segment would stop them until the next pass.
     pub(super) fn counted_percent(&self, space: Space) -> Option<u8> {
-        let has_enough = self.enough_bytes.is_some_and(|enough| space.available >= enough);
-        used_percent(space).map(|used| if has_enough { 0 } else { used })
+        used_percent(space).map(|used| match self.enough_bytes {
+            Some(enough) if space.available >= enough => 0,
+            Some(enough) if space.available >= enough.div_ceil(2) => used.min(self.warning_percent),
+            _ => used,
+        })
     }
 
     /// What the fuller of these partitions makes of a member.
@@ -284,7 +289,8 @@ mod tests {
         assert_eq!([83, 84, 85, 86, 90, 91].map(fitness), [Fit, Tight, Tight, Full, Full, Refusing]);
         assert_eq!([65, 66].map(|percent| policy.fitness([used(percent), None], 100)), [Fit, Tight], "large segments");
         policy.enough_bytes = Some(30);
-        assert_eq!([95, 97, 98].map(|percent| policy.fitness([used(percent), None], 1)), [Fit, Tight, Refusing]);
+        let fitness = |percent| policy.fitness([used(percent), None], 1);
+        assert_eq!([95, 97, 98, 99].map(fitness), [Fit, Tight, Full, Refusing]);
     }
 
     #[test]

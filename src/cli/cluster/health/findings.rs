@@ -12,6 +12,8 @@ const DISK_WARNS: f64 = 0.75;
 const DISK_FAILS: f64 = 0.88;
 /// Forced cleaning holds the free space just above `diskSpaceEnoughBytes`, so the warning begins at this multiple of it.
 const FREE_WARNS: f64 = 1.25;
+/// Writes stop at half of `diskSpaceEnoughBytes`.
+const FREE_FAILS: f64 = 0.7;
 /// An index that is so far behind does not catch up.
 const BEHIND_WARNS: f64 = 64.0 * 1024.0 * 1024.0;
 
@@ -44,7 +46,7 @@ pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) 
     let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
     let percent = format!("disk {:.0}% full", disk * 100.0);
     let free = broker.number(FREE_OF_ENOUGH).unwrap_or(0.0);
-    if disk >= DISK_FAILS && free < 1.0 {
+    if disk >= DISK_FAILS && free < FREE_FAILS {
         findings.push((State::Failed, format!("{percent}: writes stop soon, or have stopped")));
     } else if disk >= DISK_WARNS && free < 1.0 {
         findings.push((State::Warning, format!("{percent}: old messages are deleted early")));
