@@ -118,7 +118,11 @@ impl Shedding {
         };
         let managed = overview.groups.values().filter(|report| report.group.as_ref().is_some_and(|it| !it.manual));
         let leaderless_ms = lasted(&mut self.leaderless_since, overview.leader.is_none());
-        let unheard_ms = lasted(&mut self.master_unheard_since, managed.clone().any(has_unheard_master));
+        let hears_nobody = managed.clone().all(|report| report.living.is_empty());
+        // A group that is stopped, or has lost its master, looks the same at every NameServer.
+        let may_serve = |report: &&GroupReport| hears_nobody || report.living.values().any(|it| !it.misses_master);
+        let misses_a_master = managed.clone().filter(may_serve).any(has_unheard_master);
+        let unheard_ms = lasted(&mut self.master_unheard_since, misses_a_master);
         let (groups, whole) = (managed.clone().count(), managed.filter(|report| is_whole(report)).count());
         self.freshness = match (groups, whole) {
             _ if leaderless_ms < LEADERLESS_MS && unheard_ms < MASTER_UNHEARD_MS => Freshness::Fresh,
@@ -216,6 +220,28 @@ mod tests {
         knows_no_group.on_overview(&Overview::default(), Millis(0));
         knows_no_group.on_overview(&Overview::default(), Millis(3_000));
         assert_eq!(knows_no_group.freshness(), Freshness::MayBeStale);
+    }
+
+    #[test]
+    fn a_group_that_is_down_casts_no_doubt_on_the_routes_of_another() {
+        let report = |living: &[(u64, bool)]| GroupReport {
+            group: Some(Group { master: Some(1), set: [1, 2].into(), ..Group::default() }),
+            living: living
+                .iter()
+                .map(|&(id, misses_master)| (id, Report { misses_master, ..Report::default() }))
+                .collect(),
+            ..GroupReport::default()
+        };
+        for (living, expected) in
+            [(&[][..], Freshness::Fresh), (&[(2, true)], Freshness::Fresh), (&[(2, false)], Freshness::MayBeStale)]
+        {
+            let groups = [("a".to_owned(), report(&[(1, false), (2, false)])), ("b".to_owned(), report(living))].into();
+            let overview = Overview { leader: Some(String::new()), groups, ..Overview::default() };
+            let mut shedding = Shedding::new(false);
+            shedding.on_overview(&overview, Millis(0));
+            shedding.on_overview(&overview, Millis(60_000));
+            assert_eq!(shedding.freshness(), expected, "{living:?}");
+        }
     }
 
     #[test]
