@@ -56,7 +56,7 @@ pub fn up(
         let broker_address = resolve(&args.broker)?;
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
-        let secrets = Secrets::of(&env, &args.data, secure).await?;
+        let secrets = Secrets::of(&env, &args.data, secure)?;
         let sets: Vec<String> = secrets.iter().flat_map(Secrets::settings).chain(args.set.iter().cloned()).collect();
         let config_of = |member| member_config(&args, &sets, broker_address, member, member == master, has_peers);
         let mut configs = vec![config_of(master)?];
@@ -82,6 +82,9 @@ pub fn up(
         if has_peers && configs[0].extra.enable_failover {
             configs[0].config.namesrv_addr = controller.peers().join(";");
             check_history(&env, &configs[0]).await.context("the broker did not start")?;
+        }
+        if let Some(secrets) = &secrets {
+            secrets.remember(&env).await?;
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
         let http = Http::start(&env, http, broker_address.port() != 0, host).await?;

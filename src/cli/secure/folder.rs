@@ -27,12 +27,16 @@ const NEEDED: [(&str, &str); 4] = [
 const REMEMBERED: &str = "secrets/secure-dir";
 const PATH_BYTES_MAX: usize = 4096;
 
-/// Its absolute path. A node only reads it.
-pub(super) struct NodeFolder(PathBuf);
+/// A node only reads it.
+pub(super) struct NodeFolder {
+    path: PathBuf,
+    /// The file that has yet to hold the path.
+    note: Option<PathBuf>,
+}
 
 impl NodeFolder {
     /// The one that is `given`, or else the one that the data directory was last started with.
-    pub(super) async fn of(env: &Env, data: &Path, given: Option<&Path>) -> Result<Option<NodeFolder>> {
+    pub(super) fn of(env: &Env, data: &Path, given: Option<&Path>) -> Result<Option<NodeFolder>> {
         let note = data.join(REMEMBERED);
         let read = env.disk.exists(&note).then(|| env.disk.read_to_end(&note, PATH_BYTES_MAX)).transpose();
         let read = read.with_context(|| format!("cannot read {}", note.display()))?;
@@ -43,22 +47,27 @@ impl NodeFolder {
             let hint = "--secure-dir takes the folder that `metaq secure init` made for this host, such as DIR/a";
             return Err(failure.hint(hint).into());
         }
-        if remembered.as_ref() != Some(&path) {
-            private_file::save(&*env.disk, &note, format!("{}\n", path.display()).as_bytes()).await?;
+        Ok(Some(NodeFolder { note: (remembered.as_ref() != Some(&path)).then_some(note), path }))
+    }
+
+    /// From now on the data directory starts with this folder.
+    pub(super) async fn remember(&self, env: &Env) -> Result<()> {
+        if let Some(note) = &self.note {
+            private_file::save(&*env.disk, note, format!("{}\n", self.path.display()).as_bytes()).await?;
         }
-        Ok(Some(NodeFolder(path)))
+        Ok(())
     }
 
     /// Only the first start needs it.
     pub(super) fn admin_file(&self) -> PathBuf {
-        self.0.join(ADMIN_SECRET)
+        self.path.join(ADMIN_SECRET)
     }
 
     /// The settings that name its files, as `key=value`.
     pub(super) fn settings(&self) -> Vec<String> {
         let pair = |(file, key): (&str, &str)| {
             let mut line = String::new();
-            properties::write(&mut line, key, &self.0.join(file).display().to_string());
+            properties::write(&mut line, key, &self.path.join(file).display().to_string());
             line
         };
         NEEDED.map(pair).into_iter().chain(["tls.enable=true".to_owned()]).collect()

@@ -162,13 +162,14 @@ impl InitArgs {
         let listen = match node.host.as_str() {
             "localhost" => "127.0.0.1",
             host if is_local => host,
+            host if host.contains(':') => "::",
             _ => "0.0.0.0",
         };
         let mut flags = vec![("--secure-dir", self.folder(node).display().to_string())];
         if is_local || on_its_host(&self.hosts) > 1 {
             flags.push(("--data", format!("metaq-data-{}", node.label())));
         }
-        if is_local || node.port() != NAMESERVER_PORT {
+        if listen != "0.0.0.0" || node.port() != NAMESERVER_PORT {
             flags.push(("--nameserver", with_port(listen, node.port())));
         }
         flags.push(("--broker", with_port(listen, BROKER_PORT + PORTS_BETWEEN * on_its_host(&self.hosts[..at]))));

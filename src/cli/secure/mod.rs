@@ -45,13 +45,21 @@ pub(super) struct Secrets {
 
 impl Secrets {
     /// `None` unless they are asked for now or were before: a forgotten flag must not open the data to everybody.
-    pub(super) async fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
-        let folder = NodeFolder::of(env, data, args.secure_dir.as_deref()).await?;
+    pub(super) fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
+        let folder = NodeFolder::of(env, data, args.secure_dir.as_deref())?;
         let own = data.join("secrets").join(ADMIN);
         // A node that was secure by itself has its administrator already.
         let has_own = env.disk.exists(&own);
         let admin_file = folder.as_ref().filter(|_| !has_own).map_or(own, NodeFolder::admin_file);
         Ok((args.secure || has_own || folder.is_some()).then_some(Secrets { folder, admin_file }))
+    }
+
+    /// Call it once the store is known to be usable: one that is refused stays as it is.
+    pub(super) async fn remember(&self, env: &Env) -> Result<()> {
+        match &self.folder {
+            Some(folder) => folder.remember(env).await,
+            None => Ok(()),
+        }
     }
 
     /// What they set, as `key=value`. `--set` overrides it.

@@ -122,6 +122,8 @@ fn init_keeps_secrets_private_and_overwrites_nothing() {
         assert!(ended.code == Some(code) && ended.says(says), "{hosts}: {ended:?}");
     }
     assert_eq!(read("ca.key"), key);
+    let of_ipv6 = run(&["secure", "init", "--hosts", "fd00::1,fd00::2", directory.path().join("6").to_str().unwrap()]);
+    assert!(of_ipv6.says("[::]:9876") && of_ipv6.says("[::]:10911"), "{of_ipv6:?}");
     let data = directory.path().join("data");
     let ended = run(&["up", "--data", data.to_str().unwrap(), "--secure-dir", dir]);
     assert!(ended.code == Some(1) && ended.says("has no cert.pem") && !data.exists(), "{ended:?}");
