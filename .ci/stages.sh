@@ -28,7 +28,7 @@ run_stages() {
 }
 
 # Installs the Debian packages that are missing.
-install() {
+install_packages() {
   local missing=() package
   for package in "$@"; do
     dpkg-query -W -f '${Status}' "$package" 2> /dev/null | grep -q 'ok installed' || missing+=("$package")
