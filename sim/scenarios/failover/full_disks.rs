@@ -26,8 +26,8 @@ pub const SERVED: &str = "sends go on while a disk is full";
 /// INV-FO-11.
 pub const CALM: &str = "full disks cause no needless election";
 
-/// The log has several segments after this.
-const FILLS_AFTER: Duration = Duration::from_secs(2);
+/// After this the log has several segments, and the consume queues were synced. Retention deletes nothing before that.
+const FILLS_AFTER: Duration = Duration::from_secs(11);
 const LASTS: Duration = Duration::from_secs(10);
 /// The longest pause of sends up to the new master's first one. The controllers may have to elect a leader first.
 const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(7);
@@ -48,7 +48,7 @@ pub const ALL_FULL: Scenario = Scenario {
 .reaches("a master made room because all members were full");
 
 fn draft(draft: &mut Draft) {
-    load(cluster(draft), 14).set("mappedFileSizeCommitLog", 16_384).sizes(700..=1_500);
+    load(cluster(draft), 23).set("mappedFileSizeCommitLog", 16_384).sizes(700..=1_500);
     draft.set("cleanFileForciblyEnable", true).draw("cleanResourceInterval", &[200, 1_000]);
 }
 
