@@ -58,13 +58,20 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     assert_eq!(trio.bodies(), ["a", "b"].map(str::to_owned).into());
 
     // A push consumer's first pull at the new master comes before its heartbeat.
+    let master = trio.nodes[second].broker.clone();
     let pull = |language, queue_id: i32| {
         let pull = pull_command("billing", "Orders", 0, Duration::ZERO).with("sysFlag", "0");
-        ask(&trio.nodes[second].broker, Command { language, ..pull.with("queueId", queue_id.to_string().as_str()) })
+        ask(&master, Command { language, ..pull.with("queueId", queue_id.to_string().as_str()) })
     };
     let pulled: Vec<_> = (0..4).flat_map(|queue_id| messages(&pull(Language::Java, queue_id).body)).collect();
     assert!(bodies(&pulled).contains(&"b"), "{:?}", bodies(&pulled));
     assert_eq!(pull(Language::Go, 0).code, response::SUBSCRIPTION_NOT_EXIST);
+
+    // A master that refuses sends stays ready: consumers have no other address.
+    let refuse = ["cluster", "config", "set", &master, "startAcceptSendRequestTimeStamp=9999999999999"];
+    trio.until(&refuse, |ran| ran.code == Some(0));
+    trio.until(&["cluster", "health"], |ran| ran.out.contains("unable to service"));
+    until("the master to be ready", || get(ports[second], "/readyz").starts_with("HTTP/1.1 200").then_some(()));
 
     // To the last node, this is the same as being cut off.
     trio.kill(others.into_iter().find(|n| *n != second).unwrap());
@@ -73,4 +80,7 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     });
     assert!(failed.contains("may have been replaced"), "{failed}");
     assert_eq!(routed(&trio.nodes[second].nameserver), expected);
+    let is_sent_on =
+        |response: Command| response.remark.is_some_and(|remark| remark.contains("cut off from its group"));
+    until("clients to be sent on", || is_sent_on(pull(Language::Java, 0)).then_some(()));
 }
