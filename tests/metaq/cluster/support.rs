@@ -23,7 +23,7 @@ use tempfile::TempDir;
 /// How long anything may take before a test fails.
 const LIMIT: Duration = Duration::from_secs(20);
 /// Ends a test that hangs. Some waits take seconds of CPU time, and other tests share the cores.
-const HANG_LIMIT: Duration = Duration::from_secs(120);
+const HANG_LIMIT: Duration = Duration::from_secs(300);
 /// Small files, and nothing but the address from outside.
 const SETTINGS: &str =
     "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=4194304\nmappedFileSizeConsumeQueue=20000\n\
