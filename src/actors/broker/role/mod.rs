@@ -6,6 +6,7 @@
 pub(crate) mod lease;
 mod owner;
 pub(crate) mod promotion;
+#[cfg_attr(not(feature = "tokio"), allow(dead_code, reason = "only the command line serves probes"))]
 pub(crate) mod serving;
 pub(crate) mod startup;
 
