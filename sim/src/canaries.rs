@@ -14,11 +14,13 @@ use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
-use crate::scenarios::failover::{checkers as failover, owed};
-use crate::scenarios::pop::{checkers as pop, inside, renewal};
+use crate::scenarios::failover::owed;
+use crate::scenarios::pop::{inside, renewal};
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
+use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
+use crate::workload::pop::checkers as pop;
 
 /// Seeds within which a planted bug has to be found.
 pub const SEEDS_MAX: u64 = 50;

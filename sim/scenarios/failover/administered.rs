@@ -9,15 +9,15 @@ use futures::future::join_all;
 use futures::FutureExt;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
 use super::caller::Caller;
-use super::checkers::TABLES;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::TABLES;
+use crate::stage::Stage;
 use crate::world::World;
 
 pub const ADMINISTERED: Scenario = Scenario {
@@ -39,9 +39,9 @@ struct Change {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let caller = Caller::start(&bench).await?;
-    let workload = bench.begin();
+    let stage = Stage::start(&world, &plan).await?;
+    let caller = Caller::start(&stage).await?;
+    let workload = stage.begin();
     for round in 0..3 {
         // In the last round no slave hears of the changes.
         let (old, is_cut_off) = (caller.master(), round == 2);
@@ -67,11 +67,11 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         sometimes!(is_drained && !is_cut_off, "a drain was found at the next master");
         world.sleep(Duration::from_millis(5_100)).await;
-        bench.become_whole().await?;
+        stage.become_whole().await?;
     }
     caller.insist(set_drained(false).command).await?;
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 fn create_user(name: &str) -> Change {

@@ -13,8 +13,9 @@ use std::time::Duration;
 use futures::future::{select, Either};
 use metaq::env::{Env, Stream};
 
-use super::bench::{Bench, LOOK_EVERY};
 use crate::cluster::BROKER_PORT;
+use crate::stage::failover::LOOK_EVERY;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 /// It tries the next member after this.
@@ -22,7 +23,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 
 /// Gives each new connection to the next member that is up, and closes the connections to one that is marked down.
 pub struct Balancer {
-    bench: Bench,
+    stage: Stage,
     env: Env,
     is_up: BTreeMap<NodeId, AtomicBool>,
     turn: AtomicUsize,
@@ -30,11 +31,11 @@ pub struct Balancer {
 
 impl Balancer {
     /// All members count as up.
-    pub fn start(bench: &Bench, node: NodeId) -> Arc<Balancer> {
-        let is_up = bench.members[0].iter().map(|member| (*member, AtomicBool::new(true))).collect();
+    pub fn start(stage: &Stage, node: NodeId) -> Arc<Balancer> {
+        let is_up = stage.members[0].iter().map(|member| (*member, AtomicBool::new(true))).collect();
         let balancer =
-            Arc::new(Balancer { bench: bench.clone(), env: bench.world.env(node), is_up, turn: AtomicUsize::new(0) });
-        bench.world.spawn(node, Arc::clone(&balancer).accept(node));
+            Arc::new(Balancer { stage: stage.clone(), env: stage.world.env(node), is_up, turn: AtomicUsize::new(0) });
+        stage.world.spawn(node, Arc::clone(&balancer).accept(node));
         balancer
     }
 
@@ -47,10 +48,10 @@ impl Balancer {
     }
 
     async fn accept(self: Arc<Self>, node: NodeId) {
-        let address = SocketAddr::new(self.bench.world.ip(node).into(), BROKER_PORT);
+        let address = SocketAddr::new(self.stage.world.ip(node).into(), BROKER_PORT);
         let mut listener = self.env.net.listen(address).await.expect("the machine has no other program");
         while let Ok((client, _)) = listener.accept().await {
-            self.bench.world.spawn(node, Arc::clone(&self).serve(client));
+            self.stage.world.spawn(node, Arc::clone(&self).serve(client));
         }
     }
 
@@ -70,12 +71,12 @@ impl Balancer {
     }
 
     async fn connect(&self) -> Option<(NodeId, Box<dyn Stream>)> {
-        let mut members = self.bench.members[0].clone();
+        let mut members = self.stage.members[0].clone();
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % members.len();
         members.rotate_left(first);
         members.retain(|member| self.is_up(*member));
         for member in members {
-            let address = self.bench.address(member);
+            let address = self.stage.address(member);
             let connected = select(self.env.net.connect(&address), self.env.clock.sleep(CONNECT_LIMIT)).await;
             if let Either::Left((Ok(server), _)) = connected {
                 return Some((member, server));

@@ -8,43 +8,44 @@ use metaq::proto::message::properties;
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command, Text};
 
-use super::bench::{Bench, WHOLE_WITHIN};
-use super::checkers::LIVELY;
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
 use crate::plan::broker_name;
 use crate::scenarios::transactions::transaction_support::PRODUCERS;
 use crate::scenarios::Verdict;
+use crate::stage::failover::checkers::LIVELY;
+use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 pub const TOPIC: &str = "ledger";
 pub const GROUP: &str = "billing";
 
 pub struct Caller {
-    pub bench: Bench,
+    pub stage: Stage,
     node: NodeId,
 }
 
 impl Caller {
     /// Creates [`TOPIC`] and [`GROUP`].
-    pub async fn start(bench: &Bench) -> Result<Caller, Violation> {
-        let caller = Caller { bench: bench.clone(), node: bench.world.add_node("caller") };
+    pub async fn start(stage: &Stage) -> Result<Caller, Violation> {
+        let caller = Caller { stage: stage.clone(), node: stage.world.add_node("caller") };
         caller.insist(make_topic(TOPIC)).await?;
         caller.insist(make_group(GROUP)).await?;
         Ok(caller)
     }
 
     pub fn master(&self) -> NodeId {
-        self.bench.cluster().brokers[0]
+        self.stage.cluster().brokers[0]
     }
 
     /// The members but `master`, and the controllers on other machines.
     pub fn peers_of(&self, master: NodeId) -> BTreeSet<NodeId> {
-        self.bench.servers().into_iter().filter(|node| *node != master).collect()
+        self.stage.servers().into_iter().filter(|node| *node != master).collect()
     }
 
     pub fn connect(&self, member: NodeId) -> Remote {
-        Remote::new(self.bench.world.env(self.node), self.bench.address(member))
+        Remote::new(self.stage.world.env(self.node), self.stage.address(member))
     }
 
     /// One attempt, over a new connection.
@@ -58,7 +59,7 @@ impl Caller {
     }
 
     pub async fn insist_until(&self, command: Command, is_final: fn(&Command) -> bool) -> Result<Command, Violation> {
-        let world = &self.bench.world;
+        let world = &self.stage.world;
         let deadline = world.now() + WHOLE_WITHIN;
         loop {
             match self.call(self.master(), command.clone()).await {
@@ -74,15 +75,15 @@ impl Caller {
 
     /// Waits until another member than `old` serves as the master.
     pub async fn await_successor(&self, old: NodeId) -> Verdict {
-        let serves = |node| self.bench.status(node).is_some_and(|status| status.counted.is_some());
+        let serves = |node| self.stage.status(node).is_some_and(|status| status.counted.is_some());
         let check = || (self.master() != old && serves(self.master())).then_some(());
-        self.bench.wait(WHOLE_WITHIN, LIVELY, || check().ok_or_else(|| "there is no new master".to_owned())).await
+        self.stage.wait(WHOLE_WITHIN, LIVELY, || check().ok_or_else(|| "there is no new master".to_owned())).await
     }
 
     /// Stores so many messages in queue 0.
     pub async fn fill(&self, count: u64) -> Verdict {
         for _ in 0..count {
-            self.insist(send(TOPIC, self.bench.world.next_message(), &[])).await?;
+            self.insist(send(TOPIC, self.stage.world.next_message(), &[])).await?;
         }
         Ok(())
     }

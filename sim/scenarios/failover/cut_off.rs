@@ -9,7 +9,6 @@ use std::time::Duration;
 use futures::future::{join_all, select, try_join3, try_join_all, Either};
 use futures::FutureExt;
 
-use super::bench::Bench;
 use super::caller::{make_topic, Caller, TOPIC};
 use super::drafts::cluster;
 use super::sticky::{Producer, Sdk, GRPC_PORT, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
@@ -20,6 +19,7 @@ use crate::net::LinkState;
 use crate::plan::{Layout, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 pub(crate) const SENT_ON: &str = "a node that is cut off sends its clients on";
@@ -70,12 +70,12 @@ pub(super) fn with_grpc(draft: &mut Draft) -> &mut Layout {
 }
 
 async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, caller) = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (mut producers, mut sdks) = clients(&bench);
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (mut producers, mut sdks) = clients(&stage);
     all_are_served(&world, &mut producers, &mut sdks).await?;
 
-    let (master, slave) = (caller.master(), a_slave(&bench));
+    let (master, slave) = (caller.master(), a_slave(&stage));
     let (lonely, peers) = match world.random("cut").below(3) {
         0 => (master, caller.peers_of(master)),
         1 => (slave, caller.peers_of(slave)),
@@ -113,36 +113,36 @@ async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {
     try_join3(caller.insist(make_topic(LATE_TOPIC)), producing, consuming).await?;
     sometimes!("the clients of a node that was cut off went on");
 
-    bench.heal(&workload).await?;
-    let mut returning = Sdk::new(&bench, "returning", &[lonely]);
+    stage.heal(&workload).await?;
+    let mut returning = Sdk::new(&stage, "returning", &[lonely]);
     all_are_served(&world, &mut [], std::slice::from_mut(&mut returning)).await?;
-    bench.judge(&workload).await
+    stage.judge(&workload).await
 }
 
 async fn only_controllers(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, _) = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (mut producers, mut sdks) = clients(&bench);
-    let (lost, until) = (&bench.controllers[1..], world.now() + HEADLESS_FOR);
+    let (stage, _) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (mut producers, mut sdks) = clients(&stage);
+    let (lost, until) = (&stage.controllers[1..], world.now() + HEADLESS_FOR);
     lost.iter().for_each(|node| world.kill(*node));
     while world.now() < until {
-        producers[0] = Producer::new(&bench, 0);
+        producers[0] = Producer::new(&stage, 0);
         all_are_served(&world, &mut producers, &mut sdks).await?;
         world.sleep(Duration::from_secs(1)).await;
     }
     sometimes!("clients were served without a controller majority");
     lost.iter().for_each(|node| world.boot(*node));
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn forwarded(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, caller) = start(&world, &plan).await?;
-    let workload = bench.begin();
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
     let master = caller.master();
     // A member learns of the election from the controllers, another group from the routes.
-    let ports = [(a_slave(&bench), Duration::from_secs(1)), (bench.members[1][0], Duration::from_secs(5))];
-    let mut pairs = ports.map(|(port, _)| [0, 1].map(|n| Sdk::new(&bench, &format!("sdk-{}-{n}", port.0), &[port])));
+    let ports = [(a_slave(&stage), Duration::from_secs(1)), (stage.members[1][0], Duration::from_secs(5))];
+    let mut pairs = ports.map(|(port, _)| [0, 1].map(|n| Sdk::new(&stage, &format!("sdk-{}-{n}", port.0), &[port])));
     all_are_served(&world, &mut [], pairs.as_flattened_mut()).await?;
 
     let forward = async |([consumer, producer], (_, limit)): (&mut [Sdk; 2], (NodeId, Duration))| {
@@ -167,29 +167,29 @@ async fn forwarded(world: World, plan: Arc<Plan>) -> Verdict {
     sometimes!("forwarded calls ended at an election");
 
     world.boot(master);
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// With steady disks: a slow fsync would fail sends by itself.
-pub(super) async fn start(world: &World, plan: &Arc<Plan>) -> Result<(Bench, Caller), Violation> {
-    let bench = Bench::start(world, plan).await?;
-    bench.servers().into_iter().for_each(|node| world.disk(node).make_steady());
-    let caller = Caller::start(&bench).await?;
-    Ok((bench, caller))
+pub(super) async fn start(world: &World, plan: &Arc<Plan>) -> Result<(Stage, Caller), Violation> {
+    let stage = Stage::start(world, plan).await?;
+    stage.servers().into_iter().for_each(|node| world.disk(node).make_steady());
+    let caller = Caller::start(&stage).await?;
+    Ok((stage, caller))
 }
 
-pub(super) fn a_slave(bench: &Bench) -> NodeId {
-    let slave = bench.members[0].iter().find(|node| Some(**node) != bench.master(0));
+pub(super) fn a_slave(stage: &Stage) -> NodeId {
+    let slave = stage.members[0].iter().find(|node| Some(**node) != stage.master(0));
     *slave.expect("a group has three members")
 }
 
 /// A producer that begins at each NameServer, and a gRPC client that begins at each member.
-fn clients(bench: &Bench) -> (Vec<Producer>, Vec<Sdk>) {
-    let members = &bench.members[0];
-    let sdk = |first: usize| Sdk::new(bench, &format!("sdk-{first}"), &[&members[first..], &members[..first]].concat());
+fn clients(stage: &Stage) -> (Vec<Producer>, Vec<Sdk>) {
+    let members = &stage.members[0];
+    let sdk = |first: usize| Sdk::new(stage, &format!("sdk-{first}"), &[&members[first..], &members[..first]].concat());
     (
-        (0..bench.controllers.len()).map(|first| Producer::new(bench, first)).collect(),
+        (0..stage.controllers.len()).map(|first| Producer::new(stage, first)).collect(),
         (0..members.len()).map(sdk).collect(),
     )
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::env::{Disk, OpenMode};
 
-use super::bench::Bench;
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::draft::Draft;
@@ -17,6 +16,7 @@ use crate::plan::Plan;
 use crate::replicas::{disk_of, LOG};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 /// INV-FO-11.
@@ -53,53 +53,53 @@ fn draft(draft: &mut Draft) {
 }
 
 async fn full_master(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut random) = (Bench::start(&world, &plan).await?, world.random("story"));
-    let leader = bench.holder(role::LEADER, 0).filter(|leader| bench.master(0) != Some(*leader));
+    let (stage, mut random) = (Stage::start(&world, &plan).await?, world.random("story"));
+    let leader = stage.holder(role::LEADER, 0).filter(|leader| stage.master(0) != Some(*leader));
     if let Some(leader) = leader.filter(|_| random.chance(700)) {
-        bench.promote(leader, false).await;
-        bench.become_whole().await?;
+        stage.promote(leader, false).await;
+        stage.become_whole().await?;
     }
-    let workload = bench.begin();
+    let workload = stage.begin();
     world.sleep(FILLS_AFTER).await;
-    let (master, percent) = (bench.cluster().brokers[0], *random.pick(&[87, 94, 100]));
+    let (master, percent) = (stage.cluster().brokers[0], *random.pick(&[87, 94, 100]));
     if random.chance(500) {
         // Only the last member has room.
-        let slave = bench.holder(role::SLAVE, 0).expect("a group has three members");
+        let slave = stage.holder(role::SLAVE, 0).expect("a group has three members");
         fill(&world, slave, 86).await;
     }
-    let leads = bench.holder(role::LEADER, 0) == Some(master);
+    let leads = stage.holder(role::LEADER, 0) == Some(master);
     fill(&world, master, percent).await;
     let filled = world.now();
     world.sleep(LASTS).await;
 
-    if let Some(node) = bench.members[0].iter().find(|node| has_deleted(&world, **node)) {
+    if let Some(node) = stage.members[0].iter().find(|node| has_deleted(&world, **node)) {
         return Err(Violation::new(KEPT, format!("{} has deleted its oldest segment", world.name(*node))));
     }
-    if bench.elections() != 1 {
-        return Err(Violation::new(CALM, format!("there were {} elections, not one", bench.elections())));
+    if stage.elections() != 1 {
+        return Err(Violation::new(CALM, format!("there were {} elections, not one", stage.elections())));
     }
     sometimes!("a master with a full disk handed over");
     sometimes!(leads && percent == 100, "a master handed over although its leading controller could not write");
-    let elected = bench.watch().last_election;
+    let elected = stage.watch().last_election;
     sends_went_on(&world, filled, elected)?;
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// Forced cleaning takes acknowledged messages here, so the history is not judged.
 async fn all_full(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let _workload = bench.begin();
+    let stage = Stage::start(&world, &plan).await?;
+    let _workload = stage.begin();
     world.sleep(FILLS_AFTER).await;
-    for node in &bench.members[0] {
+    for node in &stage.members[0] {
         fill(&world, *node, 86).await;
     }
     let filled = world.now();
     world.sleep(LASTS).await;
-    if bench.elections() > 0 {
+    if stage.elections() > 0 {
         return Err(Violation::new(CALM, "there was an election, but all members were as full"));
     }
-    if !has_deleted(&world, bench.cluster().brokers[0]) {
+    if !has_deleted(&world, stage.cluster().brokers[0]) {
         return Err(Violation::new(SERVED, "the master has made no room"));
     }
     sometimes!("a master made room because all members were full");

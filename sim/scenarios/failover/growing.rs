@@ -11,10 +11,7 @@ use futures::FutureExt;
 use metaq::env::Disk;
 use metaq::store::epoch::EpochFile;
 
-use super::bench::{Bench, WHOLE_WITHIN};
-use super::checkers::{Watched, LIVELY};
 use super::drafts::{cluster, isolate};
-use super::machines::NAMESERVER_DATA;
 use crate::checkers::Violation;
 use crate::client::Producer;
 use crate::cluster::{GROUP, STORE, TOPIC};
@@ -28,6 +25,10 @@ use crate::scenarios::replication::slave_tables::{entries, Entries};
 use crate::scenarios::replication::slaves::make_group;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::{Watched, LIVELY};
+use crate::stage::failover::machines::NAMESERVER_DATA;
+use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 pub const SERVES: &str = "sends go on while a new member copies the log";
@@ -67,57 +68,57 @@ fn slow_copies(draft: &mut Draft) {
 }
 
 async fn grow(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut random) = (Bench::new(&world, &plan), world.random("story"));
-    let workload = bench.begin();
-    let (first, tables) = bench.run_single(BACKLOG).await?;
+    let (stage, mut random) = (Stage::new(&world, &plan), world.random("story"));
+    let workload = stage.begin();
+    let (first, tables) = stage.run_single(BACKLOG).await?;
     world.boot(first);
-    if bench.layout().apart {
+    if stage.layout().apart {
         world.disk(first).stall(Duration::from_millis(random.between(4_000, 7_000)));
     }
-    bench.members[0][1..].iter().for_each(|node| bench.launch(*node));
-    bench.serves(first).await?;
+    stage.members[0][1..].iter().for_each(|node| stage.launch(*node));
+    stage.serves(first).await?;
     if random.chance(300) {
         // Two members with a part of the log must not go on without it.
         world.sleep(Duration::from_secs(4)).await;
         world.kill(first);
         world.sleep(Duration::from_secs(5)).await;
         world.boot(first);
-        bench.serves(first).await?;
+        stage.serves(first).await?;
     }
     let is_done = Cell::new(false);
     let procedures = async {
         let began = world.now();
-        bench.become_whole().await?;
+        stage.become_whole().await?;
         sometimes!(world.now() - began > PAUSE_MAX, "a single broker served while a slow copy made it a group");
-        let machine = world.name(bench.members[0][2]);
+        let machine = world.name(stage.members[0][2]);
         Fault::Group(GroupFault::DiskEmptied { machine, down_us: 100_000 }).apply(&world);
         world.sleep(Duration::from_secs(1)).await;
-        bench.become_whole().await?;
+        stage.become_whole().await?;
         is_done.set(true);
         Ok(())
     };
-    try_join(procedures, bench.keep_sending(&is_done)).await?;
-    bench.heal(&workload).await?;
-    bench.all_have(&tables).await?;
-    bench.judge(&workload).await
+    try_join(procedures, stage.keep_sending(&is_done)).await?;
+    stage.heal(&workload).await?;
+    stage.all_have(&tables).await?;
+    stage.judge(&workload).await
 }
 
 async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, shelf) = (Bench::new(&world, &plan), world.add_node("shelf"));
-    let workload = bench.begin();
-    let (first, tables) = bench.run_single(5).await?;
+    let (stage, shelf) = (Stage::new(&world, &plan), world.add_node("shelf"));
+    let workload = stage.begin();
+    let (first, tables) = stage.run_single(5).await?;
     let old_epoch = last_epoch(&world, first);
     world.disk(first).swap_with(&world.disk(shelf));
-    bench.watch().groups[0] = Watched::default();
+    stage.watch().groups[0] = Watched::default();
     world.boot(first);
-    bench.members[0][1..].iter().for_each(|node| bench.launch(*node));
-    bench.become_whole().await?;
+    stage.members[0][1..].iter().for_each(|node| stage.launch(*node));
+    stage.become_whole().await?;
     // One pair of histories in 5,000 draws numbers so close that only the comparison of the logs tells them apart.
-    if bench.group(0).is_some_and(|group| group.epoch.abs_diff(old_epoch) < 110_000) {
+    if stage.group(0).is_some_and(|group| group.epoch.abs_diff(old_epoch) < 110_000) {
         return Ok(());
     }
 
-    bench.switch_off(first).await?;
+    stage.switch_off(first).await?;
     world.disk(first).swap_with(&world.disk(shelf));
     // A store that reaches no controller at its start is opened, and refused once it applies.
     let (files, is_opened) = (files_of(&world, first), world.random("story").chance(300));
@@ -128,7 +129,7 @@ async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
     world.boot(first);
     let says_why = |words: &str| words.contains("another history").then_some(());
     let refusals = || world.noted(first, |noted| says_why(&noted.words).filter(|()| noted.what == "ended"));
-    bench.wait(WHOLE_WITHIN, UNTOUCHED, || refusals().pop().ok_or("it is not refused".to_owned())).await?;
+    stage.wait(WHOLE_WITHIN, UNTOUCHED, || refusals().pop().ok_or("it is not refused".to_owned())).await?;
     sometimes!("a store of another history was refused");
     // Its service manager gives up.
     world.set_program(first, |_| {});
@@ -140,14 +141,14 @@ async fn wrong_order(world: World, plan: Arc<Plan>) -> Verdict {
         return Err(Violation::new(UNTOUCHED, format!("{} has changed", path.display())));
     }
 
-    bench.begin_anew_with(first);
-    bench.become_whole().await?;
-    bench.heal(&workload).await?;
-    bench.all_have(&tables).await?;
-    bench.judge(&workload).await
+    stage.begin_anew_with(first);
+    stage.become_whole().await?;
+    stage.heal(&workload).await?;
+    stage.all_have(&tables).await?;
+    stage.judge(&workload).await
 }
 
-impl Bench {
+impl Stage {
     /// Runs the first member without failover, fills its store, and stops it. Its next start has the flags for failover.
     async fn run_single(&self, messages: u64) -> Result<(NodeId, Entries), Violation> {
         let (world, first) = (&self.world, self.members[0][0]);

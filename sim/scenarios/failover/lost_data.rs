@@ -3,7 +3,7 @@
 use metaq::proto::remoting::own_request;
 
 use super::drafts::{after, at, cluster, frames, kill, load, power_cut};
-use super::{scenario, steps};
+use super::steps;
 use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::faults::{Fault, GroupFault, WireFault};
@@ -12,9 +12,12 @@ use crate::triggers::Moment;
 
 const LOST: &str = "a member lost synced data";
 
-pub const ALL_DOWN: Scenario =
-    scenario("failover_all_down", "all members crash and return in any order; in some runs one never does", all_down)
-        .reaches("a doubted member was elected");
+pub const ALL_DOWN: Scenario = Scenario::new(
+    "failover_all_down",
+    "all members crash and return in any order; in some runs one never does",
+    all_down,
+)
+.reaches("a doubted member was elected");
 
 fn all_down(draft: &mut Draft) {
     let mut random = load(cluster(draft), 3).random("story");
@@ -33,7 +36,8 @@ fn all_down(draft: &mut Draft) {
 }
 
 pub const DISK: Scenario =
-    scenario("failover_disk", "a member's disk is emptied, or loses power, while the member joins", disk).reaches(LOST);
+    Scenario::new("failover_disk", "a member's disk is emptied, or loses power, while the member joins", disk)
+        .reaches(LOST);
 
 fn disk(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
@@ -52,7 +56,7 @@ fn disk(draft: &mut Draft) {
     }
 }
 
-pub const DAMAGED: Scenario = scenario(
+pub const DAMAGED: Scenario = Scenario::new(
     "failover_damaged",
     "the master's first record rots, a member loses its oldest segment, or the master its disk",
     damaged,

@@ -3,7 +3,7 @@
 use metaq::proto::remoting::request;
 
 use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause, power_cut, shorten};
-use super::{scenario, steps};
+use super::steps;
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, HERE, LAST_SLAVE, LEADER, MASTER, SLAVE};
 use crate::faults::{Calls, DiskFault, Fault, NetFault, WireFault};
@@ -13,7 +13,7 @@ use crate::triggers::Moment;
 const ELECTED: &str = "another master was elected";
 
 pub const KILL: Scenario =
-    scenario("failover_kill", "the master is killed under load, and rejoins as a slave", killed).reaches(ELECTED);
+    Scenario::new("failover_kill", "the master is killed under load, and rejoins as a slave", killed).reaches(ELECTED);
 
 fn killed(draft: &mut Draft) {
     let mut random = load(cluster(draft), 3).random("story");
@@ -34,7 +34,8 @@ fn killed(draft: &mut Draft) {
 }
 
 pub const LEADERS: Scenario =
-    scenario("failover_leader", "the master and the leading controller lose power together", leaders).reaches(ELECTED);
+    Scenario::new("failover_leader", "the master and the leading controller lose power together", leaders)
+        .reaches(ELECTED);
 
 fn leaders(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
@@ -48,7 +49,7 @@ fn leaders(draft: &mut Draft) {
     }
 }
 
-pub const PAUSE: Scenario = scenario("failover_pause", "a paused master wakes with sends waiting", paused)
+pub const PAUSE: Scenario = Scenario::new("failover_pause", "a paused master wakes with sends waiting", paused)
     .reaches("an old master had not heard of its successor");
 
 fn paused(draft: &mut Draft) {
@@ -63,7 +64,7 @@ fn paused(draft: &mut Draft) {
 }
 
 pub const SPLIT: Scenario =
-    scenario("failover_split", "partitions of every shape, also one-way, with clients on both sides", split)
+    Scenario::new("failover_split", "partitions of every shape, also one-way, with clients on both sides", split)
         .reaches("the in-sync set shrank");
 
 fn split(draft: &mut Draft) {
@@ -77,7 +78,7 @@ fn split(draft: &mut Draft) {
 }
 
 pub const STUCK: Scenario =
-    scenario("failover_stuck", "the master reaches the controllers, but no slave or not its disk", stuck)
+    Scenario::new("failover_stuck", "the master reaches the controllers, but no slave or not its disk", stuck)
         .reaches(ELECTED);
 
 fn stuck(draft: &mut Draft) {
@@ -95,7 +96,7 @@ fn stuck(draft: &mut Draft) {
 }
 
 pub const CHAIN: Scenario =
-    scenario("failover_chain", "each new master fails at some step of its promotion; one is elected twice", chain)
+    Scenario::new("failover_chain", "each new master fails at some step of its promotion; one is elected twice", chain)
         .reaches(ELECTED);
 
 fn chain(draft: &mut Draft) {

@@ -1,16 +1,11 @@
 //! Controllers elect the master.
 //!
-//! Most scenarios are only a draft, which [`bench::play`] plays. Their faults name [roles](crate::faults::role), and may
-//! wait for one of the [`steps`]. One with clients of its own calls the four methods of [`bench::Bench`] itself.
+//! Most scenarios are only a draft. Their faults name [roles](crate::faults::role), and may wait for one of the [`steps`].
+//! One with clients of its own calls the four steps of [`crate::stage::Stage`] itself.
 
 mod balancer;
-pub(crate) mod bench;
 mod caller;
-pub(crate) mod checkers;
 mod drafts;
-mod ending;
-mod machines;
-mod operator;
 mod proxied;
 mod sticky;
 
@@ -32,10 +27,8 @@ mod tables;
 mod waiting;
 mod voter;
 
-use futures::FutureExt;
-
-use super::{Scenario, Subject};
-use crate::draft::Draft;
+use super::Subject;
+use crate::stage::failover::steps;
 
 pub const SUBJECT: Subject = Subject {
     name: "failover",
@@ -123,24 +116,3 @@ pub const MARKS: &[&str] = &[
     "a store of another history was refused",
     "a group was adopted after the loss of all controllers",
 ];
-
-/// What faults can wait for with [`crate::triggers::Moment::Step`].
-pub mod steps {
-    /// The first controller applies an election.
-    pub const ELECTED: &str = "a master is elected";
-    /// It applies a smaller in-sync set.
-    pub const SHRUNK: &str = "the set shrinks";
-    /// It applies a set with another trusted member.
-    pub const EXPANDED: &str = "the set expands";
-    /// It applies a member's start.
-    pub const STARTED: &str = "a start is committed";
-    /// A controller grants a vote. `@here` is its machine.
-    pub const VOTED: &str = "a controller votes";
-    /// A controller confirms new entries to the leader. `@here` is its machine.
-    pub const STORED: &str = "a controller stores entries";
-}
-
-/// A scenario that [`bench::play`] plays.
-const fn scenario(name: &'static str, story: &'static str, draft: fn(&mut Draft)) -> Scenario {
-    Scenario { play: |world, plan| bench::play(world, plan).boxed_local(), ..Scenario::new(name, story, draft) }
-}

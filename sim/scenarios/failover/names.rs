@@ -9,7 +9,6 @@ use metaq::proto::body::route::GetBrokerMemberGroupResponseBody;
 use metaq::proto::controller::Overview;
 use metaq::proto::remoting::{own_request, request, Command};
 
-use super::bench::Bench;
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::client::Remote;
@@ -18,6 +17,7 @@ use crate::draft::Draft;
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 /// Each controller follows a leader and hears each member, and each NameServer knows each member.
@@ -48,55 +48,55 @@ fn draft(draft: &mut Draft) {
 async fn slow(world: World, plan: Arc<Plan>) -> Verdict {
     let delay = *world.random("names").pick(&[1_200, 2_000, 5_000]);
     world.network().slow_names(Duration::from_millis(delay));
-    let bench = Bench::start(&world, &plan).await?;
-    let (workload, master) = (bench.begin(), bench.cluster().brokers[0]);
+    let stage = Stage::start(&world, &plan).await?;
+    let (workload, master) = (stage.begin(), stage.cluster().brokers[0]);
     world.kill(master);
-    bench.become_whole().await?;
+    stage.become_whole().await?;
     world.boot(master);
-    become_meshed(&bench).await?;
+    become_meshed(&stage).await?;
     sometimes!("a cluster formed with slow names");
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let (nodes, elections) = (&bench.controllers, bench.elections());
-    bench.servers().into_iter().for_each(|node| world.disk(node).make_steady());
-    become_meshed(&bench).await?;
+    let stage = Stage::start(&world, &plan).await?;
+    let (nodes, elections) = (&stage.controllers, stage.elections());
+    stage.servers().into_iter().for_each(|node| world.disk(node).make_steady());
+    become_meshed(&stage).await?;
     // All three rotate, or two or all lead to the last node.
     let leads_to = *world.random("names").pick(&[[1, 2, 0], [2, 1, 2], [2, 2, 2]]);
     nodes.iter().zip(leads_to).for_each(|(node, to)| world.network().mislead_name(*node, nodes[to]));
     world.sleep(WRONG_FOR).await;
-    meshed(&bench).await.map_err(|finding| Violation::new(HARMLESS, finding))?;
-    if bench.elections() != elections {
+    meshed(&stage).await.map_err(|finding| Violation::new(HARMLESS, finding))?;
+    if stage.elections() != elections {
         return Err(Violation::new(HARMLESS, "there was an election"));
     }
 
-    bench.servers().into_iter().for_each(|node| world.kill(node));
+    stage.servers().into_iter().for_each(|node| world.kill(node));
     world.sleep(LOOK_EVERY).await;
-    bench.servers().into_iter().for_each(|node| world.boot(node));
+    stage.servers().into_iter().for_each(|node| world.boot(node));
     let until = world.now() + WRONG_FOR;
     while world.now() < until {
         world.sleep(LOOK_EVERY).await;
         for node in nodes {
-            if let Some(advice) = overview(&bench, *node).await.trouble.filter(|text| text.contains("remove")) {
+            if let Some(advice) = overview(&stage, *node).await.trouble.filter(|text| text.contains("remove")) {
                 return Err(Violation::new(ADVICE, advice));
             }
         }
     }
     world.network().heal();
-    become_meshed(&bench).await?;
-    bench.become_whole().await?;
+    become_meshed(&stage).await?;
+    stage.become_whole().await?;
     sometimes!("a cluster formed after stale names");
-    let workload = bench.begin();
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    let workload = stage.begin();
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
-async fn become_meshed(bench: &Bench) -> Verdict {
-    let (world, deadline) = (&bench.world, bench.world.now() + MESHED_WITHIN);
-    while let Err(finding) = meshed(bench).await {
+async fn become_meshed(stage: &Stage) -> Verdict {
+    let (world, deadline) = (&stage.world, stage.world.now() + MESHED_WITHIN);
+    while let Err(finding) = meshed(stage).await {
         if world.now() > deadline {
             return Err(Violation::new(MESHED, format!("after {} s, {finding}", MESHED_WITHIN.as_secs())));
         }
@@ -105,10 +105,10 @@ async fn become_meshed(bench: &Bench) -> Verdict {
     Ok(())
 }
 
-async fn meshed(bench: &Bench) -> Result<(), String> {
-    let members: BTreeSet<String> = bench.members[0].iter().map(|node| bench.address(*node)).collect();
-    for &node in &bench.controllers {
-        let (name, Overview { leader, groups, trouble, .. }) = (bench.world.name(node), overview(bench, node).await);
+async fn meshed(stage: &Stage) -> Result<(), String> {
+    let members: BTreeSet<String> = stage.members[0].iter().map(|node| stage.address(*node)).collect();
+    for &node in &stage.controllers {
+        let (name, Overview { leader, groups, trouble, .. }) = (stage.world.name(node), overview(stage, node).await);
         if leader.is_none() {
             return Err(format!("{name} has no leader: {trouble:?}"));
         }
@@ -116,7 +116,7 @@ async fn meshed(bench: &Bench) -> Result<(), String> {
         if heard != members.len() {
             return Err(format!("the controller of {name} hears {heard} members"));
         }
-        let registered = registered(bench, node).await;
+        let registered = registered(stage, node).await;
         if registered != members {
             return Err(format!("the NameServer of {name} knows only {registered:?}"));
         }
@@ -124,23 +124,23 @@ async fn meshed(bench: &Bench) -> Result<(), String> {
     Ok(())
 }
 
-async fn overview(bench: &Bench, node: NodeId) -> Overview {
-    let body = ask(bench, node, Command::request(own_request::GET_CONTROLLERS)).await;
+async fn overview(stage: &Stage, node: NodeId) -> Overview {
+    let body = ask(stage, node, Command::request(own_request::GET_CONTROLLERS)).await;
     serde_json::from_slice(&body).unwrap_or_default()
 }
 
-async fn registered(bench: &Bench, node: NodeId) -> BTreeSet<String> {
+async fn registered(stage: &Stage, node: NodeId) -> BTreeSet<String> {
     let request = Command::request(request::GET_BROKER_MEMBER_GROUP)
-        .with("clusterName", bench.clients.config_of(0).broker_cluster_name.as_str())
+        .with("clusterName", stage.clients.config_of(0).broker_cluster_name.as_str())
         .with("brokerName", broker_name(0).as_str());
-    let body = ask(bench, node, request).await;
+    let body = ask(stage, node, request).await;
     let known: GetBrokerMemberGroupResponseBody = metaq::proto::body::from_slice(&body).unwrap_or_default();
     known.broker_member_group.broker_addrs.into_values().collect()
 }
 
 /// The body of a NameServer's response, asked at its IP address. Empty if there is none.
-async fn ask(bench: &Bench, node: NodeId, request: Command) -> Vec<u8> {
-    let address = format!("{}:{NAMESERVER_PORT}", bench.world.ip(node));
-    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address);
+async fn ask(stage: &Stage, node: NodeId, request: Command) -> Vec<u8> {
+    let address = format!("{}:{NAMESERVER_PORT}", stage.world.ip(node));
+    let mut remote = Remote::new(stage.world.env(stage.clients.admin), address);
     remote.call(request, Duration::from_secs(1)).await.map(|response| response.body).unwrap_or_default()
 }

@@ -8,8 +8,6 @@ use metaq::proto::body::{from_slice, TopicConfigSerializeWrapper};
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
-use super::checkers::TABLES;
 use super::drafts::{after, cluster, kill, power_cut};
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
@@ -18,6 +16,8 @@ use crate::faults::role::MASTER;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::TABLES;
+use crate::stage::Stage;
 use crate::triggers::Moment;
 use crate::world::World;
 
@@ -40,27 +40,27 @@ fn draft(draft: &mut Draft) {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (master, mut acknowledged) = (bench.cluster().brokers[0], Vec::new());
+    let stage = Stage::start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (master, mut acknowledged) = (stage.cluster().brokers[0], Vec::new());
     for topic in (0..TOPICS).map(|index| format!("new-{index}")) {
         // Each has a connection of its own, so that none waits for the first one's response.
-        let sends = (0..SENDERS).map(|_| send(&bench, bench.address(master), &topic));
+        let sends = (0..SENDERS).map(|_| send(&stage, stage.address(master), &topic));
         if futures::future::join_all(sends).await.contains(&true) {
             acknowledged.push(topic);
         }
     }
-    bench.heal(&workload).await?;
-    sometimes!(bench.elections() > 0, "a master was lost right after a send had made its topic");
-    let answer = bench.cluster().ask(0, Command::request(request::GET_ALL_TOPIC_CONFIG)).await?;
+    stage.heal(&workload).await?;
+    sometimes!(stage.elections() > 0, "a master was lost right after a send had made its topic");
+    let answer = stage.cluster().ask(0, Command::request(request::GET_ALL_TOPIC_CONFIG)).await?;
     let table: TopicConfigSerializeWrapper = from_slice(&answer.body).unwrap_or_default();
     if let Some(topic) = acknowledged.iter().find(|topic| !table.topic_config_table.contains_key(topic.as_str())) {
         return Err(Violation::new(TABLES, format!("a send to {topic} was acknowledged, but the topic is gone")));
     }
-    bench.judge(&workload).await
+    stage.judge(&workload).await
 }
 
-async fn send(bench: &Bench, address: String, topic: &str) -> bool {
+async fn send(stage: &Stage, address: String, topic: &str) -> bool {
     let header = SendHeader {
         producer_group: "producers".into(),
         topic: topic.into(),
@@ -68,13 +68,13 @@ async fn send(bench: &Bench, address: String, topic: &str) -> bool {
         default_topic_queue_nums: 4,
         ..SendHeader::default()
     };
-    let body = body_of(bench.world.next_message(), 20);
+    let body = body_of(stage.world.next_message(), 20);
     let request = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body);
-    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address);
+    let mut remote = Remote::new(stage.world.env(stage.clients.admin), address);
     let answer = remote.call(request, Duration::from_secs(1)).await;
     let is_acknowledged = answer.is_ok_and(|answer| answer.code == response::SUCCESS);
     if is_acknowledged {
-        bench.world.step(ACKNOWLEDGED);
+        stage.world.step(ACKNOWLEDGED);
     }
     is_acknowledged
 }

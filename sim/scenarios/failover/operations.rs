@@ -1,7 +1,6 @@
 //! What an operator does, and everything at once.
 
 use super::drafts::{at, cluster, kill, load, shorten};
-use super::scenario;
 use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::faults::{Fault, GroupFault, Harm, ProcessFault};
@@ -9,7 +8,7 @@ use crate::plan::Expect;
 use crate::scenarios::Scenario;
 
 pub const ROLLING: Scenario =
-    scenario("failover_rolling", "planned switch-overs, and a restart of all servers in turn", rolling)
+    Scenario::new("failover_rolling", "planned switch-overs, and a restart of all servers in turn", rolling)
         .reaches("an operator switched the master");
 
 fn rolling(draft: &mut Draft) {
@@ -25,7 +24,7 @@ fn rolling(draft: &mut Draft) {
 }
 
 pub const ADOPT: Scenario =
-    scenario("failover_adopt", "a group moves in under load, all controllers are wiped, and it moves out", adopt)
+    Scenario::new("failover_adopt", "a group moves in under load, all controllers are wiped, and it moves out", adopt)
         .reaches("a running group was moved in");
 
 fn adopt(draft: &mut Draft) {
@@ -40,7 +39,7 @@ fn adopt(draft: &mut Draft) {
     at(draft, 502, Fault::Group(GroupFault::MoveOut { down_us: down_us() }));
 }
 
-pub const FORCED: Scenario = scenario(
+pub const FORCED: Scenario = Scenario::new(
     "failover_forced",
     "the whole set is down, and an operator forces the election of the third member",
     forced,
@@ -57,7 +56,7 @@ fn forced(draft: &mut Draft) {
     at(draft, when + 1_000, promote(LAST_SLAVE, true));
 }
 
-pub const SWARM: Scenario = scenario("failover_swarm", "all kinds of faults, two groups and a learner", swarm)
+pub const SWARM: Scenario = Scenario::new("failover_swarm", "all kinds of faults, two groups and a learner", swarm)
     .reaches("the in-sync set shrank");
 
 fn swarm(draft: &mut Draft) {

@@ -6,9 +6,7 @@ use std::time::Duration;
 use futures::future::join;
 use futures::FutureExt;
 
-use super::bench::Bench;
 use super::caller::{commit, is_granted, lock, reset, Caller};
-use super::checkers::TABLES;
 use super::drafts::cluster;
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
@@ -16,6 +14,8 @@ use crate::net::LinkSettings;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::TABLES;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 pub const ORDER: Scenario = Scenario {
@@ -41,9 +41,9 @@ const FREE_AFTER: Duration = Duration::from_secs(36);
 const DRIFT_PPM_MAX: u64 = 5_000;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let (caller, mut random) = (Caller::start(&bench).await?, world.random("clocks"));
-    for node in &bench.members[0] {
+    let stage = Stage::start(&world, &plan).await?;
+    let (caller, mut random) = (Caller::start(&stage).await?, world.random("clocks"));
+    for node in &stage.members[0] {
         world.oscillator(*node).drift(random.below(2 * DRIFT_PPM_MAX) as i64 - DRIFT_PPM_MAX as i64);
     }
     caller.fill(3).await?;
@@ -51,7 +51,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     caller.insist(reset(1)).await?;
     caller.insist_until(lock("moves", 1), is_granted).await?;
     caller.insist_until(lock("stays", 2), is_granted).await?;
-    let (workload, old) = (bench.begin(), caller.master());
+    let (workload, old) = (stage.begin(), caller.master());
     // The next renewal needs a probe, and the slaves have no offsets to fetch before they confirm it.
     world.sleep(Duration::from_millis(7_000 + random.below(2_000))).await;
 
@@ -79,13 +79,13 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         let finding = format!("a queue was granted {:?} before its holder distrusts it", trusted_until - world.now());
         return Err(Violation::new(HOLDER, finding));
     }
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// The probe gets out, its confirmation takes 600 ms, and nothing else passes between the master and the other servers.
 async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
-    let (world, peers) = (&caller.bench.world, caller.peers_of(master));
+    let (world, peers) = (&caller.stage.world, caller.peers_of(master));
     let clog = |from, to| Fault::Net(NetFault::Clog { from: world.name(from), to: world.name(to), for_us: 8_000_000 });
     let latency = Duration::from_millis(600);
     let slow = LinkSettings { latency_min: latency, latency_max: latency, ..LinkSettings::LAN };
@@ -101,7 +101,7 @@ async fn cut_off_behind_a_probe(caller: &Caller, master: NodeId) {
 
 /// Renews a lock at the old master for longer than its lease. Returns until when the client trusts the lock.
 async fn renew_at(caller: &Caller, old: NodeId) -> Result<Duration, Violation> {
-    let (world, mut remote) = (&caller.bench.world, caller.connect(old));
+    let (world, mut remote) = (&caller.stage.world, caller.connect(old));
     let (begun, mut trusted_until) = (world.now(), world.now());
     while world.now() < begun + LEASE + Duration::from_secs(1) {
         let asked = world.now();

@@ -73,18 +73,18 @@ fn ensure(holds: bool, checker: &'static str, otherwise: impl Into<String>) -> V
 /// Kills a member, and starts it again once the group has a master.
 async fn replace(caller: &Caller, member: NodeId) -> Verdict {
     let was_master = caller.master() == member;
-    caller.bench.world.kill(member);
+    caller.stage.world.kill(member);
     if was_master {
         caller.await_successor(member).await?;
     }
-    caller.bench.world.boot(member);
-    caller.bench.become_whole().await
+    caller.stage.world.boot(member);
+    caller.stage.become_whole().await
 }
 
 async fn leases(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, caller) = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (worker, rival, forwarder) = (Proxied::new(&bench, "worker"), Proxied::new(&bench, "rival"), a_slave(&bench));
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (worker, rival, forwarder) = (Proxied::new(&stage, "worker"), Proxied::new(&stage, "rival"), a_slave(&stage));
     let heartbeat = HeartbeatRequest { group: Resource::named(GROUP), client_type: PUSH_CONSUMER };
     // The rival has to get `due` at `until`, and nothing before.
     let watch = async |until: Duration, due: Option<&Message>| {
@@ -123,8 +123,8 @@ async fn leases(world: World, plan: Arc<Plan>) -> Verdict {
     ensure(worker.call(worker.next(), &goodbye).await, RENEWED, "a termination was refused")?;
     watch(world.now() + SECOND, Some(slow)).await?;
     sometimes!("a lease outlived a member and many connections");
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn lag(caller: &Caller) -> Result<i64, Violation> {
@@ -144,8 +144,8 @@ fn setting(mut command: Command, fields: &[(&str, &str)]) -> Command {
 }
 
 async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, caller) = start(&world, &plan).await?;
-    let workload = bench.begin();
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
     let [handed_back, unreadable, beside_it, in_removed_queue] = [(); 4].map(|()| world.next_message());
     let queues = |count| setting(make_topic(TOPIC), &[("readQueueNums", count), ("writeQueueNums", count)]);
     caller.insist(make_group(GROUP).with_body(format!(r#"{{"groupName":"{GROUP}","retryMaxTimes":1}}"#))).await?;
@@ -166,7 +166,7 @@ async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
     let before = lag(&caller).await?;
     ensure(before >= 4, ARRIVES, format!("4 messages are owed, and the lag is {before}"))?;
 
-    let (consumer, mut attempt_id, mut consumed) = (Proxied::new(&bench, "consumer"), 0, Vec::new());
+    let (consumer, mut attempt_id, mut consumed) = (Proxied::new(&stage, "consumer"), 0, Vec::new());
     let consume = async {
         while lag(&caller).await? != 0 {
             let batch = consumer.receive(consumer.next(), Some(attempt_id)).await;
@@ -189,17 +189,17 @@ async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
     let dead = end_of(&caller, &format!("%DLQ%{GROUP}")).await?;
     ensure(dead == 1, ARRIVES, format!("one message is unreadable, and there are {dead} dead letters"))?;
     sometimes!("a group got all that it was owed across an election");
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn silent_group(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, caller) = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (silent, port) = (caller.master(), bench.cluster().brokers[1]);
+    let (stage, caller) = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (silent, port) = (caller.master(), stage.cluster().brokers[1]);
     caller.call(port, make_topic(TOPIC)).await;
     world.sleep(SECOND).await;
-    let mut sdk = Sdk::new(&bench, "producer", &[port]);
+    let mut sdk = Sdk::new(&stage, "producer", &[port]);
     // Twice round all queues.
     let mut failed_attempts = async || {
         let mut failed = 0;
@@ -218,6 +218,6 @@ async fn silent_group(world: World, plan: Arc<Plan>) -> Verdict {
     ensure(failed_attempts().await == 0, AVOIDED, "a send failed after the repair")?;
     ensure(end_of(&caller, TOPIC).await? > before, AVOIDED, "the master is back and gets no sends")?;
     sometimes!("sends returned to a group that had been silent");
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }

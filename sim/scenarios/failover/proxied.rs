@@ -9,28 +9,28 @@ use metaq::proto::grpc::{
     ReceiveMessageRequest, Resource, Rpc, StatusResponse, Time,
 };
 
-use super::bench::Bench;
 use super::caller::{GROUP, TOPIC};
 use super::sticky::GRPC_PORT;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 const LIMIT: Duration = Duration::from_secs(4);
 const POLL_MS: i64 = 1_000;
 
 pub struct Proxied<'a> {
-    bench: &'a Bench,
+    stage: &'a Stage,
     name: &'static str,
     calls: Cell<usize>,
 }
 
 impl<'a> Proxied<'a> {
-    pub fn new(bench: &'a Bench, name: &'static str) -> Proxied<'a> {
-        Proxied { bench, name, calls: Cell::new(bench.world.random(name).below(3) as usize) }
+    pub fn new(stage: &'a Stage, name: &'static str) -> Proxied<'a> {
+        Proxied { stage, name, calls: Cell::new(stage.world.random(name).below(3) as usize) }
     }
 
     /// The member whose turn it is.
     pub fn next(&self) -> NodeId {
-        let members = &self.bench.members[0];
+        let members = &self.stage.members[0];
         members[self.calls.replace(self.calls.get() + 1) % members.len()]
     }
 
@@ -59,9 +59,9 @@ impl<'a> Proxied<'a> {
     }
 
     async fn connect(&self, member: NodeId) -> Option<Channel> {
-        let world = &self.bench.world;
+        let world = &self.stage.world;
         let address = format!("{}:{GRPC_PORT}", world.ip(member));
-        Channel::connect(&world.env(self.bench.clients.admin), &address, self.name).await.ok()
+        Channel::connect(&world.env(self.stage.clients.admin), &address, self.name).await.ok()
     }
 }
 

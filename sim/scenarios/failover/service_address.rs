@@ -8,7 +8,6 @@ use futures::FutureExt;
 use metaq::proto::body::{permission, TopicRouteData};
 
 use super::balancer::Balancer;
-use super::bench::Bench;
 use super::drafts::{at, cluster, cut, isolate, load};
 use crate::checkers::Violation;
 use crate::client::{Producer, Routes};
@@ -17,6 +16,7 @@ use crate::draft::Draft;
 use crate::faults::role::{LAST_SLAVE, MASTER, SLAVE};
 use crate::plan::{Plan, Send};
 use crate::scenarios::{Scenario, Verdict};
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 const ROUTED: &str = "routes name the service address at all times";
@@ -58,27 +58,27 @@ async fn play(world: World, plan: Arc<Plan>, follows_master: bool) -> Verdict {
     let (node, mut plan) = (world.add_node("balancer"), (*plan).clone());
     let address = format!("{}:{BROKER_PORT}", world.ip(node));
     plan.failover.get_or_insert_default().members.insert("serviceAddress".to_owned(), address.clone());
-    let bench = Bench::start(&world, &Arc::new(plan)).await?;
-    let balancer = Balancer::start(&bench, node);
-    for member in bench.members[0].iter().filter(|_| follows_master) {
-        balancer.mark(*member, bench.master(0) == Some(*member));
-        world.spawn(node, probe(bench.clone(), Arc::clone(&balancer), *member));
+    let stage = Stage::start(&world, &Arc::new(plan)).await?;
+    let balancer = Balancer::start(&stage, node);
+    for member in stage.members[0].iter().filter(|_| follows_master) {
+        balancer.mark(*member, stage.master(0) == Some(*member));
+        world.spawn(node, probe(stage.clone(), Arc::clone(&balancer), *member));
     }
-    for nameserver in bench.nameservers() {
+    for nameserver in stage.nameservers() {
         world.spawn(node, watch_routes(world.clone(), node, nameserver, address.clone()));
     }
-    let workload = bench.begin();
-    goes_on(&bench).await?;
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    let workload = stage.begin();
+    goes_on(&stage).await?;
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// Sends until the faults end. Like Java's client, it leaves a connection only if that closes or a request times out.
-async fn goes_on(bench: &Bench) -> Verdict {
-    let world = &bench.world;
-    let mut producer = Producer::new(world.clone(), bench.clients.admin, &bench.nameservers(), TOPIC);
+async fn goes_on(stage: &Stage) -> Verdict {
+    let world = &stage.world;
+    let mut producer = Producer::new(world.clone(), stage.clients.admin, &stage.nameservers(), TOPIC);
     let mut acknowledged = world.now();
-    while world.now() < world.began() + bench.plan.faults_end() {
+    while world.now() < world.began() + stage.plan.faults_end() {
         let is_stored = producer.send(&Send { message: world.next_message(), bytes: 20, ..Send::default() }).await;
         if world.now() > acknowledged + PAUSE_MAX {
             return Err(Violation::new(GOES_ON, format!("no send was acknowledged for {PAUSE_MAX:?}")));
@@ -90,17 +90,17 @@ async fn goes_on(bench: &Bench) -> Verdict {
 }
 
 /// The balancer's health check of one member.
-async fn probe(bench: Bench, balancer: Arc<Balancer>, member: NodeId) {
-    let (world, mut failures) = (&bench.world, 0);
+async fn probe(stage: Stage, balancer: Arc<Balancer>, member: NodeId) {
+    let (world, mut failures) = (&stage.world, 0);
     loop {
-        let elected = bench.watch().last_election;
-        let is_replaced = bench.master(0) != Some(member) && world.now() > elected + PROBE_LIMIT;
-        let asked = bench.broker(member).map(|broker| world.spawn(member, broker.passes_master_probe()));
+        let elected = stage.watch().last_election;
+        let is_replaced = stage.master(0) != Some(member) && world.now() > elected + PROBE_LIMIT;
+        let asked = stage.broker(member).map(|broker| world.spawn(member, broker.passes_master_probe()));
         let passes = match asked {
             Some(asked) => matches!(select(asked, world.sleep(PROBE_LIMIT)).await, Either::Left((Ok(true), _))),
             None => false,
         };
-        if passes && is_replaced && bench.master(0) != Some(member) {
+        if passes && is_replaced && stage.master(0) != Some(member) {
             world.violated(Violation::new(PROBED, format!("{} passes it", world.name(member))));
         }
         failures = if passes { 0 } else { failures + 1 };

@@ -3,7 +3,7 @@
 use metaq::proto::remoting::own_request;
 
 use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause, power_cut};
-use super::{scenario, steps};
+use super::steps;
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, LAST_SLAVE, LEADER, MASTER, SLAVE};
 use crate::faults::{DiskFault, Fault, WireFault};
@@ -15,7 +15,7 @@ const SHRANK: &str = "the in-sync set shrank";
 const RETURNED: &str = "a member returned to the in-sync set";
 
 pub const SLAVES: Scenario =
-    scenario("failover_slave", "a slave dies or lags, and the master stays", slaves).reaches(SHRANK);
+    Scenario::new("failover_slave", "a slave dies or lags, and the master stays", slaves).reaches(SHRANK);
 
 fn slaves(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).expect(Expect::NoElection).random("story");
@@ -33,9 +33,12 @@ fn slaves(draft: &mut Draft) {
     at(draft, random.between(200, 1_000), fault);
 }
 
-pub const EXPAND: Scenario =
-    scenario("failover_expand", "requests to change the set, and their responses, are lost, late or doubled", expand)
-        .reaches(RETURNED);
+pub const EXPAND: Scenario = Scenario::new(
+    "failover_expand",
+    "requests to change the set, and their responses, are lost, late or doubled",
+    expand,
+)
+.reaches(RETURNED);
 
 fn expand(draft: &mut Draft) {
     let mut random = load(cluster(draft), 4).random("story");
@@ -63,7 +66,7 @@ fn expand(draft: &mut Draft) {
 }
 
 pub const LAST: Scenario =
-    scenario("failover_last", "the set is at its minimum, and the master loses its unsynced tail", last)
+    Scenario::new("failover_last", "the set is at its minimum, and the master loses its unsynced tail", last)
         .reaches(SHRANK);
 
 fn last(draft: &mut Draft) {
@@ -82,7 +85,7 @@ fn last(draft: &mut Draft) {
 }
 
 pub const HEADLESS: Scenario =
-    scenario("failover_headless", "the controllers have no majority, a member fails, and all heals", headless)
+    Scenario::new("failover_headless", "the controllers have no majority, a member fails, and all heals", headless)
         .reaches(RETURNED);
 
 fn headless(draft: &mut Draft) {
@@ -97,7 +100,7 @@ fn headless(draft: &mut Draft) {
     draft.expect(Expect::AcknowledgedPerMille(200));
 }
 
-pub const LATECOMER: Scenario = scenario(
+pub const LATECOMER: Scenario = Scenario::new(
     "failover_latecomer",
     "a slave returns that has missed who joined after it, and the master dies",
     latecomer,

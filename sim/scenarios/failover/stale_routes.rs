@@ -14,7 +14,6 @@ use metaq::proto::controller::Order;
 use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
 use super::drafts::cluster;
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote, Routes};
@@ -24,6 +23,7 @@ use crate::history::{Event, Queue};
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 const RELAYS: &str = "a member that is not the master relays";
@@ -62,10 +62,10 @@ fn draft(draft: &mut Draft) {
 }
 
 async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (first, others) = roles(&bench);
-    let [mut client, mut puller] = [(); 2].map(|()| Remote::new(world.env(bench.clients.admin), bench.address(first)));
+    let stage = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (first, others) = roles(&stage);
+    let [mut client, mut puller] = [(); 2].map(|()| Remote::new(world.env(stage.clients.admin), stage.address(first)));
     let consumer = ConsumerData { group_name: GROUP.to_owned(), ..ConsumerData::default() };
     let data = HeartbeatData { client_id: CLIENT.to_owned(), consumer_data_set: vec![consumer], ..Default::default() };
     let beat = client.call(Command::request(request::HEART_BEAT).with_body(to_vec(&data)), SEND_LIMIT).await;
@@ -75,7 +75,7 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
     let mut next = 0;
     for heir in [others[0], others[1], first] {
         let sends = async || {
-            let offsets = burst(&bench, &mut client).await;
+            let offsets = burst(&stage, &mut client).await;
             let expected: Vec<_> = (next..).take(offsets.len()).map(Ok).collect();
             next += offsets.len() as u64;
             require(RELAYS, offsets == expected, || format!("a switch-over gave {offsets:?}, not {expected:?}"))
@@ -83,65 +83,65 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
         let switch = async {
             // A long poll that comes after the switch-over would wait for all of its 15 s.
             world.sleep(Duration::from_millis(200)).await;
-            switch_to(&bench, heir).await
+            switch_to(&stage, heir).await
         };
         let (moved, pulled) = join(during(&world, switch, sends), long_poll(&mut puller)).await;
         moved.and(pulled)?;
-        is_known_once(&bench).await?;
+        is_known_once(&stage).await?;
     }
 
-    switch_to(&bench, others[0]).await?;
+    switch_to(&stage, others[0]).await?;
     world.kill(others[0]);
-    resumes(&bench, &mut client).await?;
-    is_known_once(&bench).await?;
+    resumes(&stage, &mut client).await?;
+    is_known_once(&stage).await?;
     let connections = client.connections() + puller.connections();
     require(RELAYS, connections == 2, || format!("two clients needed {connections} connections"))?;
     sometimes!("a client kept its connection through all roles of a member");
     world.boot(others[0]);
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn standby(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = start(&world, &plan).await?;
-    let (workload, env) = (bench.begin(), world.env(bench.clients.admin));
-    let route = Routes::new(env.clone(), &bench.nameservers()).route(TOPIC).await.unwrap_or_default();
+    let stage = start(&world, &plan).await?;
+    let (workload, env) = (stage.begin(), world.env(stage.clients.admin));
+    let route = Routes::new(env.clone(), &stage.nameservers()).route(TOPIC).await.unwrap_or_default();
     let standby = route.broker_datas.iter().find(|data| data.broker_name == broker_name(0) + "@standby");
     let address = standby.and_then(|data| data.broker_addrs.get(&0));
     let address = address.ok_or_else(|| Violation::new(RELAYS, format!("no standby in {route:?}")))?;
-    let (mut client, (master, _)) = (Remote::new(env, address), roles(&bench));
-    resumes(&bench, &mut client).await?;
+    let (mut client, (master, _)) = (Remote::new(env, address), roles(&stage));
+    resumes(&stage, &mut client).await?;
     world.power_cut(master);
-    resumes(&bench, &mut client).await?;
+    resumes(&stage, &mut client).await?;
     sometimes!("a send went through a standby route");
     world.boot(master);
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 async fn library(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = start(&world, &plan).await?;
-    let workload = bench.begin();
-    let client = Client::new(&world.env(bench.clients.admin), &bench.nameservers().join(";")).expect("addresses");
+    let stage = start(&world, &plan).await?;
+    let workload = stage.begin();
+    let client = Client::new(&world.env(stage.clients.admin), &stage.nameservers().join(";")).expect("addresses");
     let producer = client.producer("producers").start().expect("the only one");
     let consumer = client.pull_consumer(GROUP).subscribe(TOPIC, "*").consume_from(ConsumeFrom::First).start().await;
     let mut consumer = consumer.map_err(|error| Violation::new(FOLLOWS, error.to_string()))?;
 
-    let (first, others) = roles(&bench);
+    let (first, others) = roles(&stage);
     let roll = async {
         for node in [first, others[0], others[1]] {
-            bench.restart(node, Duration::from_millis(300)).await?;
-            bench.become_whole().await?;
+            stage.restart(node, Duration::from_millis(300)).await?;
+            stage.become_whole().await?;
         }
         Ok(())
     };
-    during(&world, roll, async || send(&world, &bench, &producer).await.map(drop)).await?;
-    receives(&world, &mut consumer, send(&world, &bench, &producer).await?).await?;
+    during(&world, roll, async || send(&world, &stage, &producer).await.map(drop)).await?;
+    receives(&world, &mut consumer, send(&world, &stage, &producer).await?).await?;
 
-    let (silent, lost) = (roles(&bench).0, world.now());
+    let (silent, lost) = (roles(&stage).0, world.now());
     world.pause(silent);
     let message = loop {
-        match send(&world, &bench, &producer).await {
+        match send(&world, &stage, &producer).await {
             Err(violation) if world.now() > lost + PAUSE_MAX => return Err(violation),
             Err(_) => {}
             Ok(message) => break message,
@@ -152,15 +152,15 @@ async fn library(world: World, plan: Arc<Plan>) -> Verdict {
     world.resume(silent);
     consumer.close().await;
     client.close().await;
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// With steady disks: a slow fsync would fail sends that no change of the master has touched.
-async fn start(world: &World, plan: &Arc<Plan>) -> Result<Bench, Violation> {
-    let bench = Bench::start(world, plan).await?;
-    bench.servers().into_iter().for_each(|node| world.disk(node).make_steady());
-    Ok(bench)
+async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
+    let stage = Stage::start(world, plan).await?;
+    stage.servers().into_iter().for_each(|node| world.disk(node).make_steady());
+    Ok(stage)
 }
 
 fn require(checker: &'static str, holds: bool, finding: impl FnOnce() -> String) -> Verdict {
@@ -168,17 +168,17 @@ fn require(checker: &'static str, holds: bool, finding: impl FnOnce() -> String)
 }
 
 /// The master and the slaves.
-fn roles(bench: &Bench) -> (NodeId, Vec<NodeId>) {
-    let master = bench.cluster().brokers[0];
-    (master, bench.members[0].iter().copied().filter(|node| *node != master).collect())
+fn roles(stage: &Stage) -> (NodeId, Vec<NodeId>) {
+    let master = stage.cluster().brokers[0];
+    (master, stage.members[0].iter().copied().filter(|node| *node != master).collect())
 }
 
-async fn switch_to(bench: &Bench, heir: NodeId) -> Verdict {
-    let id = bench.status(heir).and_then(|status| status.standing.id);
-    bench.order(&Order::Promote { name: broker_name(0), id, force: false }, PAUSE_MAX).await;
-    let is_elected = || (bench.master(0) == Some(heir)).then_some(()).ok_or("the switch-over has not happened".into());
-    bench.wait(PAUSE_MAX, RELAYS, is_elected).await?;
-    bench.become_whole().await
+async fn switch_to(stage: &Stage, heir: NodeId) -> Verdict {
+    let id = stage.status(heir).and_then(|status| status.standing.id);
+    stage.order(&Order::Promote { name: broker_name(0), id, force: false }, PAUSE_MAX).await;
+    let is_elected = || (stage.master(0) == Some(heir)).then_some(()).ok_or("the switch-over has not happened".into());
+    stage.wait(PAUSE_MAX, RELAYS, is_elected).await?;
+    stage.become_whole().await
 }
 
 /// Repeats `step` until `change` has ended, and once more.
@@ -205,8 +205,8 @@ async fn during(
 }
 
 /// Sends to the first queue in one write. Each send gives its offset, or what went wrong.
-async fn burst(bench: &Bench, client: &mut Remote) -> Vec<Result<u64, String>> {
-    let (world, node) = (&bench.world, bench.clients.admin);
+async fn burst(stage: &Stage, client: &mut Remote) -> Vec<Result<u64, String>> {
+    let (world, node) = (&stage.world, stage.clients.admin);
     let header = SendHeader { producer_group: "producers".into(), topic: TOPIC.into(), ..SendHeader::default() };
     let messages = [(); 3].map(|()| world.next_message());
     let mut requests = messages.map(|message| {
@@ -227,15 +227,15 @@ async fn burst(bench: &Bench, client: &mut Remote) -> Vec<Result<u64, String>> {
 }
 
 /// Sends until a burst is acknowledged.
-async fn resumes(bench: &Bench, client: &mut Remote) -> Verdict {
-    let deadline = bench.world.now() + PAUSE_MAX;
+async fn resumes(stage: &Stage, client: &mut Remote) -> Verdict {
+    let deadline = stage.world.now() + PAUSE_MAX;
     loop {
-        let sent = burst(bench, client).await;
-        require(RELAYS, bench.world.now() <= deadline, || format!("after {PAUSE_MAX:?} sends give {sent:?}"))?;
+        let sent = burst(stage, client).await;
+        require(RELAYS, stage.world.now() <= deadline, || format!("after {PAUSE_MAX:?} sends give {sent:?}"))?;
         if sent.iter().all(Result::is_ok) {
             return Ok(());
         }
-        bench.world.sleep(Duration::from_millis(50)).await;
+        stage.world.sleep(Duration::from_millis(50)).await;
     }
 }
 
@@ -264,18 +264,18 @@ async fn long_poll(puller: &mut Remote) -> Verdict {
 }
 
 /// The master knows the client by its own address, although its only heartbeat went to an earlier one.
-async fn is_known_once(bench: &Bench) -> Verdict {
+async fn is_known_once(stage: &Stage) -> Verdict {
     let request = Command::request(request::GET_CONSUMER_CONNECTION_LIST).with("consumerGroup", GROUP);
-    let known: ConsumerConnection = from_slice(&bench.cluster().ask(0, request).await?.body).unwrap_or_default();
-    let host = format!("{}:", bench.world.ip(bench.clients.admin));
+    let known: ConsumerConnection = from_slice(&stage.cluster().ask(0, request).await?.body).unwrap_or_default();
+    let host = format!("{}:", stage.world.ip(stage.clients.admin));
     let own =
         known.connection_set.iter().map(|member| member.client_id == CLIENT && member.client_addr.starts_with(&host));
     require(RELAYS, own.eq([true]), || format!("the master knows {:?}", known.connection_set))
 }
 
 /// To a given queue, so a send whose outcome is in doubt is not repeated.
-async fn send(world: &World, bench: &Bench, producer: &Producer) -> Result<u64, Violation> {
-    let (node, message) = (bench.clients.admin, world.next_message());
+async fn send(world: &World, stage: &Stage, producer: &Producer) -> Result<u64, Violation> {
+    let (node, message) = (stage.clients.admin, world.next_message());
     let queue = MessageQueue { topic: TOPIC.to_owned(), broker_name: broker_name(0), queue_id: 0 };
     world.history().add(node, Event::Sending(message));
     let sent = producer.send_to(Message::new(TOPIC, body_of(message, 20)), &queue).await;

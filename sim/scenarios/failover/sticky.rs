@@ -10,10 +10,10 @@ use metaq::proto::grpc::{
 };
 use metaq::proto::remoting::response;
 
-use super::bench::Bench;
 use super::caller::{send, TOPIC};
 use crate::client::{body_of, Routes};
 use crate::plan::broker_name;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 pub const GRPC_PORT: u16 = 8081;
@@ -34,10 +34,10 @@ pub struct Producer {
 
 impl Producer {
     /// It begins with the NameServer of this index.
-    pub fn new(bench: &Bench, first: usize) -> Producer {
-        let (world, mut nameservers) = (bench.world.clone(), bench.nameservers());
+    pub fn new(stage: &Stage, first: usize) -> Producer {
+        let (world, mut nameservers) = (stage.world.clone(), stage.nameservers());
         nameservers.rotate_left(first);
-        Producer { routes: Routes::new(world.env(bench.clients.admin), &nameservers), world, known: None }
+        Producer { routes: Routes::new(world.env(stage.clients.admin), &nameservers), world, known: None }
     }
 
     /// Whether the message was acknowledged.
@@ -64,9 +64,9 @@ pub struct Sdk {
 
 impl Sdk {
     /// It takes the ports of these members in turn.
-    pub fn new(bench: &Bench, name: &str, members: &[NodeId]) -> Sdk {
-        let endpoints = members.iter().map(|node| format!("{}:{GRPC_PORT}", bench.world.ip(*node))).collect();
-        Sdk { env: bench.world.env(bench.clients.admin), name: name.to_owned(), endpoints, channel: None, attempts: 0 }
+    pub fn new(stage: &Stage, name: &str, members: &[NodeId]) -> Sdk {
+        let endpoints = members.iter().map(|node| format!("{}:{GRPC_PORT}", stage.world.ip(*node))).collect();
+        Sdk { env: stage.world.env(stage.clients.admin), name: name.to_owned(), endpoints, channel: None, attempts: 0 }
     }
 
     /// Whether the message was acknowledged.

@@ -7,15 +7,15 @@ use futures::future::select_ok;
 use futures::FutureExt;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
 use super::caller::{commit, is_granted, lock, make_group, make_topic, reset, send, with, Caller, GROUP, TOPIC};
-use super::checkers::TABLES;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::TABLES;
+use crate::stage::Stage;
 use crate::world::World;
 
 pub const CHANGES: Scenario = Scenario {
@@ -51,15 +51,15 @@ const OLD: &str = "worn_out";
 const POPPERS: &str = "poppers";
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let (caller, mut random) = (Caller::start(&bench).await?, world.random("changes"));
+    let stage = Stage::start(&world, &plan).await?;
+    let (caller, mut random) = (Caller::start(&stage).await?, world.random("changes"));
     caller.fill(3).await?;
     for command in
         [make_topic(OLD), send(OLD, world.next_message(), &[]), make_group(OLD), make_group(POPPERS), commit(3)]
     {
         caller.insist(command).await?;
     }
-    let workload = bench.begin();
+    let workload = stage.begin();
     let first = random.below(ALL.len() as u64) as usize;
     for round in 0..3 {
         let (change, old) = (ALL[(first + 3 * round) % ALL.len()], caller.master());
@@ -84,10 +84,10 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         sometimes!(is_acknowledged, "an acknowledged change was found at the next master");
         world.sleep(Duration::from_millis(5_100)).await;
-        bench.become_whole().await?;
+        stage.become_whole().await?;
     }
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 impl Change {

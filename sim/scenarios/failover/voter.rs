@@ -11,10 +11,7 @@ use metaq::proto::controller::{ControllerChange, Order, Overview};
 use metaq::proto::remoting::{own_request, response, Command};
 use serde_json::{from_slice, to_vec};
 
-use super::bench::{Bench, WHOLE_WITHIN};
-use super::checkers::{LIVELY, VOTERS};
 use super::drafts::{cluster, load};
-use super::machines::NAMESERVER_DATA;
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::NAMESERVER_PORT;
@@ -23,6 +20,10 @@ use crate::plan::{broker_name, Plan};
 use crate::replicas::disk_of;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::failover::checkers::{LIVELY, VOTERS};
+use crate::stage::failover::machines::NAMESERVER_DATA;
+use crate::stage::failover::WHOLE_WITHIN;
+use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
 /// More entries than a log keeps, so that whoever joins gets a snapshot.
@@ -40,15 +41,15 @@ fn draft(draft: &mut Draft) {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
-    let workload = bench.begin();
-    let (mut random, mut controllers) = (world.random("controllers"), bench.controllers.clone());
-    let (leader, before) = settled(&bench, &controllers).await?;
+    let stage = Stage::start(&world, &plan).await?;
+    let workload = stage.begin();
+    let (mut random, mut controllers) = (world.random("controllers"), stage.controllers.clone());
+    let (leader, before) = settled(&stage, &controllers).await?;
     if random.chance(500) {
         // The rules refuse it only when its entry is applied.
         let filler = to_vec(&Order::Forget { name: broker_name(0), id: 999 }).expect("it is JSON");
         for _ in 0..FILLERS {
-            call(&bench, leader, own_request::ORDER_GROUP, filler.clone()).await;
+            call(&stage, leader, own_request::ORDER_GROUP, filler.clone()).await;
         }
     }
 
@@ -69,7 +70,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         world.power_cut(struck);
         world.boot(struck);
     }
-    let (_, after) = settled(&bench, &controllers).await?;
+    let (_, after) = settled(&stage, &controllers).await?;
     if let Some(node) = controllers.iter().find(|node| (before[*node] == after[*node]) == (**node == lost)) {
         let finding = format!("{} had the id {}, and has {}", world.name(*node), before[node], after[node]);
         return Err(Violation::new(VOTERS, finding));
@@ -77,19 +78,19 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 
     let added = world.add_node("controller-added");
     controllers.push(added);
-    let peers = controllers.iter().map(|node| address(&bench, *node)).collect();
-    bench.machines().peers.insert(added, peers);
-    bench.launch(added);
-    change(&bench, &controllers, ControllerChange::Add(address(&bench, added))).await?;
-    settled(&bench, &controllers).await?;
+    let peers = controllers.iter().map(|node| address(&stage, *node)).collect();
+    stage.machines().peers.insert(added, peers);
+    stage.launch(added);
+    change(&stage, &controllers, ControllerChange::Add(address(&stage, added))).await?;
+    settled(&stage, &controllers).await?;
 
     let removed = controllers.remove(random.below(3) as usize);
     let everybody = [&controllers[..], &[removed]].concat();
     if random.chance(500) {
         world.kill(removed);
     }
-    change(&bench, &everybody, ControllerChange::Remove(address(&bench, removed))).await?;
-    let (_, before) = settled(&bench, &controllers).await?;
+    change(&stage, &everybody, ControllerChange::Remove(address(&stage, removed))).await?;
+    let (_, before) = settled(&stage, &controllers).await?;
 
     // Each comes back with the line that it had, also the one that was removed.
     for node in everybody {
@@ -98,37 +99,37 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         world.boot(node);
     }
-    if settled(&bench, &controllers).await?.1 != before {
+    if settled(&stage, &controllers).await?.1 != before {
         return Err(Violation::new(VOTERS, "a restart has changed the voters"));
     }
-    let (master, elections) = (bench.cluster().brokers[0], bench.elections());
+    let (master, elections) = (stage.cluster().brokers[0], stage.elections());
     world.kill(master);
-    let is_replaced = || (bench.elections() > elections).then_some(()).ok_or("nobody is elected".to_owned());
-    bench.wait(WHOLE_WITHIN, LIVELY, is_replaced).await?;
+    let is_replaced = || (stage.elections() > elections).then_some(()).ok_or("nobody is elected".to_owned());
+    stage.wait(WHOLE_WITHIN, LIVELY, is_replaced).await?;
     world.boot(master);
     sometimes!("a controller was replaced, one added and one removed");
-    bench.heal(&workload).await?;
-    bench.judge(&workload).await
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 /// As the peer lists spell it.
-fn address(bench: &Bench, node: NodeId) -> String {
-    let listed = bench.controllers.iter().zip(bench.nameservers()).find(|(first, _)| **first == node);
-    listed.map_or_else(|| format!("{}:{NAMESERVER_PORT}", bench.world.ip(node)), |(_, address)| address)
+fn address(stage: &Stage, node: NodeId) -> String {
+    let listed = stage.controllers.iter().zip(stage.nameservers()).find(|(first, _)| **first == node);
+    listed.map_or_else(|| format!("{}:{NAMESERVER_PORT}", stage.world.ip(node)), |(_, address)| address)
 }
 
-async fn call(bench: &Bench, node: NodeId, code: i32, body: Vec<u8>) -> Option<Command> {
-    let mut remote = Remote::new(bench.world.env(bench.clients.admin), address(bench, node));
+async fn call(stage: &Stage, node: NodeId, code: i32, body: Vec<u8>) -> Option<Command> {
+    let mut remote = Remote::new(stage.world.env(stage.clients.admin), address(stage, node));
     remote.call(Command::request(code).with_body(body), Duration::from_secs(15)).await.ok()
 }
 
 /// Asks one controller after the other until one has made the change.
-async fn change(bench: &Bench, controllers: &[NodeId], change: ControllerChange) -> Verdict {
-    let (world, deadline) = (&bench.world, bench.world.now() + WHOLE_WITHIN);
+async fn change(stage: &Stage, controllers: &[NodeId], change: ControllerChange) -> Verdict {
+    let (world, deadline) = (&stage.world, stage.world.now() + WHOLE_WITHIN);
     let (body, mut remarks) = (to_vec(&change).expect("it is JSON"), BTreeMap::new());
     while world.now() < deadline {
         for node in controllers.iter().filter(|node| world.is_alive(**node)) {
-            match call(bench, *node, own_request::CHANGE_CONTROLLERS, body.clone()).await {
+            match call(stage, *node, own_request::CHANGE_CONTROLLERS, body.clone()).await {
                 Some(Command { code: response::SUCCESS, .. }) => return Ok(()),
                 answer => drop(remarks.insert(world.name(*node), answer.and_then(|answer| answer.remark))),
             }
@@ -139,15 +140,15 @@ async fn change(bench: &Bench, controllers: &[NodeId], change: ControllerChange)
 }
 
 /// Waits until exactly these machines are the voters, and agree. Returns the leader and their ids.
-async fn settled(bench: &Bench, controllers: &[NodeId]) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
-    let (world, deadline) = (&bench.world, bench.world.now() + WHOLE_WITHIN);
+async fn settled(stage: &Stage, controllers: &[NodeId]) -> Result<(NodeId, BTreeMap<NodeId, u64>), Violation> {
+    let (world, deadline) = (&stage.world, stage.world.now() + WHOLE_WITHIN);
     loop {
         let mut all = Vec::new();
         for node in controllers {
-            let answer = call(bench, *node, own_request::GET_CONTROLLERS, Vec::new()).await;
+            let answer = call(stage, *node, own_request::GET_CONTROLLERS, Vec::new()).await;
             all.push(answer.and_then(|answer| from_slice::<Overview>(&answer.body).ok()).unwrap_or_default());
         }
-        match agreement(bench, controllers, &all) {
+        match agreement(stage, controllers, &all) {
             Some(agreed) => return Ok(agreed),
             None if world.now() > deadline => {
                 let said: Vec<_> = all.iter().map(|it| (&it.leader, &it.controllers, &it.trouble)).collect();
@@ -158,10 +159,10 @@ async fn settled(bench: &Bench, controllers: &[NodeId]) -> Result<(NodeId, BTree
     }
 }
 
-fn agreement(bench: &Bench, nodes: &[NodeId], all: &[Overview]) -> Option<(NodeId, BTreeMap<NodeId, u64>)> {
+fn agreement(stage: &Stage, nodes: &[NodeId], all: &[Overview]) -> Option<(NodeId, BTreeMap<NodeId, u64>)> {
     let (leader, leading) = nodes.iter().zip(all).find(|(_, overview)| overview.leads)?;
     let id = |node: &NodeId| {
-        let listed = leading.controllers.iter().find(|it| it.address == address(bench, *node))?;
+        let listed = leading.controllers.iter().find(|it| it.address == address(stage, *node))?;
         (listed.votes && listed.reached == Some(true)).then_some((*node, listed.id))
     };
     let group = |overview: &Overview| overview.groups.get(&broker_name(0)).and_then(|report| report.group.clone());

@@ -9,7 +9,6 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::message::{properties, sys_flag};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
 use super::caller::{of_queue, send, with, Caller, TOPIC};
 use super::drafts::{at, cluster, isolate, kill, load};
 use crate::checkers::Violation;
@@ -19,6 +18,7 @@ use crate::plan::Plan;
 use crate::scenarios::transactions::requests::{prepared, Prepared};
 use crate::scenarios::transactions::transaction_support::PRODUCERS;
 use crate::scenarios::{Scenario, Verdict};
+use crate::stage::Stage;
 use crate::world::World;
 
 pub const WAITING: Scenario = Scenario {
@@ -43,13 +43,13 @@ const BUSY_FOR: Duration = Duration::from_secs(13);
 const TIMER_SEC: u64 = 3;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await?;
+    let stage = Stage::start(&world, &plan).await?;
     // A time of delivery is read from the master's clock, so the checkers can call a message early only if all clocks agree.
-    let clocks: Vec<_> = bench.members[0].iter().map(|node| world.oscillator(*node)).collect();
+    let clocks: Vec<_> = stage.members[0].iter().map(|node| world.oscillator(*node)).collect();
     let latest = clocks.iter().map(|clock| clock.now().0).max().unwrap_or_default();
     clocks.iter().for_each(|clock| clock.shift(latest - clock.now().0));
-    let (caller, mut random) = (Caller::start(&bench).await?, world.random("kinds"));
-    let (workload, begun) = (bench.begin(), world.now());
+    let (caller, mut random) = (Caller::start(&stage).await?, world.random("kinds"));
+    let (workload, begun) = (stage.begin(), world.now());
     let (mut expected, mut open, mut last_send) = (BTreeMap::<u64, u32>::new(), Vec::<Prepared>::new(), None);
     while world.now() < begun + BUSY_FOR || !open.is_empty() {
         let message = world.next_message();
@@ -80,14 +80,14 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         world.sleep(Duration::from_millis(random.below(120))).await;
     }
-    bench.heal(&workload).await?;
+    stage.heal(&workload).await?;
     world.sleep(Duration::from_secs(TIMER_SEC + 2)).await;
     let found = copies(&caller).await?;
     if let Some(message) = expected.keys().chain(found.keys()).find(|it| expected.get(*it) != found.get(*it)) {
         let (found, expected) = (found.get(message).unwrap_or(&0), expected.get(message).unwrap_or(&0));
         return Err(Violation::new(ONCE, format!("message {message} is there {found} times, not {expected}")));
     }
-    bench.judge(&workload).await
+    stage.judge(&workload).await
 }
 
 /// A new master may know only that an earlier attempt has ended the transaction.

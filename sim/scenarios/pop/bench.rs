@@ -13,9 +13,7 @@ use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::{request, Command};
 
-use super::checkers::{self, DOCUMENTED, DRAINED};
 use super::consumer::{Ask, Consumer, Group, Handle};
-use super::seen::{Seen, Terms};
 use super::{habits, inside};
 use crate::checkers::Violation;
 use crate::client::{message_of, Producer};
@@ -29,6 +27,8 @@ use crate::scenarios::replication::script::{restart, Script};
 use crate::scenarios::replication::slaves::{in_sync, offsets, promote_newest, replication_at, COPIED};
 use crate::scenarios::Verdict;
 use crate::stage::Bounds;
+use crate::workload::pop::checkers::{self, DOCUMENTED, DRAINED};
+use crate::workload::pop::seen::{Seen, Terms};
 use crate::world::{NodeId, World};
 
 /// The consumers' machines.

@@ -9,13 +9,13 @@ use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::json;
 
-use super::seen::{Call, Delivery, Seen, Use};
 use crate::checkers::Violation;
 use crate::client::{message_of, Remote};
 use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
 use crate::history::{Event, Message, Queue};
 use crate::plan::broker_name;
 use crate::sometimes;
+use crate::workload::pop::seen::{Call, Delivery, Seen, Use};
 use crate::world::{NodeId, World};
 
 /// Longer than a SYNC_MASTER waits for its slaves.

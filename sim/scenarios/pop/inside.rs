@@ -72,3 +72,15 @@ pub(super) fn is_bounded(snapshot: &PopSnapshot, segment_bytes: u64, is_ordered:
     );
     Err(Violation::new(BOUNDED, finding))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replay_may_have_neither_more_nor_less() {
+        let lines = ["a".to_owned(), "b".to_owned()];
+        assert!(same_lines(&lines, &lines).is_ok());
+        assert!(same_lines(&lines, &lines[..1]).is_err() && same_lines(&lines[1..], &lines).is_err());
+    }
+}

@@ -10,7 +10,6 @@ use futures::FutureExt;
 use super::bench::{gets, slaves_follow, Bench};
 use super::consumer::Ask;
 use super::rules::{stall, IMPATIENT, NEXT_SYNC};
-use super::seen::Terms;
 use crate::checkers::Violation;
 use crate::faults::{DataFault, DiskFault, Fault, ProcessFault};
 use crate::plan::{broker_name, Plan};
@@ -23,6 +22,7 @@ use crate::scenarios::replication::slaves::in_sync;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::triggers::{self, Moment, Trigger};
+use crate::workload::pop::seen::Terms;
 use crate::world::World;
 
 pub const POWER_CUT: Scenario = Scenario {

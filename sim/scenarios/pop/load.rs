@@ -11,7 +11,6 @@ use serde_json::Value;
 
 use super::bench::{Bench, CONSUMERS, NO_POISON};
 use super::consumer::Ask;
-use super::seen::Terms;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, FramesOf, ProcessFault, WireFault};
 use crate::plan::Plan;
@@ -20,6 +19,7 @@ use crate::scenarios::replication::script::{master_is_lost, MASTER};
 use crate::scenarios::replication::slaves::WORKING;
 use crate::scenarios::{Scenario, Verdict};
 use crate::triggers::{self, Moment, Trigger};
+use crate::workload::pop::seen::Terms;
 use crate::workload::Workload;
 use crate::world::World;
 

@@ -1,10 +1,9 @@
 //! POP consumers: receives, acks and changes of the invisible time, under faults.
 //!
-//! [`consumer`] records what clients saw in a [`seen::Seen`], and [`checkers`] judge that against INV-POP-1 to 6, 8 and 9.
+//! [`consumer`] records what clients saw and [`crate::workload::pop`] judges that against INV-POP-1 to 6, 8 and 9.
 //! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`bench::Bench::end`].
 
 mod bench;
-pub(crate) mod checkers;
 mod consumer;
 mod habits;
 pub(crate) mod inside;
@@ -13,9 +12,6 @@ mod load;
 mod promotions;
 pub(crate) mod renewal;
 mod rules;
-mod seen;
-#[cfg(test)]
-mod tests;
 
 use super::Subject;
 

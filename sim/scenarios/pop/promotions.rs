@@ -11,7 +11,6 @@ use metaq::proto::remoting::{request, Command};
 
 use super::bench::{expect, gets, slaves_follow, Bench};
 use super::consumer::{Ask, Consumer};
-use super::seen::Terms;
 use crate::cluster::{GROUP, TOPIC};
 use crate::faults::{ClockFault, Fault, NetFault};
 use crate::history::Event;
@@ -22,6 +21,7 @@ use crate::scenarios::replication::slave_metadata::make_topic;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
+use crate::workload::pop::seen::Terms;
 use crate::world::World;
 
 pub const OLD_HANDLE: Scenario = Scenario {

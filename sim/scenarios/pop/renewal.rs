@@ -15,7 +15,6 @@ use metaq::proto::grpc::{
 
 use super::bench::{expect, gets, Bench, CONSUMERS};
 use super::consumer::Ask;
-use super::seen::{Call, Terms};
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, TOPIC};
 use crate::faults::{Fault, NetFault};
@@ -23,6 +22,7 @@ use crate::plan::{broker_name, Plan};
 use crate::scenarios::replication::script::at_step;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::workload::pop::seen::{Call, Terms};
 use crate::world::World;
 
 pub const RENEWAL: Scenario = Scenario {

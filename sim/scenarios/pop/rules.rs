@@ -9,13 +9,13 @@ use metaq::proto::remoting::request;
 
 use super::bench::{expect, gets, Bench};
 use super::consumer::{Ask, PATIENCE};
-use super::seen::Terms;
 use crate::faults::{Calls, DiskFault, Fault, FramesOf, Limit, ProcessFault, WireFault};
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::replication::calm::configure;
 use crate::scenarios::replication::script::{at_step, power_cut, Script};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::workload::pop::seen::Terms;
 use crate::world::World;
 
 pub const RULES: Scenario = Scenario {

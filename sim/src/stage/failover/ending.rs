@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use metaq::proto::controller::Group;
 
-use super::bench::{Bench, LOOK_EVERY, WHOLE_WITHIN};
 use super::checkers::{LIVELY, ONE_ROUTE, STAYS};
+use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::{one_lock_holder, Violation};
 use crate::client::{Producer, Routes};
 use crate::cluster::TOPIC;
@@ -16,6 +16,7 @@ use crate::judge::judge_promised;
 use crate::plan::{broker_name, Expect, Send};
 use crate::replicas::files;
 use crate::scenarios::Verdict;
+use crate::stage::Stage;
 use crate::workload::Workload;
 use crate::world::NodeId;
 use crate::{faults, sometimes, triggers};
@@ -30,14 +31,14 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const DELIVERY: Duration = Duration::from_secs(60);
 const READINGS_MAX: u32 = 3;
 
-impl Bench {
+impl Stage {
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
-    pub async fn heal(&self, workload: &Workload) -> Verdict {
+    pub(in crate::stage) async fn heal_with_failover(&self, workload: &Workload) -> Verdict {
         let (world, plan) = (&self.world, &self.plan);
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         world.sleep(faults_end.saturating_sub(world.now())).await;
         triggers::end(world).await;
-        while self.procedures.load(Ordering::Relaxed) > 0 {
+        while self.failover.procedures.load(Ordering::Relaxed) > 0 {
             world.sleep(LOOK_EVERY).await;
         }
         if !plan.lasting.is_empty() {
@@ -104,7 +105,7 @@ impl Bench {
     }
 
     /// Lets consumers catch up, reads all queues, and runs the checkers of histories and logs.
-    pub async fn judge(&self, workload: &Workload) -> Verdict {
+    pub(in crate::stage) async fn judge_with_failover(&self, workload: &Workload) -> Verdict {
         let (world, plan) = (&self.world, &self.plan);
         self.routes_name_masters().await?;
         // What is missing after that is for the checkers to name.
@@ -179,7 +180,7 @@ impl Bench {
     }
 
     /// Every NameServer comes to name each broker's master, and no other member in its place.
-    pub(super) async fn routes_name_masters(&self) -> Verdict {
+    pub(crate) async fn routes_name_masters(&self) -> Verdict {
         let (world, deadline) = (&self.world, self.world.now() + RECOVERY);
         for address in self.nameservers() {
             let mut routes = Routes::new(world.env(self.clients.admin), std::slice::from_ref(&address)).of_members();

@@ -1,5 +1,7 @@
 //! What clients do, from a plan.
 
+pub(crate) mod pop;
+
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 use std::time::Duration;

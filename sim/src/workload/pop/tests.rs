@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::checkers::{judge, ACCOUNTED, ACKED, ATTEMPTS, CONFIRMED, FIFO, HANDLE, INVISIBLE, PROMPT};
-use super::inside::same_lines;
 use super::seen::{Call, Delivery, Seen, Terms, Use};
 use crate::world::NodeId;
 
@@ -178,11 +177,4 @@ fn what_a_correct_broker_may_do_is_accepted() {
     for (index, tell) in stories.iter().enumerate() {
         assert_eq!(verdict(*tell), None, "story {index}");
     }
-}
-
-#[test]
-fn a_replay_may_have_neither_more_nor_less() {
-    let lines = ["a".to_owned(), "b".to_owned()];
-    assert!(same_lines(&lines, &lines).is_ok());
-    assert!(same_lines(&lines, &lines[..1]).is_err() && same_lines(&lines[1..], &lines).is_err());
 }

@@ -14,9 +14,9 @@ use crate::history::{Event, Message, Place, Timed};
 use crate::ledger::Record;
 use crate::plan::broker_name;
 use crate::replicas::parked_on;
-use crate::scenarios::failover::bench::Bench;
 use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 /// A record's message and log position.
@@ -50,7 +50,7 @@ impl Copies {
     }
 }
 
-impl Bench {
+impl Stage {
     /// A client has heard that a message lies at this place.
     pub(super) fn on_told(&self, message: Message, (queue, offset): &Place) -> Verdict {
         let Some(broker) = (0..self.members.len()).find(|broker| broker_name(*broker) == *queue.broker) else {
@@ -191,7 +191,7 @@ impl Bench {
     }
 
     /// Every member has followed the last master by now.
-    pub(in crate::scenarios::failover) fn cut_tails_are_parked(&self) -> Verdict {
+    pub(in crate::stage) fn cut_tails_are_parked(&self) -> Verdict {
         let cut: Vec<_> = self.watch().groups.iter().flat_map(|group| group.copies.cut.clone()).collect();
         let mut parked = BTreeMap::new();
         for (node, message, at) in cut {
@@ -210,7 +210,7 @@ impl Bench {
     }
 
     /// The history without what clients were told about records whose loss is allowed, and whether there was any such thing.
-    pub(in crate::scenarios::failover) fn promised(&self) -> (Vec<Timed>, bool) {
+    pub(in crate::stage) fn promised(&self) -> (Vec<Timed>, bool) {
         let (mut history, watch, mut has_losses) = (self.world.history().timed(), self.watch(), false);
         history.retain_mut(|(_, event)| match event {
             Event::Acknowledged(message, _) | Event::Scheduled(message, _) | Event::TimedFor(message, _)

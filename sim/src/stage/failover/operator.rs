@@ -11,9 +11,9 @@ use metaq::proto::message::record::BODY_CRC_AT;
 use metaq::proto::remoting::{own_request, response, Command};
 use metaq::store::epoch::Lineage;
 
-use super::bench::{Bench, LOOK_EVERY, WHOLE_WITHIN};
 use super::checkers::LIVELY;
 use super::machines::NAMESERVER_DATA;
+use super::{LOOK_EVERY, WHOLE_WITHIN};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::STOP_LIMIT;
@@ -22,9 +22,10 @@ use crate::plan::broker_name;
 use crate::replicas::{disk_of, log_length, LOG};
 use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
-impl Operator for Bench {
+impl Operator for Stage {
     fn holder(&self, name: &str, broker: usize) -> Option<NodeId> {
         let leader = || self.watch().voters.leader().or(self.controllers.first().copied());
         match name {
@@ -42,25 +43,25 @@ impl Operator for Bench {
     }
 
     fn begin(&self, fault: &GroupFault) -> bool {
-        let (bench, us) = (self.clone(), Duration::from_micros);
+        let (stage, us) = (self.clone(), Duration::from_micros);
         let find = |machine: &str| self.world.find(machine).filter(|node| self.world.is_alive(*node));
         match *fault {
             GroupFault::Restart { ref machine, down_us } => {
                 let Some(node) = find(machine) else { return false };
-                self.proceed(async move { bench.restart(node, us(down_us)).await })
+                self.proceed(async move { stage.restart(node, us(down_us)).await })
             }
             GroupFault::Promote { ref machine, force } => {
                 let Some(node) = find(machine) else { return false };
                 self.proceed(async move {
-                    bench.promote(node, force).await;
+                    stage.promote(node, force).await;
                     Ok(())
                 })
             }
-            GroupFault::RollingRestart { down_us } => self.proceed(async move { bench.roll(us(down_us)).await }),
-            GroupFault::MoveIn { down_us } => self.proceed(async move { bench.move_in(us(down_us)).await }),
-            GroupFault::MoveOut { down_us } => self.proceed(async move { bench.move_out(us(down_us)).await }),
+            GroupFault::RollingRestart { down_us } => self.proceed(async move { stage.roll(us(down_us)).await }),
+            GroupFault::MoveIn { down_us } => self.proceed(async move { stage.move_in(us(down_us)).await }),
+            GroupFault::MoveOut { down_us } => self.proceed(async move { stage.move_out(us(down_us)).await }),
             GroupFault::ControllersWiped { down_us } => {
-                self.proceed(async move { bench.wipe_controllers(us(down_us)).await })
+                self.proceed(async move { stage.wipe_controllers(us(down_us)).await })
             }
             GroupFault::DiskEmptied { ref machine, down_us }
             | GroupFault::FirstRecordRots { ref machine, down_us }
@@ -71,7 +72,7 @@ impl Operator for Bench {
     }
 }
 
-impl Bench {
+impl Stage {
     /// Sends an order to one controller after the other until one carries it out, for `limit` at most.
     pub async fn order(&self, order: &Order, limit: Duration) -> bool {
         let (world, deadline) = (&self.world, self.world.now() + limit);
@@ -101,7 +102,7 @@ impl Bench {
     }
 
     /// SIGTERM, and a power cut once the process has ended. `false` if another fault has overtaken it.
-    pub(super) async fn switch_off(&self, node: NodeId) -> Result<bool, Violation> {
+    pub(crate) async fn switch_off(&self, node: NodeId) -> Result<bool, Violation> {
         let (world, life) = (&self.world, self.world.incarnation(node));
         if !world.ask_to_stop(node) {
             return Ok(false);
@@ -120,7 +121,7 @@ impl Bench {
     }
 
     /// Forces the election of the running member with the best log.
-    pub(super) async fn force_best(&self, broker: usize) {
+    pub(crate) async fn force_best(&self, broker: usize) {
         let log = |node: &NodeId| {
             let status = self.status(*node).filter(|_| !self.is_learner(*node))?;
             Some((*node, status.epochs.up_to(metaq::proto::PhysicalOffset(status.end))))
@@ -136,7 +137,7 @@ impl Bench {
         }
     }
 
-    pub(super) async fn promote(&self, node: NodeId, force: bool) {
+    pub(crate) async fn promote(&self, node: NodeId, force: bool) {
         let id = self.status(node).and_then(|status| status.standing.id);
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
         // The order may be carried out after its sender has given up, so the licence lasts until it is used.
@@ -161,13 +162,13 @@ impl Bench {
     }
 
     fn proceed(&self, procedure: impl Future<Output = Verdict> + Send + 'static) -> bool {
-        let bench = self.clone();
-        self.procedures.fetch_add(1, Ordering::Relaxed);
+        let stage = self.clone();
+        self.failover.procedures.fetch_add(1, Ordering::Relaxed);
         self.world.spawn_here(async move {
             if let Err(violation) = procedure.await {
-                bench.world.violated(violation);
+                stage.world.violated(violation);
             }
-            bench.procedures.fetch_sub(1, Ordering::Relaxed);
+            stage.failover.procedures.fetch_sub(1, Ordering::Relaxed);
         });
         true
     }
@@ -199,7 +200,7 @@ impl Bench {
     }
 
     async fn roll(&self, down: Duration) -> Verdict {
-        let _turn = self.turn.lock().await;
+        let _turn = self.failover.turn.lock().await;
         for node in self.servers() {
             self.become_whole().await?;
             self.restart(node, down).await?;
@@ -210,7 +211,7 @@ impl Bench {
     }
 
     async fn move_in(&self, down: Duration) -> Verdict {
-        let _turn = self.turn.lock().await;
+        let _turn = self.failover.turn.lock().await;
         for node in &self.controllers {
             self.machines().peers.insert(*node, self.nameservers());
             self.restart(*node, down).await?;
@@ -225,7 +226,7 @@ impl Bench {
     }
 
     async fn wipe_controllers(&self, down: Duration) -> Verdict {
-        let (_turn, world) = (self.turn.lock().await, &self.world);
+        let (_turn, world) = (self.failover.turn.lock().await, &self.world);
         self.become_whole().await?;
         for node in &self.controllers {
             world.kill(*node);
@@ -246,7 +247,7 @@ impl Bench {
     }
 
     async fn move_out(&self, down: Duration) -> Verdict {
-        let _turn = self.turn.lock().await;
+        let _turn = self.failover.turn.lock().await;
         self.become_whole().await?;
         for (broker, members) in self.members.iter().enumerate() {
             if self.group(broker).is_none_or(|group| group.manual) {

@@ -16,7 +16,7 @@ const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
 
 /// One request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Call {
+pub(crate) struct Call {
     pub broker: NodeId,
     pub asked: Duration,
     /// `None` without a response or after an error: it may take effect at any later time, or never.
@@ -36,7 +36,7 @@ impl Call {
 
 /// An ack, or a change of the invisible time to `hide`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Use {
+pub(crate) struct Use {
     pub call: Call,
     pub hide: Option<Duration>,
     pub is_accepted: bool,
@@ -44,7 +44,7 @@ pub(super) struct Use {
 
 /// One message in the response to a receive.
 #[derive(Clone, Debug)]
-pub(super) struct Delivery {
+pub(crate) struct Delivery {
     pub call: Call,
     /// Index into [`Seen::receives`].
     pub receive: usize,
@@ -75,7 +75,7 @@ impl std::fmt::Display for Delivery {
 
 /// How the group consumes, and what the configuration promises it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Terms {
+pub(crate) struct Terms {
     pub is_ordered: bool,
     /// It subscribes to the tag of every eighth message.
     pub is_filtered: bool,
@@ -95,7 +95,7 @@ impl Default for Terms {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(crate) struct Seen {
     pub terms: Terms,
     pub receives: Vec<Call>,
     pub deliveries: Vec<Delivery>,

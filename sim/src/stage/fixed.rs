@@ -1,16 +1,16 @@
-//! Plays a plan on a cluster: first clients work while things go wrong, and nothing promised may break; then the faults
-//! end, and everything must come to life again within bounds that follow from the configuration.
+//! The layouts in which the settings give each broker its role: single brokers, and masters with slaves.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::Stage;
 use crate::checkers::{delayed_soon, Violation};
 use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{self, ClockFault, Fault};
 use crate::history::Event;
 use crate::judge::{judge, promised};
 use crate::plan::{Client, Plan};
-use crate::routes::{routes_are_true, watch_routes};
+use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
 use crate::triggers;
 use crate::workload::{all_take_messages, Workload};
@@ -51,36 +51,43 @@ impl Bounds {
     }
 }
 
-/// Plays a plan from its beginning to its verdict.
-pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let cluster = Cluster::start(&world, &plan).await;
-    let workload = Workload::start(&cluster, &plan);
-    let bounds = Bounds::of(&plan);
-    world.spawn_here(watch_routes(cluster.clone(), bounds));
-    begin_faults(&world, &plan);
-    let faults_end = world.now() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
-    workload.finished().await;
-    world.sleep(faults_end.saturating_sub(world.now())).await;
-    triggers::end(&world).await;
-    let acknowledged = workload.acknowledged();
+impl Stage {
+    /// The stage of a cluster that runs already.
+    pub fn with_fixed_roles(cluster: Cluster, plan: &Arc<Plan>) -> Stage {
+        let mut members: Vec<Vec<NodeId>> = cluster.brokers.iter().map(|master| vec![*master]).collect();
+        cluster.slaves.iter().for_each(|slave| members[slave.broker].push(slave.node));
+        Stage::around(cluster, plan, members)
+    }
 
-    world.note(NodeId::WORLD, "healing", &[], "");
-    faults::heal(&world);
-    catch_up_clocks(&world, &plan);
-    if !plan.lasting.is_empty() {
-        go_on_without(&cluster, &plan, bounds).await?;
+    pub(super) async fn heal_with_fixed_roles(&self, workload: &Workload) -> Verdict {
+        let (world, plan, cluster, bounds) = (&self.world, &self.plan, &self.clients, Bounds::of(&self.plan));
+        let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
+        workload.finished().await;
+        world.sleep(faults_end.saturating_sub(world.now())).await;
+        triggers::end(world).await;
+        world.note(NodeId::WORLD, "healing", &[], "");
+        faults::heal(world);
+        catch_up_clocks(world, plan);
+        if !plan.lasting.is_empty() {
+            go_on_without(cluster, plan, bounds).await?;
+        }
+        routes_are_true(cluster, bounds.registered).await?;
+        let all: Vec<usize> = (0..plan.brokers).collect();
+        all_take_messages(cluster, &all, bounds.registered, "a healed broker takes messages").await?;
+        world.history().add(NodeId::WORLD, Event::Healed);
+        Ok(())
     }
-    routes_are_true(&cluster, bounds.registered).await?;
-    let all: Vec<usize> = (0..plan.brokers).collect();
-    all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
-    world.history().add(NodeId::WORLD, Event::Healed);
-    world.sleep(bounds.delivered).await;
-    cluster.find_all().await;
-    judge(&plan, &world, acknowledged)?;
-    if plan.moves_clocks() {
-        return Ok(());
+
+    pub(super) async fn judge_with_fixed_roles(&self, workload: &Workload) -> Verdict {
+        let (world, plan) = (&self.world, &self.plan);
+        world.sleep(Bounds::of(plan).delivered).await;
+        self.clients.find_all().await;
+        judge(plan, world, workload.acknowledged())?;
+        if plan.moves_clocks() {
+            return Ok(());
+        }
+        delayed_soon(&promised(plan, world), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
     }
-    delayed_soon(&promised(&plan, &world), &plan.groups(), GIVING_UP + CONSUMER_ROUND * 2)
 }
 
 /// A timed message comes when its broker's clock shows its time, which may be an hour away once that was set back.
@@ -95,30 +102,6 @@ fn catch_up_clocks(world: &World, plan: &Plan) {
             _ => continue,
         };
         world.find(machine).into_iter().for_each(|node| world.shift_clock(node, behind_ms));
-    }
-}
-
-/// Lets all of the plan's faults happen, heals the world, and waits until every broker is found again.
-pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
-    begin_faults(&cluster.world, plan);
-    cluster.world.sleep(plan.faults_end()).await;
-    triggers::end(&cluster.world).await;
-    faults::heal(&cluster.world);
-    routes_are_true(cluster, Bounds::of(plan).registered).await
-}
-
-/// Arranges the plan's faults, counted from now.
-pub fn begin_faults(world: &World, plan: &Plan) {
-    world.note(NodeId::WORLD, "workload begins", &[], "");
-    world.begun();
-    for timed in &plan.faults {
-        let (at, fault) = (Duration::from_micros(timed.at_us), timed.fault.clone());
-        match timed.after.clone() {
-            None => world.later(at, move |world| fault.apply(world)),
-            // At once, or it would miss a step that the scenario takes next.
-            Some(trigger) if at.is_zero() => triggers::arm(world, trigger, fault),
-            Some(trigger) => world.later(at, move |world| triggers::arm(world, trigger, fault)),
-        }
     }
 }
 

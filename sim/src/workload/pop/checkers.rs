@@ -34,7 +34,7 @@ const WAKES_WITHIN: Duration = Duration::from_millis(100);
 type ByMessage<'a> = BTreeMap<Message, Vec<&'a Delivery>>;
 
 /// All checkers, once the group has nothing open.
-pub(super) fn judge(seen: &Seen) -> Verdict {
+pub(crate) fn judge(seen: &Seen) -> Verdict {
     let messages = seen.by_message();
     only_confirmed(seen)?;
     acked_stay_away(seen, &messages)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use metaq::actors::controller::Observation;
 
-use crate::scenarios::failover::steps;
+use crate::stage::failover::steps;
 use crate::world::NodeId;
 
 /// A term and a candidate.

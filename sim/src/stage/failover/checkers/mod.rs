@@ -18,12 +18,13 @@ use metaq::proto::controller::Group;
 
 use self::copies::Copies;
 use self::voters::Voters;
-use super::bench::{Bench, LOOK_EVERY};
 use super::steps;
+use super::LOOK_EVERY;
 use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 /// INV-FO-1.
@@ -101,15 +102,15 @@ impl Watch {
     }
 }
 
-impl Bench {
+impl Stage {
     pub(super) fn start_watching(&self) {
-        let bench = self.clone();
-        self.world.history().watch(move |event| bench.report(bench.on_event(event)));
-        let bench = self.clone();
+        let stage = self.clone();
+        self.world.history().watch(move |event| stage.report(stage.on_event(event)));
+        let stage = self.clone();
         self.world.spawn_here(async move {
             loop {
-                bench.world.sleep(LOOK_EVERY).await;
-                (0..bench.members.len()).for_each(|broker| bench.report(bench.look(broker)));
+                stage.world.sleep(LOOK_EVERY).await;
+                (0..stage.members.len()).for_each(|broker| stage.report(stage.look(broker)));
             }
         });
     }

@@ -13,11 +13,11 @@ use metaq::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use metaq::config::controller::ControllerConfig;
 use metaq::env::Env;
 
-use super::bench::Bench;
 use crate::checkers::Violation;
 use crate::cluster::{ended, failure_before_stop, BROKER_PORT, NAMESERVER_PORT, STOP_LIMIT};
 use crate::history::Event;
 use crate::scenarios::Verdict;
+use crate::stage::Stage;
 use crate::world::NodeId;
 
 /// A NameServer's folder. Its controller's files are in `controller/` below it.
@@ -31,14 +31,14 @@ pub struct Machines {
     /// The members that have `--failover`.
     pub flagged: BTreeSet<NodeId>,
     /// The brokers that were started, each with the life of its process.
-    pub(super) brokers: BTreeMap<NodeId, (u64, Weak<BrokerHandle>)>,
+    pub(crate) brokers: BTreeMap<NodeId, (u64, Weak<BrokerHandle>)>,
 }
 
-impl Bench {
+impl Stage {
     /// Gives a machine its program, and runs it.
     pub fn launch(&self, node: NodeId) {
-        let bench = self.clone();
-        self.world.set_program(node, move |_| bench.run(node));
+        let stage = self.clone();
+        self.world.set_program(node, move |_| stage.run(node));
         self.world.run_program(node);
     }
 
@@ -49,7 +49,7 @@ impl Bench {
     }
 
     fn run(&self, node: NodeId) {
-        let (bench, world) = (self.clone(), &self.world);
+        let (stage, world) = (self.clone(), &self.world);
         let config = self.config_of(node);
         let member = config.map(|config| {
             // Any member may truncate its log, which the tap allows a slave only.
@@ -60,9 +60,9 @@ impl Bench {
         let (stop, asked_to_stop) = oneshot::channel();
         world.can_be_stopped(node, stop);
         world.spawn(node, async move {
-            match bench.serve(node, member, asked_to_stop).await {
-                Ok(()) => bench.world.stopped(node),
-                Err(violation) => ended(&bench.world, node, violation),
+            match stage.serve(node, member, asked_to_stop).await {
+                Ok(()) => stage.world.stopped(node),
+                Err(violation) => ended(&stage.world, node, violation),
             }
         });
     }
@@ -94,9 +94,9 @@ impl Bench {
         let mut env = self.world.env(node);
         let purpose = format!("controller {} {}", node.0, self.world.incarnation(node));
         env.rng = Arc::new(crate::random::SimRng::new(self.world.random(&purpose)));
-        let (settings, bench) = (self.plan.nameserver_config()?, self.clone());
+        let (settings, stage) = (self.plan.nameserver_config()?, self.clone());
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
-        let observer = Arc::new(move |observation| bench.observe(node, observation));
+        let observer = Arc::new(move |observation| stage.observe(node, observation));
         let (security, data) = (Default::default(), Path::new(NAMESERVER_DATA));
         let running =
             NameServerHandle::start_observed(&env, settings, &security, &controller, address, data, observer).await?;

@@ -1,0 +1,161 @@
+//! Plays a plan on any layout: first clients work while things go wrong, and nothing promised may break; then the faults
+//! end, and everything must come to life again within bounds that follow from the configuration.
+
+pub(crate) mod failover;
+mod fixed;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use self::failover::LOOK_EVERY;
+pub use self::fixed::{Bounds, GIVING_UP};
+use crate::checkers::Violation;
+use crate::cluster::{Cluster, BROKER_PORT};
+use crate::plan::Plan;
+use crate::routes::{routes_are_true, watch_routes};
+use crate::scenarios::Verdict;
+use crate::workload::Workload;
+use crate::world::{NodeId, World};
+use crate::{faults, triggers};
+
+/// Plays a plan from its beginning to its verdict. A scenario with code of its own puts that between these steps.
+pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
+    let stage = Stage::start(&world, &plan).await?;
+    let workload = stage.begin();
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
+}
+
+/// The running servers of a plan, with the checkers of their layout. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Stage(Arc<Parts>);
+
+/// What a [`Stage`] consists of.
+pub(crate) struct Parts {
+    pub world: World,
+    pub plan: Arc<Plan>,
+    /// The machines of each broker.
+    pub members: Vec<Vec<NodeId>>,
+    /// The machines of the first NameServers, which run the controllers if there are any.
+    pub controllers: Vec<NodeId>,
+    /// Its `brokers` are the first members, whatever their role.
+    pub clients: Cluster,
+    failover: failover::State,
+}
+
+impl std::ops::Deref for Stage {
+    type Target = Parts;
+
+    fn deref(&self) -> &Parts {
+        &self.0
+    }
+}
+
+impl Stage {
+    /// Starts all servers, and makes the topic.
+    pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
+        match plan.failover {
+            Some(_) => Stage::start_with_failover(world, plan).await,
+            None => Ok(Stage::with_fixed_roles(Cluster::start(world, plan).await, plan)),
+        }
+    }
+
+    fn around(clients: Cluster, plan: &Arc<Plan>, members: Vec<Vec<NodeId>>) -> Stage {
+        let (world, controllers) = (clients.world.clone(), clients.nameservers.clone());
+        let failover = failover::State::new(members.len());
+        Stage(Arc::new(Parts { world, plan: plan.clone(), members, controllers, clients, failover }))
+    }
+
+    /// Starts the plan's clients and faults.
+    pub fn begin(&self) -> Workload {
+        self.watch().elections = 0;
+        let workload = Workload::start(&self.clients, &self.plan);
+        if self.plan.failover.is_none() {
+            self.world.spawn_here(watch_routes(self.cluster(), Bounds::of(&self.plan)));
+        }
+        begin_faults(&self.world, &self.plan);
+        workload
+    }
+
+    /// Waits for the end of the plan's faults and sends, and heals the world. Then all brokers must take sends.
+    pub async fn heal(&self, workload: &Workload) -> Verdict {
+        match self.plan.failover {
+            Some(_) => self.heal_with_failover(workload).await,
+            None => self.heal_with_fixed_roles(workload).await,
+        }
+    }
+
+    /// Lets consumers catch up, reads all queues, and runs the checkers of histories and logs.
+    pub async fn judge(&self, workload: &Workload) -> Verdict {
+        match self.plan.failover {
+            Some(_) => self.judge_with_failover(workload).await,
+            None => self.judge_with_fixed_roles(workload).await,
+        }
+    }
+
+    /// Its `brokers` are the masters of this moment.
+    pub fn cluster(&self) -> Cluster {
+        let mut cluster = self.clients.clone();
+        for (broker, node) in cluster.brokers.iter_mut().enumerate() {
+            *node = self.master(broker).unwrap_or(*node);
+        }
+        cluster
+    }
+
+    /// The addresses of the NameServers.
+    pub fn nameservers(&self) -> Vec<String> {
+        self.clients.nameserver_addresses()
+    }
+
+    /// Where a member listens for clients.
+    pub fn address(&self, node: NodeId) -> String {
+        format!("{}:{BROKER_PORT}", self.world.ip(node))
+    }
+
+    /// Waits until `check` passes. After `limit`, its last objection is a finding of `checker`.
+    pub async fn wait(
+        &self,
+        limit: Duration,
+        checker: &'static str,
+        check: impl Fn() -> Result<(), String>,
+    ) -> Verdict {
+        let deadline = self.world.now() + limit;
+        while let Err(finding) = check() {
+            if self.world.now() > deadline {
+                return Err(Violation::new(checker, format!("after {} s, {finding}", limit.as_secs())));
+            }
+            self.world.sleep(LOOK_EVERY).await;
+        }
+        Ok(())
+    }
+
+    /// Controllers first.
+    pub(crate) fn servers(&self) -> Vec<NodeId> {
+        let others = self.members.iter().flatten().filter(|node| !self.controllers.contains(node));
+        self.controllers.iter().chain(others).copied().collect()
+    }
+}
+
+/// Lets all of the plan's faults happen, heals the world, and waits until every broker is found again.
+pub async fn weather(cluster: &Cluster, plan: &Plan) -> Verdict {
+    begin_faults(&cluster.world, plan);
+    cluster.world.sleep(plan.faults_end()).await;
+    triggers::end(&cluster.world).await;
+    faults::heal(&cluster.world);
+    routes_are_true(cluster, Bounds::of(plan).registered).await
+}
+
+/// Arranges the plan's faults, counted from now.
+pub fn begin_faults(world: &World, plan: &Plan) {
+    world.note(NodeId::WORLD, "workload begins", &[], "");
+    world.begun();
+    for timed in &plan.faults {
+        let (at, fault) = (Duration::from_micros(timed.at_us), timed.fault.clone());
+        match timed.after.clone() {
+            None => world.later(at, move |world| fault.apply(world)),
+            // At once, or it would miss a step that the scenario takes next.
+            Some(trigger) if at.is_zero() => triggers::arm(world, trigger, fault),
+            Some(trigger) => world.later(at, move |world| triggers::arm(world, trigger, fault)),
+        }
+    }
+}
