@@ -75,4 +75,16 @@ impl TlsOptions {
     pub fn insecure(self) -> TlsOptions {
         TlsOptions(tls::ClientOptions { insecure: true, ..self.0 })
     }
+
+    /// Starts TLS on a connection to `host:port`, for the simulator's own clients.
+    #[cfg(feature = "sim")]
+    #[doc(hidden)]
+    pub async fn secure(
+        self,
+        env: &crate::env::Env,
+        stream: Box<dyn crate::env::Stream>,
+        address: &str,
+    ) -> std::io::Result<Box<dyn crate::env::Stream>> {
+        tls::Connector::follow(env, self.0).map_err(std::io::Error::other)?.get().connect(stream, address).await
+    }
 }
