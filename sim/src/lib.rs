@@ -20,6 +20,7 @@ pub mod files;
 pub mod history;
 pub mod inspect;
 pub mod judge;
+pub mod kit;
 mod ledger;
 mod logs;
 pub mod marks;
