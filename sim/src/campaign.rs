@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::faults;
 use crate::files::Stopwatch;
 use crate::marks;
+use crate::pairs::Pairs;
 use crate::report::commit;
 use crate::scenarios;
 use crate::settings::Varied;
@@ -108,6 +109,10 @@ pub struct Summary {
     pub never_varied: Vec<String>,
     #[serde(skip)]
     varied: Varied,
+    /// For features and kinds of faults: the features that they never met in a run with workloads.
+    pub never_met: BTreeMap<String, Vec<String>>,
+    #[serde(skip)]
+    pairs: Pairs,
 }
 
 /// The first seed of a commit, short enough to be typed.
@@ -166,7 +171,9 @@ impl Summary {
         part.cpu_ms += run.report.cpu_ms;
         if let Some(scenario) = scenarios::find(&run.scenario) {
             part.reached += u64::from(run.report.marks.contains_key(scenario.mark));
-            self.varied.add(&scenario.plan(run.seed));
+            let plan = scenario.plan(run.seed);
+            self.varied.add(&plan);
+            self.pairs.add(&plan, run.report.fired.keys());
         }
         if !run.passed {
             part.failed += 1;
@@ -198,6 +205,7 @@ impl Summary {
     /// Fills in what no run reached or varied.
     pub fn finish(&mut self) {
         self.never_varied = self.varied.never();
+        self.never_met = self.pairs.never_met();
         let never = marks::all().filter(|mark| !self.marks.contains_key(*mark));
         self.never_reached = never.map(str::to_owned).collect();
         for kind in faults::kinds() {
@@ -230,6 +238,22 @@ impl Summary {
         text
     }
 
+    /// The pairs of features and faults that never met; nothing if no run had workloads. `--json` has all.
+    pub fn pairs_table(&self) -> String {
+        const SHOWN: usize = 3;
+        let mut text = String::new();
+        for (one, others) in &self.never_met {
+            let (shown, more) = others.split_at(others.len().min(SHOWN));
+            let more = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+            let _ = writeln!(text, "  {one:<28} never met {}{more}", shown.join(", "));
+        }
+        if text.is_empty() {
+            text
+        } else {
+            format!("\npairs in runs with workloads:\n{text}\n")
+        }
+    }
+
     /// For people.
     pub fn text(&self) -> String {
         let mut text = String::new();
@@ -249,6 +273,7 @@ impl Summary {
             let _ = writeln!(text, "  never: {mark}");
         }
         let _ = writeln!(text, "\nsettings never varied: {}", self.never_varied.join(", "));
+        text.push_str(&self.pairs_table());
         for failure in &self.failures {
             let Failure { scenario, seed, checker, finding, .. } = failure;
             let _ = writeln!(text, "\nFAIL {scenario} {seed}: {checker}: {finding}");

@@ -26,8 +26,8 @@ use crate::history::{Event, Queue};
 use crate::inspect::Masters;
 use crate::plan::{broker_name, Plan};
 use crate::replicas::quorum::QuorumWatch;
-use crate::sometimes;
 use crate::world::{NodeId, World};
+use crate::{security, sometimes};
 
 /// Where NameServers listen.
 pub const NAMESERVER_PORT: u16 = 9876;
@@ -35,6 +35,8 @@ pub const NAMESERVER_PORT: u16 = 9876;
 pub const BROKER_PORT: u16 = 10_911;
 /// Where masters serve slaves.
 pub const HA_PORT: u16 = 10_912;
+/// Where brokers serve gRPC, in plans that need it.
+pub const GRPC_PORT: u16 = 8081;
 /// The id of the first master that lost its place.
 const OLD_MASTER_ID: u64 = 9;
 /// How long a broker that was just started may take until it serves.
@@ -84,6 +86,8 @@ pub struct Cluster {
     groups: Vec<String>,
     /// Whether NameServers are called by name.
     named: bool,
+    /// Whether the plan has workloads, which need gRPC.
+    has_workloads: bool,
     /// By broker; shared with all clones.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
@@ -142,6 +146,7 @@ impl Cluster {
             config,
             groups,
             named,
+            has_workloads: !plan.workloads.is_empty(),
             masters,
             quorum,
         };
@@ -151,13 +156,13 @@ impl Cluster {
             world.run_program(node);
         }
         for (index, node) in cluster.brokers.iter().enumerate() {
-            let (node, config) = (*node, cluster.config_of(index));
+            let (node, config) = (*node, cluster.settings_of(index));
             world.set_program(node, move |world| run_broker(world, node, config.clone()));
             world.run_program(node);
             cluster.make_topic(index).await;
         }
         for slave in &cluster.slaves {
-            let (node, config) = (slave.node, cluster.config_of_slave(slave));
+            let (node, config) = (slave.node, cluster.settings_of_slave(slave));
             world.set_program(node, move |world| run_broker(world, node, config.clone()));
             world.run_program(node);
         }
@@ -176,6 +181,7 @@ impl Cluster {
             config: plan.config().expect("a plan that was read or drawn has good settings"),
             groups: plan.groups().into_iter().map(str::to_owned).collect(),
             named: plan.named,
+            has_workloads: !plan.workloads.is_empty(),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }
     }
@@ -188,7 +194,7 @@ impl Cluster {
 
     /// The master's machine is lost for good, and a slave goes on in its place.
     pub async fn replace_by(&mut self, slave: Slave) {
-        let (lost, node, config) = (self.brokers[slave.broker], slave.node, self.config_of(slave.broker));
+        let (lost, node, config) = (self.brokers[slave.broker], slave.node, self.settings_of(slave.broker));
         self.master_changes();
         self.world.set_program(lost, |_| {});
         for gone in [lost, node] {
@@ -198,7 +204,7 @@ impl Cluster {
         }
         self.world.disk(lost).wipe();
         let mut config = config;
-        config.broker_role = BrokerRole::AsyncMaster;
+        config.config.broker_role = BrokerRole::AsyncMaster;
         self.quorum().set_needed(1);
         self.world.set_program(node, move |world| run_broker(world, node, config.clone()));
         self.world.boot(node);
@@ -222,7 +228,7 @@ impl Cluster {
         let old = Slave { node: self.brokers[slave.broker], broker: slave.broker, id };
         self.brokers[slave.broker] = slave.node;
         self.master_changes();
-        let (master, demoted) = (self.config_of(slave.broker), self.config_of_slave(&old));
+        let (master, demoted) = (self.settings_of(slave.broker), self.settings_of_slave(&old));
         self.world.set_program(slave.node, move |world| run_broker(world, slave.node, master.clone()));
         self.world.set_program(old.node, move |world| run_broker(world, old.node, demoted.clone()));
         self.slaves.retain(|other| other.node != slave.node);
@@ -239,13 +245,13 @@ impl Cluster {
     /// Starts a dead machine as the master of broker `index`, whatever it is meant to be and will be at its next start.
     pub fn boot_once_as_master(&self, node: NodeId, index: usize) {
         self.world.restart(node);
-        run_broker(&self.world, node, self.config_of(index));
+        run_broker(&self.world, node, self.settings_of(index));
     }
 
     /// Starts a dead machine with the settings of this slave, whatever it is meant to be and will be at its next start.
     pub fn boot_once_as_slave(&self, slave: Slave) {
         self.world.restart(slave.node);
-        run_broker(&self.world, slave.node, self.config_of_slave(&slave));
+        run_broker(&self.world, slave.node, self.settings_of_slave(&slave));
     }
 
     /// Addresses of the NameServers, by name or by number.
@@ -262,11 +268,21 @@ impl Cluster {
         broker_name(index)
     }
 
-    fn config_of_slave(&self, slave: &Slave) -> BrokerConfig {
-        let mut config = self.config_of(slave.broker);
-        config.broker_role = BrokerRole::Slave;
-        config.broker_id = slave.id;
-        config
+    fn settings_of_slave(&self, slave: &Slave) -> BrokerSettings {
+        let mut settings = self.settings_of(slave.broker);
+        (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::Slave, slave.id);
+        settings
+    }
+
+    /// Those of a master.
+    pub(crate) fn settings_of(&self, index: usize) -> BrokerSettings {
+        let mut settings = BrokerSettings::from(self.config_of(index));
+        if self.has_workloads {
+            // Short leases keep runs short.
+            let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000");
+            settings.apply(&lines).expect("these are good settings");
+        }
+        settings
     }
 
     pub(crate) fn config_of(&self, index: usize) -> BrokerConfig {
@@ -410,7 +426,13 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
     let (world, env) = (world.clone(), world.env(node));
     let address = SocketAddr::new(world.ip(node).into(), NAMESERVER_PORT);
     world.clone().spawn(node, async move {
-        match NameServerHandle::start(&env, settings, address, Path::new("/data/nameserver")).await {
+        let start = async {
+            let mut secured = BrokerSettings::default();
+            security::apply(&world, node, &mut secured)?;
+            NameServerHandle::start_with(&env, settings, &secured.security, address, Path::new("/data/nameserver"))
+                .await
+        };
+        match start.await {
             Ok(_running) => {
                 world.note(node, "nameserver serves", &[], "");
                 pending().await
@@ -421,13 +443,13 @@ fn run_nameserver(world: &World, node: NodeId, settings: NameServerSettings) {
 }
 
 /// Runs a broker. It must start, whatever happened to its store before, and keep running until it is asked to stop.
-fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
-    let (world, env) = (world.clone(), crate::ledger::watch(world, node, &config));
+fn run_broker(world: &World, node: NodeId, settings: BrokerSettings) {
+    let (world, env) = (world.clone(), crate::ledger::watch(world, node, &settings.config));
     let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
     let (stop, asked_to_stop) = oneshot::channel();
     world.can_be_stopped(node, stop);
     world.clone().spawn(node, async move {
-        let settings = match with_changes(&env, config) {
+        let settings = match with_changes(&world, node, &env, settings) {
             Ok(settings) => settings,
             Err(error) => return ended(&world, node, Violation::new("a broker starts", format!("{error:#}"))),
         };
@@ -453,10 +475,11 @@ fn run_broker(world: &World, node: NodeId, config: BrokerConfig) {
 
 /// With what requests changed while the broker last ran, as the command takes it. What it is to its group is said by
 /// whoever starts it.
-fn with_changes(env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSettings> {
+fn with_changes(world: &World, node: NodeId, env: &Env, mut changed: BrokerSettings) -> anyhow::Result<BrokerSettings> {
+    let config = &changed.config;
     let text = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
     let (broker_role, broker_id) = (config.broker_role, config.broker_id);
-    let mut changed = BrokerSettings::from(config);
+    security::apply(world, node, &mut changed)?;
     changed.apply(&text)?;
     (changed.config.broker_role, changed.config.broker_id) = (broker_role, broker_id);
     Ok(changed)

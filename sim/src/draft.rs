@@ -1,5 +1,7 @@
 //! How a scenario makes a plan of a seed: it names ranges, the draft draws from them.
 
+mod combinations;
+
 use std::ops::RangeInclusive;
 
 use metaq::config::broker::FlushDiskType;
@@ -7,6 +9,7 @@ use metaq::config::broker::FlushDiskType;
 use crate::faults::{kind, kinds, Draw, Fault, Harm, WireFault};
 use crate::plan::{Client, Expect, Layout, Manner, Plan, Quality, Send, Timed};
 use crate::random::Stream;
+use crate::security::Security;
 use crate::settings::DRAWN;
 use crate::triggers::{Moment, Trigger};
 
@@ -54,6 +57,8 @@ impl Draft {
             brokers: 1,
             slaves: 0,
             failover: None,
+            security: Security::Open,
+            workloads: Vec::new(),
             network: *random.pick(&[Quality::Lan, Quality::Mixed]),
             quirks: random.below(2) == 0,
             named: Stream::new(seed, "names").below(2) == 0,
@@ -79,6 +84,7 @@ impl Draft {
 
     /// The finished plan. In some, producers send in bursts, and somebody looks their messages up.
     pub fn finish(mut self) -> Plan {
+        self.fit_workloads();
         self.plan.faults.sort_by_key(|timed| timed.at_us);
         let mut random = self.random("habits");
         let (bursts, seeks) = (random.chance(400), random.chance(300));

@@ -20,7 +20,9 @@ use serde_json::Value;
 use crate::draft::usual_settings;
 use crate::faults::{role, Fault, Harm, ProcessFault, Roster};
 use crate::scenarios::{self, Scenario};
+use crate::security::Security;
 use crate::triggers::Trigger;
+use crate::workload::Work;
 
 /// A run as data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +50,9 @@ pub struct Plan {
     /// Controllers elect the masters. Each broker then has `1 + slaves` equal members: `broker-0-a` and so on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failover: Option<Layout>,
+    /// What all servers enforce.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub security: Security,
     /// How links are.
     pub network: Quality,
     /// Whether rare but legal behaviour inside the product is forced (`Env::buggify`).
@@ -62,6 +67,9 @@ pub struct Plan {
     pub nameserver_settings: BTreeMap<String, String>,
     /// Producers and consumers.
     pub clients: Vec<Client>,
+    /// Applications and operators, each with its own topics and checkers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub workloads: Vec<Work>,
     /// What goes wrong, and when.
     pub faults: Vec<Timed>,
     /// What stays broken while the rest must go on: it begins when the faults above have ended.
@@ -219,7 +227,7 @@ pub fn slave_name(broker: &str, id: u64) -> String {
     format!("{broker}-slave-{id}")
 }
 
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
@@ -234,6 +242,7 @@ impl Plan {
         plan.config()?;
         plan.nameserver_config()?;
         anyhow::ensure!(plan.brokers > 0 && plan.nameservers > 0, "a plan needs a NameServer and a broker");
+        crate::workload::validate(&plan)?;
         Ok(plan)
     }
 
@@ -327,7 +336,12 @@ impl Plan {
             slaves: (0..self.brokers)
                 .flat_map(|broker| (1..=self.slaves as u64).map(move |id| slave_name(&broker_name(broker), id)))
                 .collect(),
-            clients: self.clients.iter().map(|client| client.name().to_owned()).collect(),
+            clients: self
+                .clients
+                .iter()
+                .map(|client| client.name().to_owned())
+                .chain(self.workloads.iter().flat_map(Work::machines))
+                .collect(),
         }
     }
 
@@ -370,7 +384,7 @@ impl Plan {
         let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
             Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) => false,
-            Fault::Disk(_) | Fault::Data(_) | Fault::Group(_) => true,
+            Fault::Disk(_) | Fault::Data(_) | Fault::Group(_) | Fault::Site(_) => true,
         };
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()
     }
@@ -457,7 +471,13 @@ mod tests {
     fn every_plan_survives_its_text_form() {
         for scenario in scenarios::ALL {
             // Swarms draw every kind of fault; the plans of other scenarios differ in numbers.
-            for seed in 0..if scenario.name.starts_with("swarm") || scenario.name == "everything" { 20 } else { 2 } {
+            for seed in
+                0..if scenario.name.starts_with("swarm") || ["everything", "production"].contains(&scenario.name) {
+                    20
+                } else {
+                    2
+                }
+            {
                 let plan = scenario.plan(seed);
                 let text = plan.text();
                 assert_eq!(Plan::parse(&text).expect(&text), plan);

@@ -186,6 +186,7 @@ fn simulate(scenario: &'static Scenario, plan: Plan, watch: Watch) -> Outcome {
 }
 
 async fn play(scenario: &'static Scenario, world: World, plan: Plan) -> Verdict {
+    plan.security.enforce();
     let plan = Arc::new(plan);
     let story = pin!(async {
         (scenario.play)(world.clone(), Arc::clone(&plan)).await?;

@@ -31,6 +31,8 @@ mod library;
 mod nameserver;
 #[path = "../scenarios/pop/mod.rs"]
 pub(crate) mod pop;
+#[path = "../scenarios/production/mod.rs"]
+mod production;
 #[path = "../scenarios/promotion/mod.rs"]
 mod promotion;
 #[path = "../scenarios/replication/mod.rs"]
@@ -90,7 +92,7 @@ pub struct Subject {
     pub name: &'static str,
     /// Its heading in `sim list`.
     pub about: &'static str,
-    /// Each scenario with the number of seeds that `.ci/full` runs; `cargo test -p sim` runs two at most. A sweep shares its runs out likewise.
+    /// Each scenario with the number of seeds that `.ci/full` runs; `cargo test -p sim` runs fewer. A sweep shares its runs out likewise.
     pub scenarios: &'static [(Scenario, u64)],
 }
 
@@ -112,6 +114,7 @@ const FORMER_NAMES: &[(&str, &str)] = &[("heartbeat_time_out", "heartbeat_timeou
 /// All subjects, in reading order.
 pub const SUBJECTS: &[Subject] = &[
     FIRST,
+    production::SUBJECT,
     store::SUBJECT,
     topics::SUBJECT,
     nameserver::SUBJECT,
@@ -135,6 +138,7 @@ pub(crate) const MARKS: &[&[&str]] = &[
     library::MARKS,
     nameserver::MARKS,
     pop::MARKS,
+    production::MARKS,
     promotion::MARKS,
     replication::MARKS,
     store::MARKS,

@@ -11,6 +11,7 @@ use metaq::config::nameserver::NameServerSettings;
 
 use crate::draft::is_drawn;
 use crate::plan::{Client, Plan, Quality};
+use crate::security::Security;
 use crate::sweep::{child_of_plan, in_parallel, ChildRun};
 
 /// What was made of a plan.
@@ -58,6 +59,7 @@ pub fn shrink(plan: &Plan, effort: &Effort, progress: &dyn Fn(&Plan, usize)) -> 
     loop {
         let before = shrinker.best.clone();
         for step in [
+            Shrinker::fewer_workloads,
             Shrinker::fewer_faults,
             Shrinker::earlier_triggers,
             Shrinker::fewer_clients,
@@ -183,6 +185,21 @@ impl Shrinker<'_> {
             if !set_nth(&|_| 1) {
                 while set_nth(&|nth| nth / 2) {}
             }
+        }
+    }
+
+    fn fewer_workloads(&mut self) {
+        self.minimise(self.best.workloads.len(), &|plan, kept| {
+            let mut plan = plan.clone();
+            plan.workloads = kept.iter().map(|index| plan.workloads[*index].clone()).collect();
+            plan
+        });
+        // A trace shows only what is not encrypted.
+        if !self.best.workloads.is_empty()
+            && !self.change(|plan| plan.security = Security::Open)
+            && self.best.security == Security::Tls
+        {
+            self.change(|plan| plan.security = Security::Users);
         }
     }
 

@@ -18,7 +18,7 @@ use crate::plan::Plan;
 use crate::world::{NodeId, World};
 
 /// A certificate and its key, which all servers share. With Ed25519, a handshake's lengths do not vary.
-const IDENTITY: &[u8] = include_bytes!("identity.pem");
+const IDENTITY: &[u8] = include_bytes!("../../src/identity.pem");
 const TLS: &str = "tls.enable=true\ntls.server.certPath=/data/identity.pem\ntls.server.keyPath=/data/identity.pem\n";
 const PROTECTED: &str = r#"
 innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"of the cluster"}

@@ -63,14 +63,5 @@ pub fn frames(code: i32, count: u32, later_ms: u64, for_ms: u64) -> FramesOf {
 
 /// Folds the durations of all faults so far into `most_ms`, which keeps runs short.
 pub fn shorten(draft: &mut Draft, most_ms: u64) -> &mut Draft {
-    draft.each_fault(|timed| {
-        timed.fault = timed.fault.with_values(&mut |field, value| {
-            let most = match field {
-                "for_us" | "down_us" | "later_us" => most_ms * 1_000,
-                "step_us" => most_ms * 25,
-                _ => return,
-            };
-            *value = value.as_u64().map_or(0, |us| if us > most { us % most + 1 } else { us }).into();
-        });
-    })
+    draft.each_fault(|timed| timed.fault = timed.fault.shortened(most_ms))
 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::env::{Disk, OpenMode};
+use metaq::env::Disk;
 
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
 use crate::draft::Draft;
-use crate::faults::{role, Operator};
+use crate::faults::{fill, role, Operator};
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::replicas::{disk_of, LOG};
@@ -33,7 +33,6 @@ const LASTS: Duration = Duration::from_secs(10);
 const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(7);
 /// The longest one afterwards. It is less than the time after which a silent slave leaves the set.
 const PAUSE_MAX: Duration = Duration::from_millis(1_500);
-const FOREIGN_BYTES: u64 = 8 << 20;
 
 pub const FULL_MASTER: Scenario = Scenario {
     play: |world, plan| full_master(world, plan).boxed_local(),
@@ -104,16 +103,6 @@ async fn all_full(world: World, plan: Arc<Plan>) -> Verdict {
     }
     sometimes!("a master made room because all members were full");
     sends_went_on(&world, filled, Duration::ZERO)
-}
-
-/// Leaves a machine's disk so full, until the world is healed.
-async fn fill(world: &World, node: NodeId, percent: u64) {
-    let (disk, path) = (disk_of(world, node), Path::new("/foreign"));
-    let file = disk.open(path, OpenMode::CreateOrOpen).expect("no fault");
-    file.allocate(FOREIGN_BYTES).await.expect("no fault");
-    let space = disk.space(path).expect("no fault");
-    world.disk(node).set_capacity((space.total - space.available) * 100 / percent);
-    world.note(node, "a foreign file fills the disk", &[percent], "");
 }
 
 fn has_deleted(world: &World, node: NodeId) -> bool {

@@ -67,7 +67,7 @@ impl Sweep {
         });
         let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
         summary.finish();
-        print!("{}", summary.scenario_table());
+        print!("{}{}", summary.pairs_table(), summary.scenario_table());
         if self.scenario == "all" {
             println!("settings never varied: {}", summary.never_varied.join(", "));
         }

@@ -9,7 +9,9 @@ mod message;
 mod producer;
 mod remote;
 mod routes;
+pub(crate) mod sdk;
 mod seeker;
+pub(crate) mod stubborn;
 
 pub use asker::Asker;
 pub use consumer::Consumer;

@@ -6,8 +6,10 @@ use std::io;
 use std::time::Duration;
 
 use futures::future::{select, Either};
-use metaq::env::{Env, Stream};
-use metaq::proto::remoting::{frame, Command, Serialization};
+use metaq::env::{Credentials, Env, Stream};
+use metaq::proto::remoting::{frame, request, Command, Serialization};
+
+use crate::security;
 
 /// A server and the connection to it, made when it is needed.
 pub struct Remote {
@@ -20,6 +22,9 @@ pub struct Remote {
     connections: u64,
     /// Codes of the requests that the server has sent.
     requests: BTreeSet<i32>,
+    back_checks: Vec<Command>,
+    /// Who signs its requests. At first that is the administrator, if the plan has users.
+    pub(crate) user: Option<Credentials>,
 }
 
 impl Remote {
@@ -35,6 +40,8 @@ impl Remote {
             opaque: 0,
             connections: 0,
             requests: BTreeSet::new(),
+            back_checks: Vec::new(),
+            user: security::credentials("admin"),
         }
     }
 
@@ -46,6 +53,11 @@ impl Remote {
     /// The codes of the server's own requests that came before the last response, since this was last called.
     pub(crate) fn take_requests(&mut self) -> BTreeSet<i32> {
         std::mem::take(&mut self.requests)
+    }
+
+    /// The back-checks among those requests.
+    pub(crate) fn take_back_checks(&mut self) -> Vec<Command> {
+        std::mem::take(&mut self.back_checks)
     }
 
     /// Lets go of the connection.
@@ -87,12 +99,13 @@ impl Remote {
         for request in requests.iter_mut() {
             self.opaque += 1;
             request.opaque = self.opaque;
-            request.encode(Serialization::Json, &mut bytes).map_err(io::Error::other)?;
+            let signed = self.user.as_ref().map(|user| request.clone().signed(user));
+            signed.as_ref().unwrap_or(request).encode(Serialization::Json, &mut bytes).map_err(io::Error::other)?;
         }
         let stream = match &mut self.stream {
             Some(stream) => stream,
             None => {
-                let stream = self.env.net.connect(&self.address).await?;
+                let stream = security::connect(&self.env, &self.address).await?;
                 self.connections += 1;
                 self.stream.insert(stream)
             }
@@ -109,6 +122,8 @@ impl Remote {
                 // Servers may ask something too; these clients do not answer.
                 if !command.is_response() {
                     self.requests.insert(command.code);
+                    self.back_checks
+                        .extend((command.code == request::CHECK_TRANSACTION_STATE).then(|| command.clone()));
                 }
                 let asked = |request: &Command| command.is_response() && command.opaque == request.opaque;
                 if let Some(index) = requests.iter().position(asked) {

@@ -17,6 +17,7 @@ mod net;
 mod process;
 pub mod role;
 mod roster;
+mod site;
 mod torn_log;
 mod wire;
 
@@ -33,6 +34,8 @@ pub use inside::SimFaults;
 pub use net::NetFault;
 pub use process::ProcessFault;
 pub use roster::{Draw, Roster};
+pub(crate) use site::fill;
+pub use site::SiteFault;
 pub(crate) use wire::FramesOf;
 pub use wire::WireFault;
 
@@ -59,6 +62,8 @@ pub enum Fault {
     Data(DataFault),
     /// To a group with automatic failover.
     Group(GroupFault),
+    /// To what lies around the servers: names, firewalls, other users of a disk.
+    Site(SiteFault),
 }
 
 /// Longer than any run.
@@ -81,6 +86,8 @@ pub enum Harm {
     Data,
     /// Whatever an operator of a group with automatic failover risks. Other clusters have no such faults.
     Group,
+    /// Time, and with a full disk the process. Swarms that check routes against fixed bounds leave these out.
+    Site,
 }
 
 impl Harm {
@@ -101,8 +108,17 @@ pub struct Kind {
 }
 
 /// All kinds, by family.
-pub const KINDS: &[&[Kind]] =
-    &[process::KINDS, net::KINDS, wire::KINDS, disk::KINDS, clock::KINDS, client::KINDS, data::KINDS, group::KINDS];
+pub const KINDS: &[&[Kind]] = &[
+    process::KINDS,
+    net::KINDS,
+    wire::KINDS,
+    disk::KINDS,
+    clock::KINDS,
+    client::KINDS,
+    data::KINDS,
+    group::KINDS,
+    site::KINDS,
+];
 
 /// All kinds in one row.
 pub fn kinds() -> impl Iterator<Item = &'static Kind> {
@@ -133,6 +149,27 @@ impl Fault {
         Fault::Process(ProcessFault::Kill { machine, down_us: FOR_GOOD.as_micros() as u64 })
     }
 
+    /// The same fault without an end.
+    pub(crate) fn for_good(&self) -> Fault {
+        self.with_values(&mut |field, value| {
+            if matches!(field, "for_us" | "down_us") {
+                *value = (FOR_GOOD.as_micros() as u64).into();
+            }
+        })
+    }
+
+    /// The same fault with its durations folded into `most_ms`.
+    pub(crate) fn shortened(&self, most_ms: u64) -> Fault {
+        self.with_values(&mut |field, value| {
+            let most = match field {
+                "for_us" | "down_us" | "later_us" => most_ms * 1_000,
+                "step_us" => most_ms * 25,
+                _ => return,
+            };
+            *value = value.as_u64().map_or(0, |us| if us > most { us % most + 1 } else { us }).into();
+        })
+    }
+
     /// Lets it happen, now. Its end is arranged too.
     pub fn apply(&self, world: &World) {
         self.apply_at(world, NodeId::WORLD);
@@ -157,6 +194,7 @@ impl Fault {
             Fault::Client(fault) => fault.apply(world),
             Fault::Data(fault) => fault.apply(world),
             Fault::Group(fault) => fault.apply(world),
+            Fault::Site(fault) => fault.apply(world),
         };
         if happened {
             marks::fired(self.kind().name);
@@ -174,6 +212,7 @@ impl Fault {
             Fault::Client(fault) => fault.lasts_us(),
             Fault::Data(fault) => fault.lasts_us(),
             Fault::Group(fault) => fault.lasts_us(),
+            Fault::Site(fault) => fault.lasts_us(),
         })
     }
 }

@@ -130,7 +130,13 @@ fn one(world: &World, from: &str, to: &str) -> Vec<(NodeId, NodeId)> {
 }
 
 /// Shuts links and arranges that they open again; false if there are none.
-fn shut(world: &World, links: Vec<(NodeId, NodeId)>, state: LinkState, kind: &'static str, for_us: u64) -> bool {
+pub(super) fn shut(
+    world: &World,
+    links: Vec<(NodeId, NodeId)>,
+    state: LinkState,
+    kind: &'static str,
+    for_us: u64,
+) -> bool {
     for (from, to) in &links {
         world.shut_link(*from, *to, state, kind);
     }

@@ -45,6 +45,12 @@ impl Inner {
         let (named, _) =
             self.hosts.iter().find(|(_, host)| host.name == name).ok_or_else(|| not_found("no address"))?;
         let owner = self.names.misled.get(named).unwrap_or(named);
+        if owner != named {
+            crate::marks::mattered("stale_names");
+        }
+        if !self.names.delay.is_zero() {
+            crate::marks::mattered("slow_names");
+        }
         Ok((self.hosts[owner].ip.into(), *owner))
     }
 }

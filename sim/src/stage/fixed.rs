@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Stage;
 use crate::checkers::{delayed_soon, Violation};
-use crate::cluster::{Cluster, START_LIMIT};
+use crate::cluster::{Cluster, HA_PORT, START_LIMIT};
 use crate::faults::{self, ClockFault, Fault};
 use crate::history::Event;
 use crate::judge::{judge, promised};
@@ -56,10 +56,15 @@ impl Stage {
     pub fn with_fixed_roles(cluster: Cluster, plan: &Arc<Plan>) -> Stage {
         let mut members: Vec<Vec<NodeId>> = cluster.brokers.iter().map(|master| vec![*master]).collect();
         cluster.slaves.iter().for_each(|slave| members[slave.broker].push(slave.node));
-        Stage::around(cluster, plan, members)
+        let stage = Stage::around(cluster, plan, members);
+        if !plan.workloads.is_empty() {
+            stage.world.set_operator(Arc::new(stage.clone()));
+            stage.world.network().exempt_from_frame_rules(HA_PORT);
+        }
+        stage
     }
 
-    pub(super) async fn heal_with_fixed_roles(&self, workload: &Workload) -> Verdict {
+    pub(super) async fn heal_with_fixed_roles(&self, workload: &Workload, lasting: &[Fault]) -> Verdict {
         let (world, plan, cluster, bounds) = (&self.world, &self.plan, &self.clients, Bounds::of(&self.plan));
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         workload.finished().await;
@@ -68,8 +73,8 @@ impl Stage {
         world.note(NodeId::WORLD, "healing", &[], "");
         faults::heal(world);
         catch_up_clocks(world, plan);
-        if !plan.lasting.is_empty() {
-            go_on_without(cluster, plan, bounds).await?;
+        if !lasting.is_empty() {
+            go_on_without(cluster, lasting, bounds).await?;
         }
         routes_are_true(cluster, bounds.registered).await?;
         let all: Vec<usize> = (0..plan.brokers).collect();
@@ -106,9 +111,9 @@ fn catch_up_clocks(world: &World, plan: &Plan) {
 }
 
 /// A part stays broken, and the rest must work all the same.
-async fn go_on_without(cluster: &Cluster, plan: &Plan, bounds: Bounds) -> Result<(), Violation> {
+async fn go_on_without(cluster: &Cluster, lasting: &[Fault], bounds: Bounds) -> Result<(), Violation> {
     let world = &cluster.world;
-    for fault in &plan.lasting {
+    for fault in lasting {
         fault.apply(world);
     }
     // Clients may still try the part that is gone until NameServers have forgotten it.

@@ -3,20 +3,23 @@
 
 pub(crate) mod failover;
 mod fixed;
+pub(crate) mod kept;
+pub(crate) mod lasting;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use self::failover::LOOK_EVERY;
 pub use self::fixed::{Bounds, GIVING_UP};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, BROKER_PORT};
+use crate::faults::{self, Fault};
 use crate::plan::Plan;
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
-use crate::workload::Workload;
+use crate::triggers;
+use crate::workload::{self, Workload};
 use crate::world::{NodeId, World};
-use crate::{faults, triggers};
 
 /// Plays a plan from its beginning to its verdict. A scenario with code of its own puts that between these steps.
 pub async fn play(world: World, plan: Arc<Plan>) -> Verdict {
@@ -41,6 +44,7 @@ pub(crate) struct Parts {
     /// Its `brokers` are the first members, whatever their role.
     pub clients: Cluster,
     failover: failover::State,
+    course: Mutex<lasting::Course>,
 }
 
 impl std::ops::Deref for Stage {
@@ -52,18 +56,28 @@ impl std::ops::Deref for Stage {
 }
 
 impl Stage {
-    /// Starts all servers, and makes the topic.
+    /// Starts all servers, and makes the topics, groups and users.
     pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
-        match plan.failover {
-            Some(_) => Stage::start_with_failover(world, plan).await,
-            None => Ok(Stage::with_fixed_roles(Cluster::start(world, plan).await, plan)),
-        }
+        let stage = match plan.failover {
+            Some(_) => Stage::start_with_failover(world, plan).await?,
+            None => Stage::with_fixed_roles(Cluster::start(world, plan).await, plan),
+        };
+        workload::prepare(&stage).await?;
+        Ok(stage)
     }
 
     fn around(clients: Cluster, plan: &Arc<Plan>, members: Vec<Vec<NodeId>>) -> Stage {
         let (world, controllers) = (clients.world.clone(), clients.nameservers.clone());
         let failover = failover::State::new(members.len());
-        Stage(Arc::new(Parts { world, plan: plan.clone(), members, controllers, clients, failover }))
+        Stage(Arc::new(Parts {
+            world,
+            plan: plan.clone(),
+            members,
+            controllers,
+            clients,
+            failover,
+            course: Mutex::default(),
+        }))
     }
 
     /// Starts the plan's clients and faults.
@@ -73,15 +87,25 @@ impl Stage {
         if self.plan.failover.is_none() {
             self.world.spawn_here(watch_routes(self.cluster(), Bounds::of(&self.plan)));
         }
+        self.start_workloads();
         begin_faults(&self.world, &self.plan);
         workload
     }
 
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all brokers must take sends.
     pub async fn heal(&self, workload: &Workload) -> Verdict {
+        if self.plan.workloads.is_empty() {
+            return self.heal_after(workload, &self.plan.lasting).await;
+        }
+        self.heal_after(workload, &[]).await?;
+        self.outlast().await?;
+        self.heal_after(workload, &[]).await
+    }
+
+    async fn heal_after(&self, workload: &Workload, lasting: &[Fault]) -> Verdict {
         match self.plan.failover {
-            Some(_) => self.heal_with_failover(workload).await,
-            None => self.heal_with_fixed_roles(workload).await,
+            Some(_) => self.heal_with_failover(workload, lasting).await,
+            None => self.heal_with_fixed_roles(workload, lasting).await,
         }
     }
 

@@ -1,6 +1,12 @@
-//! What clients do, from a plan.
+//! What clients do, from a plan: its [`Work`]s, and the producers and consumers whose every send it lists ([`Workload`]).
 
+mod changes;
+pub(crate) mod flow;
+mod kinds;
 pub(crate) mod pop;
+mod retention;
+pub(crate) mod rights;
+mod rules;
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
@@ -9,12 +15,17 @@ use std::time::Duration;
 use futures::future::select;
 use futures::FutureExt;
 
+pub(crate) use self::kinds::{prepare, run, validate};
+pub use self::kinds::{Consumes, Filter, Flow, Sends, Via, Work};
 use crate::checkers::Violation;
 use crate::client::{Consumer, Producer, Seeker};
 use crate::cluster::{Cluster, TOPIC};
 use crate::history::Queue;
 use crate::plan::{Client, Manner, Plan, Send};
 use crate::world::{NodeId, World};
+
+/// The step at which a change of [`Work::Changes`] was acknowledged.
+pub(crate) const CHANGED: &str = "an operator's change is acknowledged";
 
 /// A producer's sends, those together that go in one write.
 type Bursts = Arc<[Vec<Send>]>;

@@ -289,6 +289,15 @@ impl World {
         self.0.runtime.get_node(machine).expect("every node has a machine").spawn(future)
     }
 
+    /// The same for a task that is not `Send`, which `start` makes on that node.
+    pub(crate) fn spawn_local<F: Future<Output = ()> + 'static>(
+        &self,
+        node: NodeId,
+        start: impl FnOnce() -> F + Send + 'static,
+    ) {
+        self.spawn(node, async move { drop(madsim::task::spawn_local(start())) });
+    }
+
     /// Moves a node's wall clock.
     pub fn shift_clock(&self, node: NodeId, millis: i64) {
         self.note(node, "clock shifted", &[millis as u64], "");

@@ -22,7 +22,7 @@ use crate::world::NodeId;
 use crate::{faults, sometimes, triggers};
 
 /// INV-FO-10: sends succeed, and elections stop, this long after the last fault.
-const RECOVERY: Duration = Duration::from_secs(15);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(15);
 /// A group that is whole is watched this long for another election. It is longer than a time-out.
 const QUIET: Duration = Duration::from_millis(2_500);
 /// An operator looks for this long at a group that awaits a lost member, and then forces an election.
@@ -33,7 +33,7 @@ const READINGS_MAX: u32 = 3;
 
 impl Stage {
     /// Waits for the end of the plan's faults and sends, and heals the world. Then all groups must take sends and become whole.
-    pub(in crate::stage) async fn heal_with_failover(&self, workload: &Workload) -> Verdict {
+    pub(in crate::stage) async fn heal_with_failover(&self, workload: &Workload, lasting: &[faults::Fault]) -> Verdict {
         let (world, plan) = (&self.world, &self.plan);
         let faults_end = world.began() + plan.faults_end().max(Duration::from_millis(plan.rest_ms));
         world.sleep(faults_end.saturating_sub(world.now())).await;
@@ -41,8 +41,8 @@ impl Stage {
         while self.failover.procedures.load(Ordering::Relaxed) > 0 {
             world.sleep(LOOK_EVERY).await;
         }
-        if !plan.lasting.is_empty() {
-            plan.lasting.iter().for_each(|fault| fault.apply(world));
+        if !lasting.is_empty() {
+            lasting.iter().for_each(|fault| fault.apply(world));
             self.recover().await?;
         }
         world.note(NodeId::WORLD, "healing", &[], "");

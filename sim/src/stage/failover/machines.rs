@@ -17,6 +17,7 @@ use crate::checkers::Violation;
 use crate::cluster::{ended, failure_before_stop, BROKER_PORT, NAMESERVER_PORT, STOP_LIMIT};
 use crate::history::Event;
 use crate::scenarios::Verdict;
+use crate::security;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
@@ -97,9 +98,11 @@ impl Stage {
         let (settings, stage) = (self.plan.nameserver_config()?, self.clone());
         let address = SocketAddr::new(self.world.ip(node).into(), NAMESERVER_PORT);
         let observer = Arc::new(move |observation| stage.observe(node, observation));
-        let (security, data) = (Default::default(), Path::new(NAMESERVER_DATA));
+        let (mut secured, data) = (BrokerSettings::default(), Path::new(NAMESERVER_DATA));
+        security::apply(&self.world, node, &mut secured)?;
         let running =
-            NameServerHandle::start_observed(&env, settings, &security, &controller, address, data, observer).await?;
+            NameServerHandle::start_observed(&env, settings, &secured.security, &controller, address, data, observer)
+                .await?;
         self.world.note(node, "nameserver serves", &[], "");
         Ok(running)
     }
@@ -140,7 +143,9 @@ impl Stage {
 
     fn settings_of(&self, node: NodeId, env: &Env, config: BrokerConfig) -> anyhow::Result<BrokerSettings> {
         let saved = SettingsFile::read_if_there(&*env.disk, &config.settings_path())?;
-        let mut settings = BrokerSettings::from(config);
+        let mut settings = self.clients.settings_of(0);
+        settings.config = config;
+        security::apply(&self.world, node, &mut settings)?;
         settings.apply(&saved)?;
         let is_flagged = self.machines().flagged.contains(&node);
         settings.apply(&format!("enableFailover={is_flagged}\nasyncLearner={}", self.is_learner(node)))?;

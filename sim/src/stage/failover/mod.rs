@@ -5,7 +5,7 @@ mod ending;
 pub(crate) mod machines;
 mod operator;
 
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use metaq::actors::failover::{FailoverStatus, Phase};
 use metaq::proto::controller::Group;
 
 use self::checkers::{Watch, LIVELY};
+pub(crate) use self::ending::RECOVERY;
 use self::machines::Machines;
 use super::Stage;
 use crate::checkers::Violation;
@@ -50,6 +51,8 @@ pub(super) struct State {
     /// Faults of several steps that are under way, and the turn of those that restart everything.
     procedures: AtomicUsize,
     turn: tokio::sync::Mutex<()>,
+    /// An election has gone on without something that may have been confirmed.
+    may_have_lost: AtomicBool,
 }
 
 impl State {
@@ -103,6 +106,11 @@ impl Stage {
     /// Elections since [`Stage::begin`].
     pub fn elections(&self) -> u64 {
         self.watch().elections
+    }
+
+    /// Whether an election was forced, or faults had taken a record from every member of the set.
+    pub fn may_have_lost(&self) -> bool {
+        self.failover.may_have_lost.load(Ordering::Relaxed)
     }
 
     /// What a running member says of itself.
@@ -172,7 +180,7 @@ impl Stage {
     }
 
     pub(crate) fn is_learner(&self, node: NodeId) -> bool {
-        self.layout().learner && self.members[0].last() == Some(&node)
+        self.plan.failover.as_ref().is_some_and(|layout| layout.learner) && self.members[0].last() == Some(&node)
     }
 
     pub(crate) fn layout(&self) -> &Layout {

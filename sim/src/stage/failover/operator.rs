@@ -46,6 +46,7 @@ impl Operator for Stage {
         let (stage, us) = (self.clone(), Duration::from_micros);
         let find = |machine: &str| self.world.find(machine).filter(|node| self.world.is_alive(*node));
         match *fault {
+            _ if self.plan.failover.is_none() => false,
             GroupFault::Restart { ref machine, down_us } => {
                 let Some(node) = find(machine) else { return false };
                 self.proceed(async move { stage.restart(node, us(down_us)).await })
@@ -142,6 +143,7 @@ impl Stage {
         let Some((broker, id)) = self.broker_of(node).zip(id) else { return };
         // The order may be carried out after its sender has given up, so the licence lasts until it is used.
         if force {
+            self.failover.may_have_lost.store(true, Ordering::Relaxed);
             self.watch().groups[broker].forced.insert(id);
         }
         let order = Order::Promote { name: broker_name(broker), id: Some(id), force };

@@ -85,12 +85,14 @@ pub(crate) struct Terms {
     pub is_sync_master: bool,
     /// No fault, a LAN and a steady disk: waiting receives are timed.
     pub is_calm: bool,
+    /// Controllers elect its masters, which lose nothing. They count as one broker, whose clock changes.
+    pub has_failover: bool,
 }
 
 impl Default for Terms {
     fn default() -> Terms {
-        let (is_ordered, is_filtered, is_sync_master, is_calm) = Default::default();
-        Terms { is_ordered, is_filtered, attempts_max: 17, keeps_journal: true, is_sync_master, is_calm }
+        let (is_ordered, is_filtered, is_sync_master, is_calm, has_failover) = Default::default();
+        Terms { is_ordered, is_filtered, attempts_max: 17, keeps_journal: true, is_sync_master, is_calm, has_failover }
     }
 }
 
@@ -140,7 +142,8 @@ impl Seen {
                 Some(_) | None => {}
             }
         }
-        end.min(latest).saturating_sub(if delivery.call.broker == observer.broker { ROUNDING } else { CLOCKS_DIFFER })
+        let is_one_clock = delivery.call.broker == observer.broker && !self.terms.has_failover;
+        end.min(latest).saturating_sub(if is_one_clock { ROUNDING } else { CLOCKS_DIFFER })
     }
 
     /// [`Seen::leased_until`], or until its consumer began to acknowledge it.

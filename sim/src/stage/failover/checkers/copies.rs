@@ -4,6 +4,7 @@
 //! what was synced counts as held.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metaq::proto::controller::Group;
@@ -141,15 +142,16 @@ impl Stage {
         Err(Violation::new(checker, format!("{} lacks {record}; {}", self.world.name(node), self.describe(group))))
     }
 
-    /// Bit rot is mended when it is found, so a disk that has it counts too.
-    fn holds(&self, node: NodeId, record: &Record) -> bool {
+    /// Bit rot is mended when it is found, so a disk that has it counts too. Nobody has to hold an expired record.
+    pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
         let has = if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) };
-        has || disk.is_spoiled()
+        let age_ms = || self.world.env(node).clock.now().since(record.wall);
+        has || disk.is_spoiled() || age_ms() > self.clients.config.file_reserved_time * 3_600_000
     }
 
     /// Whether a fault has destroyed data that counts as held.
-    fn has_lost_data(&self, node: NodeId, since: Duration) -> bool {
+    pub(in crate::stage) fn has_lost_data(&self, node: NodeId, since: Duration) -> bool {
         let is_async = !self.plan.is_sync_flush();
         let destroys = |what: &str| match what {
             "power cut" | "os crash" | "disk sync failed" | "disk write-back failed" => is_async,
@@ -184,6 +186,7 @@ impl Stage {
             let cut: Vec<_> = holders.map(|node| (*node, record.message, self.world.now())).collect();
             let copies = &mut self.watch().groups[broker].copies;
             copies.void.insert(key);
+            self.failover.may_have_lost.store(true, Ordering::Relaxed);
             if copies.confirmed.remove(&key).is_some() && is_risk && !record.topic.is_empty() {
                 copies.cut.extend(cut);
             }

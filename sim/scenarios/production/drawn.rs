@@ -1,0 +1,105 @@
+//! Each seed draws a layout, security, workloads and faults.
+
+use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
+
+use crate::cluster::GROUP;
+use crate::draft::Draft;
+use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
+use crate::faults::{kinds, DiskFault, Fault, Harm, ProcessFault, SiteFault};
+use crate::random::Stream;
+use crate::scenarios::Scenario;
+use crate::security::Security;
+use crate::triggers::Moment;
+use crate::workload::{Consumes, Sends, Via, Work, CHANGED};
+
+pub const PRODUCTION: Scenario =
+    Scenario::new("production", "any layout, security, workloads and faults; some faults never heal", |d| {
+        let random = &mut d.random("combination");
+        layout(d, random);
+        d.security(*random.pick(&[Security::Open, Security::Users, Security::Users, Security::Tls]));
+        workloads(d, random);
+        faults(d, random);
+        if let Some(fault) = survivable(d, random).filter(|_| random.chance(700)) {
+            d.never_heals(fault);
+        }
+    })
+    .reaches("all workloads were judged");
+
+fn layout(d: &mut Draft, random: &mut Stream) {
+    let groups = *random.pick(&[1, 1, 2]);
+    d.brokers(groups..=groups).nameservers(1..=2).flush(&[AsyncFlush, SyncFlush]).named().lan();
+    match random.below(5) {
+        0 => {}
+        1 => _ = d.slaves(1..=2).draw("brokerRole", &["ASYNC_MASTER", "SYNC_MASTER"]),
+        _ => d.failover().apart = random.chance(200),
+    }
+}
+
+fn workloads(d: &mut Draft, random: &mut Stream) {
+    use Consumes::{Fifo, Orderly, Pop, Pull, PullThenPop, Push, SlowPush};
+    for _ in 0..random.between(2, 3) {
+        let sends = *random.pick(&[Sends::Plain, Sends::Ordered, Sends::Transactional, Sends::Timed]);
+        let sends_via = *random.pick(&[Via::Remoting, Via::Grpc, Via::Grpc, Via::Proxy]);
+        // A slow consumer makes a run last for a minute more.
+        let consumes = if random.chance(60) {
+            SlowPush
+        } else {
+            *random.pick(&[Pull, Orderly, Pop, Pop, Fifo, Fifo, Push, Push, PullThenPop])
+        };
+        d.flow((sends, sends_via), (consumes, *random.pick(consumes.vias())));
+    }
+    let rights = if d.plan().security == Security::Open { 0 } else { 600 };
+    for (work, per_mille) in [(Work::Changes, 400), (Work::Rights, rights), (Work::Rules, 400), (Work::Retention, 250)]
+    {
+        if random.chance(per_mille) {
+            d.work(work);
+        }
+    }
+    // For the checkers of histories.
+    if random.chance(300) {
+        d.producers(1..=1, 30..=30, &[500]).consumer(GROUP, 0);
+    }
+}
+
+fn faults(d: &mut Draft, random: &mut Stream) {
+    let is_passing = |harm| !matches!(harm, Harm::Time | Harm::Data | Harm::Group);
+    let any: Vec<&str> = kinds().filter(|kind| is_passing(kind.harm)).map(|kind| kind.name).collect();
+    d.faults(0..=4, &any);
+    d.faults(
+        0..=2,
+        &["kill", "power_cut", "pause", "restart", "promote", "cut_from_servers", "stale_names", "disk_fills"],
+    );
+    if random.chance(100) {
+        d.faults(1..=1, &["rolling_restart", "disk_emptied"]);
+    }
+    let moments = [
+        Moment::Acknowledged,
+        Moment::Consumed,
+        Moment::Consumed,
+        Moment::Decision,
+        Moment::Delivery,
+        Moment::Step(CHANGED.into()),
+    ];
+    d.aimed(0..=2, &["kill", "power_cut", "cut_from_servers"], &moments);
+}
+
+/// A fault that leaves a healthy majority, if the layout has a machine to spare.
+fn survivable(d: &Draft, random: &mut Stream) -> Option<Fault> {
+    let (plan, broker) = (d.plan(), random.below(d.plan().brokers as u64) as usize);
+    let (master, slave) = (role::of(MASTER, broker), role::of(LAST_SLAVE, broker));
+    let (machine, kinds) = match plan.failover {
+        Some(_) if random.chance(100) => (LEADER.to_owned(), 4),
+        Some(_) => (if random.chance(750) { master } else { slave }, 7),
+        None if plan.slaves == 2 => (slave, 3),
+        None if plan.nameservers == 2 => ("ns-0".to_owned(), 3),
+        None => return None,
+    };
+    Some(match random.below(kinds) {
+        0 => Fault::Process(ProcessFault::Kill { machine, down_us: 0 }),
+        1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: 0 }),
+        2 => Fault::Process(ProcessFault::Pause { machine, for_us: 0 }),
+        3 | 4 => Fault::Site(SiteFault::CutFromServers { machine, for_us: 0 }),
+        5 if plan.is_sync_flush() => Fault::Disk(DiskFault::Stall { machine, for_us: 0 }),
+        _ => Fault::Site(SiteFault::DiskFills { machine, percent: *random.pick(&[94, 100]), for_us: 0 }),
+    })
+}

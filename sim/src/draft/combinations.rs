@@ -1,0 +1,75 @@
+//! The words that combine a layout with security, workloads and faults that never heal.
+
+use super::Draft;
+use crate::faults::{Fault, Harm};
+use crate::security::Security;
+use crate::workload::{Consumes, Filter, Flow, Sends, Via, Work};
+
+/// Faults that heal begin within this time.
+const FAULTS_WITHIN_S: u64 = 8;
+/// They last long enough for an election. Longer ones would only add idle time.
+const FAULT_MS_MAX: u64 = 6_000;
+
+impl Draft {
+    /// What all servers enforce.
+    pub fn security(&mut self, security: Security) -> &mut Draft {
+        self.plan.security = security;
+        self
+    }
+
+    /// Adds a workload. Say so before the faults are drawn, so that they also hit its machines.
+    pub fn work(&mut self, work: Work) -> &mut Draft {
+        self.plan.workloads.push(work);
+        self.own_clients.1 = FAULTS_WITHIN_S * 1_000_000;
+        self.rest(FAULTS_WITHIN_S * 1_000)
+    }
+
+    /// Adds an application with a topic and a group of its own. Its filter, and whether the topic is resized, are drawn.
+    pub fn flow(&mut self, (sends, sends_via): (Sends, Via), (consumes, consumes_via): (Consumes, Via)) -> &mut Draft {
+        let topic = format!("flow{}", self.plan.workloads.len());
+        let mut random = self.random(&topic);
+        let filter = *random.pick(&[Filter::All, Filter::All, Filter::Tag, Filter::Sql]);
+        let resized = consumes.is_pop() && random.chance(300);
+        self.work(Work::Flow(Flow { topic, sends, sends_via, consumes, consumes_via, filter, resized, messages: 24 }))
+    }
+
+    /// A fault that strikes once the others have healed, and lasts until all workloads have been judged.
+    pub fn never_heals(&mut self, fault: Fault) -> &mut Draft {
+        self.lasting(fault.for_good())
+    }
+
+    /// Gives the workloads the settings that they need, and takes out the faults that release a broker from its promises.
+    pub(super) fn fit_workloads(&mut self) {
+        if self.plan.workloads.is_empty() {
+            return;
+        }
+        self.in_memory().set("recallMessageEnable", true).set("enablePropertyFilter", true);
+        self.set("transactionTimeOut", 2_000).set("transactionCheckInterval", 3_000).set("transactionCheckMax", 1_000);
+        self.set("cleanResourceInterval", 1_000);
+        if self.plan.workloads.contains(&Work::Rules) {
+            self.plan.settings.retain(|key, _| !key.starts_with("maxTransfer"));
+        }
+        if self.plan.workloads.contains(&Work::Retention) {
+            let every_hour: Vec<String> = (0..24).map(|hour| hour.to_string()).collect();
+            self.set("mappedFileSizeCommitLog", 16_384)
+                .set("fileReservedTime", 1)
+                .set("deleteWhen", every_hour.join(";"));
+        }
+        let (has_failover, is_sync_flush) = (self.plan.failover.is_some(), self.plan.is_sync_flush());
+        if has_failover {
+            self.lan();
+        }
+        self.retain_faults(|fault| match (fault.kind().name, fault.kind().harm) {
+            // The protocol has no checksum, and the checkers of leases and timers count on the clocks.
+            ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
+            // `restart` takes its place there, without a wait of a minute.
+            ("clean_stop", _) => !has_failover,
+            (_, Harm::Group) => has_failover,
+            (_, harm) => has_failover || is_sync_flush || !harm.takes_unsynced(),
+        });
+        self.each_fault(|timed| {
+            timed.fault = timed.fault.shortened(FAULT_MS_MAX);
+            timed.after.iter_mut().for_each(|trigger| trigger.within_us = 0);
+        });
+    }
+}

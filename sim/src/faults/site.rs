@@ -1,0 +1,118 @@
+//! What lies around the servers: the name service, firewalls, and other users of a disk.
+
+use std::path::Path;
+use std::time::Duration;
+
+use metaq::env::{Disk, OpenMode};
+use serde::{Deserialize, Serialize};
+
+use super::net::shut;
+use super::{Draw, Fault, Harm, Kind};
+use crate::disk::DriveSettings;
+use crate::marks;
+use crate::net::LinkState;
+use crate::replicas::disk_of;
+use crate::world::{NodeId, World};
+
+/// So large that the log's own growth changes the disk's use little.
+const FOREIGN_BYTES: u64 = 8 << 20;
+
+/// Faults of a cluster's surroundings. Each lasts for `for_us`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[allow(missing_docs, reason = "the variants describe their fields")]
+pub enum SiteFault {
+    /// Each look-up of a server takes `later_us`.
+    SlowNames { later_us: u64, for_us: u64 },
+    /// The name of each NameServer's machine leads to the next one. With `restart`, all servers are killed and start then.
+    StaleNames { restart: bool, for_us: u64 },
+    /// A machine reaches clients, but no other server.
+    CutFromServers { machine: String, for_us: u64 },
+    /// A foreign file leaves a disk so full.
+    DiskFills { machine: String, percent: u64, for_us: u64 },
+}
+
+const fn kind(name: &'static str, draw: fn(&mut Draw<'_>) -> Fault) -> Kind {
+    Kind { name, harm: Harm::Site, draw }
+}
+
+/// The kinds.
+pub(super) const KINDS: &[Kind] = &[
+    kind("slow_names", |d| Fault::Site(SiteFault::SlowNames { later_us: seconds(d), for_us: seconds(d) })),
+    kind("stale_names", |d| Fault::Site(SiteFault::StaleNames { restart: d.random.chance(600), for_us: seconds(d) })),
+    kind("cut_from_servers", |d| Fault::Site(SiteFault::CutFromServers { machine: d.broker(), for_us: seconds(d) })),
+    kind("disk_fills", |d| {
+        let (machine, percent) = (d.broker(), *d.random.pick(&[87, 94, 100]));
+        Fault::Site(SiteFault::DiskFills { machine, percent, for_us: seconds(d) })
+    }),
+];
+
+fn seconds(d: &mut Draw<'_>) -> u64 {
+    d.random.between(1_000_000, 6_000_000)
+}
+
+impl SiteFault {
+    pub(super) fn lasts_us(&self) -> u64 {
+        let (SiteFault::SlowNames { for_us, .. }
+        | SiteFault::StaleNames { for_us, .. }
+        | SiteFault::CutFromServers { for_us, .. }
+        | SiteFault::DiskFills { for_us, .. }) = self;
+        *for_us
+    }
+
+    pub(super) fn apply(&self, world: &World) -> bool {
+        let lasts = Duration::from_micros(self.lasts_us());
+        let servers = || [named(world, "ns-"), named(world, "broker-")].concat();
+        match self {
+            SiteFault::SlowNames { later_us, .. } => {
+                world.network().slow_names(Duration::from_micros(*later_us));
+                world.later(lasts, |world| world.network().slow_names(Duration::ZERO));
+            }
+            SiteFault::StaleNames { restart, .. } => {
+                // Without machines of their own, NameServers run beside the first broker's members.
+                let hosts = Some(named(world, "ns-")).filter(|own| !own.is_empty());
+                let hosts = hosts.unwrap_or_else(|| named(world, "broker-0-"));
+                for (&host, next) in hosts.iter().zip(hosts.iter().cycle().skip(1)) {
+                    world.network().mislead_name(host, *next);
+                    world.later(lasts, move |world| world.network().mislead_name(host, host));
+                }
+                for node in servers().into_iter().filter(|node| *restart && world.is_alive(*node)) {
+                    world.kill(node);
+                    world.later(lasts / 10, move |world| world.boot(node));
+                }
+            }
+            SiteFault::CutFromServers { machine, for_us } => {
+                let Some(node) = world.find(machine) else { return false };
+                let others = servers().into_iter().filter(|other| *other != node);
+                let links = others.flat_map(|other| [(node, other), (other, node)]).collect();
+                return shut(world, links, LinkState::Cut, "cut_from_servers", *for_us);
+            }
+            SiteFault::DiskFills { machine, percent, .. } => {
+                let Some(node) = world.find(machine) else { return false };
+                let (there, percent, ends) = (world.clone(), *percent, world.now() + lasts);
+                world.excuse(node);
+                world.spawn_here(async move {
+                    fill(&there, node, percent).await;
+                    there.sleep(ends.saturating_sub(there.now())).await;
+                    there.disk(node).set_capacity(DriveSettings::SSD.capacity);
+                    there.end_excuse(node);
+                });
+            }
+        }
+        true
+    }
+}
+
+fn named(world: &World, prefix: &str) -> Vec<NodeId> {
+    world.nodes_by_name().into_iter().filter(|(name, _)| name.starts_with(prefix)).map(|(_, node)| node).collect()
+}
+
+/// Leaves a machine's disk so full, until the world is healed. Another fault of that disk can prevent it.
+pub(crate) async fn fill(world: &World, node: NodeId, percent: u64) {
+    let (disk, path) = (disk_of(world, node), Path::new("/foreign"));
+    let Ok(file) = disk.open(path, OpenMode::CreateOrOpen) else { return };
+    let Ok(space) = file.allocate(FOREIGN_BYTES).await.and_then(|()| disk.space(path)) else { return };
+    world.disk(node).set_capacity((space.total - space.available) * 100 / percent.max(1));
+    world.note(node, "a foreign file fills the disk", &[percent], "");
+    marks::mattered("disk_fills");
+}

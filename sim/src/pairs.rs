@@ -1,0 +1,92 @@
+//! Which features and faults have met in one run, and which could have met and never did.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::faults::{self, Harm};
+use crate::plan::Plan;
+use crate::scenarios;
+use crate::workload::Work;
+
+/// The features of so many plans of `production` are taken for all that there are.
+const SAMPLES: u64 = 400;
+
+/// What the runs with workloads of a sweep have combined.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pairs(BTreeMap<String, BTreeSet<String>>);
+
+impl Pairs {
+    /// `fired`: the kinds of faults that struck in the plan's run.
+    pub(crate) fn add<'a>(&mut self, plan: &Plan, fired: impl Iterator<Item = &'a String>) {
+        if plan.workloads.is_empty() {
+            return;
+        }
+        let features = features(plan);
+        for one in features.iter().cloned().chain(fired.map(|kind| format!("fault {kind}"))) {
+            self.0.entry(one).or_default().extend(features.iter().cloned());
+        }
+    }
+
+    /// For each feature and each kind of fault, the features that it never met. Empty without any run with workloads.
+    pub(crate) fn never_met(&self) -> BTreeMap<String, Vec<String>> {
+        let Some(production) = scenarios::find("production").filter(|_| !self.0.is_empty()) else {
+            return BTreeMap::new();
+        };
+        let all: BTreeSet<String> = (0..SAMPLES).flat_map(|seed| features(&production.plan(seed))).collect();
+        let faults = faults::kinds().map(|kind| format!("fault {}", kind.name));
+        let row = |one: String| {
+            let Some(met) = self.0.get(&one) else { return (one, vec!["anything".to_owned()]) };
+            // Two features stand in the row of the first.
+            let is_due = |other: &&String| (one.starts_with("fault ") || one < **other) && can_meet(&one, other);
+            let missed = all.difference(met).filter(is_due).cloned().collect();
+            (one, missed)
+        };
+        all.iter().cloned().chain(faults).map(row).filter(|(_, missed)| !missed.is_empty()).collect()
+    }
+}
+
+/// The first word of each is its dimension.
+fn features(plan: &Plan) -> Vec<String> {
+    let layout = match (&plan.failover, plan.slaves) {
+        (Some(_), _) => "failover",
+        (None, 0) => "single",
+        (None, _) => "slaves",
+    };
+    let mut all =
+        vec![format!("layout {layout}"), format!("groups {}", plan.brokers), format!("security {:?}", plan.security)];
+    for work in &plan.workloads {
+        match work {
+            Work::Flow(flow) => all.extend([
+                format!("sends {:?}/{:?}", flow.sends, flow.sends_via),
+                format!("consumes {:?}/{:?}", flow.consumes, flow.consumes_via),
+            ]),
+            other => all.push(format!("work {other:?}")),
+        }
+    }
+    all.extend(plan.lasting.iter().map(|fault| format!("lasting {}", fault.kind().name)));
+    all
+}
+
+fn can_meet(one: &str, other: &str) -> bool {
+    let is_exclusive =
+        ["layout", "groups", "security", "lasting"].iter().any(|it| one.starts_with(it) && other.starts_with(it));
+    let needs_failover = one.strip_prefix("fault ").and_then(faults::kind).is_some_and(|kind| kind.harm == Harm::Group);
+    let lacks_failover = matches!(other, "layout single" | "layout slaves");
+    !(is_exclusive || needs_failover && lacks_failover || (one, other) == ("security Open", "work Rights"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_pairs_that_could_meet_and_did_not_are_listed() {
+        let mut pairs = Pairs::default();
+        assert!(pairs.never_met().is_empty());
+        pairs.add(&scenarios::find("fifo_cut_off").expect("a scenario").plan(0), ["kill".to_owned()].iter());
+        let never = pairs.never_met();
+        let is_listed = |one: &str, other: &str| never[one].iter().any(|it| it == other);
+        assert!(is_listed("fault kill", "security Users") && !is_listed("fault kill", "security Tls"));
+        assert!(is_listed("layout failover", "work Rules") && !is_listed("layout failover", "layout single"));
+        assert!(is_listed("fault pause", "anything"));
+    }
+}

@@ -1,0 +1,179 @@
+//! Liveness while a fault lasts: a plan's workloads have to finish, and are judged, before its lasting faults heal.
+
+use std::sync::{MutexGuard, PoisonError};
+use std::time::Duration;
+
+use metaq::actors::failover::Phase as MemberPhase;
+use metaq::proto::remoting::{response, Command};
+
+use super::failover::RECOVERY;
+use super::Stage;
+use crate::checkers::Violation;
+use crate::client::{body_of, Remote};
+use crate::faults::{role, Fault};
+use crate::kit::requests::SendMessage;
+use crate::scenarios::Verdict;
+use crate::world::NodeId;
+use crate::{sometimes, workload};
+
+pub(crate) const GOES_ON: &str = "a healthy majority goes on while a fault lasts";
+const CARRIED_OUT: &str = "an administrator's request is carried out";
+
+/// A master has noticed a full disk, and has handed over, after this long.
+const NOTICED: Duration = Duration::from_secs(5);
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+const CALL_LIMIT: Duration = Duration::from_secs(4);
+
+/// The parts of a run with workloads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    /// Faults come and go.
+    #[default]
+    Faults,
+    /// They have healed, and the lasting ones have struck.
+    Struck,
+    /// The servers have coped with those, and nothing more goes wrong.
+    Settled,
+}
+
+/// How far a run with workloads is.
+#[derive(Default)]
+pub(crate) struct Course {
+    pub phase: Phase,
+    /// When [`Phase::Struck`] began.
+    pub struck_at: Duration,
+    victims: Vec<NodeId>,
+    /// Workloads that have no verdict yet.
+    running: usize,
+}
+
+impl Stage {
+    pub fn course(&self) -> MutexGuard<'_, Course> {
+        self.course.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn phase(&self) -> Phase {
+        self.course().phase
+    }
+
+    /// Waits for the beginning of a phase.
+    pub async fn reach(&self, phase: Phase) {
+        while self.phase() < phase {
+            self.world.sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// On any layout.
+    pub fn present_master(&self, broker: usize) -> NodeId {
+        self.master(broker).unwrap_or(self.members[broker][0])
+    }
+
+    /// Whether no lasting fault has struck a machine.
+    pub fn is_spared(&self, node: NodeId) -> bool {
+        !self.course().victims.contains(&node)
+    }
+
+    /// Whether a member runs and has no lasting fault, and with failover whether the controllers trust this start of it.
+    pub fn is_well(&self, node: NodeId) -> bool {
+        let is_trusted = || {
+            let (group, standing) = (self.group(self.broker_of(node)?)?, self.status(node)?.standing);
+            let is_this_start = group.members.get(&standing.id?)?.start == standing.start;
+            let serves = matches!(standing.phase, MemberPhase::Master | MemberPhase::Slave);
+            Some(is_this_start && serves && group.trusts(standing.id?))
+        };
+        self.world.is_serving(node)
+            && self.is_spared(node)
+            && (self.plan.failover.is_none() || is_trusted() == Some(true))
+    }
+
+    /// One request of the administrator to a broker's present master; the response, if it is a success.
+    pub async fn ask_master(&self, broker: usize, request: Command) -> Option<Command> {
+        self.call_master(broker, request).await.filter(|answer| answer.code == response::SUCCESS)
+    }
+
+    /// The same again and again, until it succeeds or finds nothing.
+    pub async fn insist(&self, broker: usize, request: Command) -> Result<Command, Violation> {
+        self.insist_on(broker, request, &[response::SUCCESS, response::PULL_NOT_FOUND, response::POLLING_TIMEOUT]).await
+    }
+
+    /// The same until it gets one of these codes.
+    pub async fn insist_on(&self, broker: usize, request: Command, codes: &[i32]) -> Result<Command, Violation> {
+        let deadline = self.world.now() + RECOVERY;
+        loop {
+            match self.call_master(broker, request.clone()).await {
+                Some(answer) if codes.contains(&answer.code) => return Ok(answer),
+                // An attempt without a response has created that user.
+                Some(answer) if answer.remark.as_ref().is_some_and(|it| it.ends_with("exists already")) => {
+                    return Ok(answer)
+                }
+                last if self.world.now() > deadline => {
+                    let last = last.map(|answer| (answer.code, answer.remark));
+                    let finding = format!("request {} to broker-{broker} keeps failing: {last:?}", request.code);
+                    return Err(Violation::new(CARRIED_OUT, finding));
+                }
+                _ => self.world.sleep(LOOK_EVERY).await,
+            }
+        }
+    }
+
+    /// [`Stage::insist`] at every broker.
+    pub async fn insist_everywhere(&self, request: Command) -> Verdict {
+        for broker in 0..self.members.len() {
+            self.insist(broker, request.clone()).await?;
+        }
+        Ok(())
+    }
+
+    /// Reports a workload's broken promise, unless the faults were more than the layout promises to survive.
+    pub fn object(&self, verdict: Verdict) {
+        if let Some(violation) = verdict.err().filter(|_| !self.may_have_lost()) {
+            self.world.violated(violation);
+        }
+    }
+
+    pub(super) fn start_workloads(&self) {
+        self.course().running = self.plan.workloads.len();
+        for work in self.plan.workloads.clone() {
+            let stage = self.clone();
+            madsim::task::spawn_local(async move {
+                stage.object(workload::run(&stage, work).await);
+                stage.course().running -= 1;
+            });
+        }
+    }
+
+    /// Lets the lasting faults strike a cluster that is whole, and waits for the verdicts of the workloads.
+    pub(super) async fn outlast(&self) -> Verdict {
+        let (world, lasting) = (&self.world, &self.plan.lasting);
+        // A slow fsync would be one more fault.
+        self.servers().into_iter().for_each(|node| world.disk(node).make_steady());
+        let victim = |fault: &Fault| role::find(world, &fault.machine()?);
+        let victims = lasting.iter().filter_map(victim).collect();
+        let stalled: Vec<NodeId> = lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim).collect();
+        let running = self.course().running;
+        *self.course() = Course { phase: Phase::Struck, struck_at: world.now(), victims, running };
+        if !lasting.is_empty() {
+            world.sleep(LOOK_EVERY * 4).await;
+            lasting.iter().for_each(|fault| fault.apply(world));
+            world.sleep(NOTICED).await;
+            let probe = SendMessage::new("probes", 0).command(body_of(0, 8));
+            self.insist_everywhere(probe).await.map_err(|refused| Violation::new(GOES_ON, refused.finding))?;
+        }
+        world.step("the servers have settled");
+        self.course().phase = Phase::Settled;
+        while self.course().running > 0 {
+            world.sleep(LOOK_EVERY).await;
+        }
+        sometimes!(self.may_have_lost(), "faults beyond the promise left workloads unjudged");
+        sometimes!(!self.may_have_lost(), "all workloads were judged");
+        sometimes!(!self.may_have_lost() && !lasting.is_empty(), "workloads finished while a fault lasted");
+        // No repair ends an fsync that hangs.
+        stalled.into_iter().for_each(|node| world.power_cut(node));
+        Ok(())
+    }
+
+    async fn call_master(&self, broker: usize, request: Command) -> Option<Command> {
+        let mut remote = Remote::new(self.world.env(self.clients.admin), self.address(self.present_master(broker)));
+        remote.call(request, CALL_LIMIT).await.ok()
+    }
+}

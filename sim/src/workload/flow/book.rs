@@ -1,0 +1,201 @@
+//! What a flow's clients did and saw, and the checkers of that.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::checkers::Violation;
+use crate::history::Message;
+use crate::scenarios::Verdict;
+
+pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";
+pub(crate) const KEYED: &str = "a key keeps its queue and its order";
+pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
+pub(crate) const TRUE_LAG: &str = "the lag counts every message that is owed";
+
+/// Broker, queue and offset.
+pub(super) type Place = (usize, u32, u64);
+
+/// Whether a message has to be in its topic in the end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Fate {
+    /// Its send or its recall got no clear response, or its transaction is undecided.
+    #[default]
+    Open,
+    Owed,
+    /// Rolled back or recalled.
+    Withdrawn,
+}
+
+/// The life of a message.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Life {
+    pub fate: Fate,
+    pub sent_at: Duration,
+    pub is_filtered_out: bool,
+    pub key: Option<u64>,
+    /// What the acknowledgement named.
+    pub offset: Option<u64>,
+    /// Its delivery time, or when its transaction was decided.
+    pub not_before: Duration,
+    pub was_checked: bool,
+    /// From when on it was in its queue for certain.
+    pub queued_at: Option<Duration>,
+    pub delivered_at: Option<Duration>,
+    /// When a consumer first began to acknowledge it, commit it or hand it back.
+    pub finishing_at: Option<Duration>,
+    pub is_consumed: bool,
+}
+
+/// The lag that the brokers told between two moments.
+pub(super) struct Lag {
+    pub asked: Duration,
+    pub answered: Duration,
+    pub messages: i64,
+}
+
+#[derive(Default)]
+pub(super) struct Book {
+    pub lives: BTreeMap<Message, Life>,
+    pub lags: Vec<Lag>,
+    /// The topic and the dead letters, as last read.
+    pub stored: BTreeMap<Place, Message>,
+    pub dead: BTreeMap<Place, Message>,
+}
+
+impl Book {
+    pub fn life(&mut self, message: Message) -> &mut Life {
+        self.lives.entry(message).or_default()
+    }
+
+    /// A message that the group is owed, and that is neither consumed nor a dead letter.
+    pub fn unfinished(&self) -> Option<Message> {
+        let is_unfinished = |(message, life): &(&Message, &Life)| {
+            let is_stored = self.stored.values().any(|stored| stored == *message);
+            let is_done = life.is_filtered_out || life.is_consumed || self.is_dead(**message);
+            (is_stored || life.fate == Fate::Owed || life.delivered_at.is_some()) && !(is_stored && is_done)
+        };
+        self.lives.iter().find(is_unfinished).map(|(message, _)| *message)
+    }
+
+    /// `keys_stay`: the topic's list of queues has never changed.
+    pub fn judge(&self, keys_stay: bool) -> Verdict {
+        self.lives.iter().try_for_each(|(message, life)| self.judge_life(*message, life))?;
+        self.keys_keep_their_order(keys_stay)?;
+        self.lags.iter().try_for_each(|lag| self.is_true(lag))
+    }
+
+    fn is_dead(&self, message: Message) -> bool {
+        self.dead.values().any(|dead| *dead == message)
+    }
+
+    fn places_of(&self, message: Message) -> Vec<Place> {
+        self.stored.iter().filter(|(_, stored)| **stored == message).map(|(place, _)| *place).collect()
+    }
+
+    fn judge_life(&self, message: Message, life: &Life) -> Verdict {
+        let (checker, finding) = match (&self.places_of(message)[..], life.fate, life.delivered_at) {
+            ([], Fate::Owed, _) => (STORED, "is owed, and is not in its topic".to_owned()),
+            ([], _, Some(_)) => (STORED, "was delivered, and is not in its topic".to_owned()),
+            ([_, ..], Fate::Withdrawn, _) => (STORED, "was rolled back or recalled, and is in its topic".to_owned()),
+            (places @ [_, _, ..], ..) => (STORED, format!("is stored at {places:?} (broker, queue, offset)")),
+            ([(.., offset)], ..) if life.offset.is_some_and(|told| told != *offset) => {
+                (STORED, format!("lies at offset {offset}, and was acknowledged at another"))
+            }
+            (.., Some(at)) if at < life.not_before => {
+                (DELIVERED, format!("came at {at:.3?}, before {:.3?}", life.not_before))
+            }
+            (.., Some(_)) if life.is_filtered_out => (DELIVERED, "came, and does not match".to_owned()),
+            _ => return Ok(()),
+        };
+        Err(Violation::new(checker, format!("{message} {finding}")))
+    }
+
+    /// Numbers grow in the order of the sends.
+    fn keys_keep_their_order(&self, keys_stay: bool) -> Verdict {
+        let (mut last, mut keys) = (BTreeMap::new(), BTreeSet::new());
+        for ((broker, queue, _), message) in &self.stored {
+            let Some(Life { key: Some(key), fate: Fate::Owed, .. }) = self.lives.get(message) else { continue };
+            let finding = match last.insert((broker, queue, key), message) {
+                Some(before) if before > message => format!("{message} lies behind {before}"),
+                None if !keys.insert(key) && keys_stay => format!("{message} is in a second queue of its key"),
+                _ => continue,
+            };
+            return Err(Violation::new(KEYED, finding));
+        }
+        Ok(())
+    }
+
+    /// Nobody sees when a message becomes a dead letter, so those do not count.
+    fn is_true(&self, lag: &Lag) -> Verdict {
+        let is_owed = |(message, life): &(&Message, &Life)| {
+            life.queued_at.is_some_and(|at| at < lag.asked)
+                && life.finishing_at.is_none_or(|at| at > lag.answered)
+                && !life.is_filtered_out
+                && !self.is_dead(**message)
+        };
+        let owed: Vec<&Message> = self.lives.iter().filter(is_owed).map(|(message, _)| message).collect();
+        match lag.messages < owed.len() as i64 {
+            true => Err(Violation::new(
+                TRUE_LAG,
+                format!("it is {} at {:.3?}, and {owed:?} are owed", lag.messages, lag.asked),
+            )),
+            false => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    type Change = fn(&mut Book);
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// Messages 0 and 1 of one key were queued at 1 s and consumed at 3 s. Then comes the `change`.
+    fn book(change: Change) -> Book {
+        let mut book = Book::default();
+        for message in [0, 1] {
+            let (queued_at, at) = (Some(SECOND), Some(3 * SECOND));
+            let life = Life { fate: Fate::Owed, key: Some(7), queued_at, is_consumed: true, ..Life::default() };
+            book.lives.insert(message, Life { delivered_at: at, finishing_at: at, ..life });
+            book.stored.insert((0, 0, message), message);
+        }
+        book.lags.push(Lag { asked: 2 * SECOND, answered: 2 * SECOND, messages: 2 });
+        change(&mut book);
+        book
+    }
+
+    #[test]
+    fn each_broken_promise_has_its_checker() {
+        let cases: &[(Change, Option<&str>)] = &[
+            (|_| {}, None),
+            (|book| book.life(2).fate = Fate::Open, None),
+            (|book| book.life(2).fate = Fate::Withdrawn, None),
+            (|book| book.lags[0].messages = 3, None),
+            (|book| (book.lags[0].messages, book.lags[0].answered) = (0, 4 * SECOND), None),
+            (|book| book.life(2).fate = Fate::Owed, Some(STORED)),
+            (|book| book.life(2).delivered_at = Some(SECOND), Some(STORED)),
+            (|book| book.life(1).fate = Fate::Withdrawn, Some(STORED)),
+            (|book| book.life(1).offset = Some(0), Some(STORED)),
+            (|book| book.stored.extend([((1, 0, 0), 1)]), Some(STORED)),
+            (|book| book.life(1).not_before = 4 * SECOND, Some(DELIVERED)),
+            (|book| book.life(1).is_filtered_out = true, Some(DELIVERED)),
+            (|book| book.stored = [((0, 0, 0), 1), ((0, 0, 1), 0)].into(), Some(KEYED)),
+            (|book| book.stored = [((0, 0, 0), 0), ((0, 1, 0), 1)].into(), Some(KEYED)),
+            (|book| book.lags[0].messages = 1, Some(TRUE_LAG)),
+        ];
+        for (index, (change, checker)) in cases.iter().enumerate() {
+            assert_eq!(book(*change).judge(true).err().map(|violation| violation.checker), *checker, "case {index}");
+        }
+    }
+
+    #[test]
+    fn a_message_is_finished_once_it_is_consumed_or_dead() {
+        assert_eq!(book(|_| {}).unfinished(), None);
+        let mut open = book(|book| (book.life(1).is_consumed, book.life(1).fate) = (false, Fate::Open));
+        assert_eq!(open.unfinished(), Some(1));
+        open.dead.insert((0, 0, 0), 1);
+        assert_eq!(open.unfinished(), None);
+    }
+}

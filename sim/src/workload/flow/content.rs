@@ -1,0 +1,126 @@
+//! What a message holds follows from its number, so a consumer of either protocol can tell that it is whole.
+
+use metaq::proto::grpc;
+use metaq::proto::message::properties::{self, KEYS, SHARDING_KEY, TAGS, UNIQ_KEY};
+use metaq::proto::message::record::RecordView;
+
+use super::App;
+use crate::checkers::Violation;
+use crate::client::body_of;
+use crate::history::Message;
+use crate::kit::calls;
+use crate::workload::{Filter, Flow, Sends};
+
+const WHOLE: &str = "consumers get whole messages";
+/// A property of the application's own, which has the tag's value.
+const KIND: &str = "kind";
+
+#[derive(Debug, PartialEq)]
+pub(super) struct Content {
+    pub number: Message,
+    pub body: Vec<u8>,
+    /// The values of [`NAMES`]; empty if there is none.
+    values: [String; 5],
+}
+
+const NAMES: [&str; 5] = [UNIQ_KEY, TAGS, KEYS, SHARDING_KEY, KIND];
+
+impl Flow {
+    pub(super) fn key_of(&self, message: Message) -> Option<u64> {
+        (self.sends == Sends::Ordered).then_some(message % 3)
+    }
+
+    pub(super) fn matches(&self, message: Message) -> bool {
+        self.filter == Filter::All || !message.is_multiple_of(7)
+    }
+
+    /// The type and the text of its subscription.
+    pub(super) fn expression(&self) -> (&'static str, &'static str) {
+        match self.filter {
+            Filter::All => ("TAG", "*"),
+            Filter::Tag => ("TAG", "Aa || other"),
+            Filter::Sql => ("SQL92", "kind = 'Aa'"),
+        }
+    }
+}
+
+/// Every consumer fails this message at every attempt.
+pub(super) fn is_hopeless(message: Message) -> bool {
+    message.is_multiple_of(11)
+}
+
+impl Content {
+    pub fn new(flow: &Flow, number: Message) -> Content {
+        // These two tags have one hash. A pulling client tells them apart itself; for gRPC the broker has to.
+        let is_alike = flow.consumes.is_pop() && flow.consumes_via != crate::workload::Via::Remoting;
+        let tag = match number.is_multiple_of(7) {
+            true if is_alike => "BB",
+            true => "skipped",
+            false => "Aa",
+        };
+        let key = flow.key_of(number).map(|key| format!("key-{key}")).unwrap_or_default();
+        let values = [calls::id_of(number), tag.to_owned(), format!("K{number} all"), key, tag.to_owned()];
+        Content { number, body: body_of(number, 8 + number as usize % 5 * 100), values }
+    }
+
+    pub fn of_record(record: &RecordView<'_>) -> Content {
+        let (text, body) = (record.properties(), record.body().to_vec());
+        let number = body.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        Content { number, body, values: NAMES.map(|name| properties::find(&text, name).unwrap_or_default().to_owned()) }
+    }
+
+    pub fn of_grpc(message: &grpc::Message) -> Content {
+        let system = message.system_properties.clone().unwrap_or_default();
+        let (tag, key) = (system.tag.unwrap_or_default(), system.message_group.unwrap_or_default());
+        let kind = message.user_properties.get(KIND).cloned().unwrap_or_default();
+        let values = [system.message_id, tag, system.keys.join(" "), key, kind];
+        Content { number: calls::number_of(message), body: message.body.to_vec(), values }
+    }
+
+    pub fn properties(&self) -> String {
+        let mut text = String::new();
+        NAMES.iter().zip(&self.values).for_each(|(name, value)| properties::append(&mut text, name, value));
+        text
+    }
+
+    pub fn to_grpc(&self, topic: &str, change: impl FnOnce(&mut grpc::SystemProperties)) -> grpc::Message {
+        let [_, tag, keys, key, kind] = self.values.clone();
+        let message = calls::message(topic, self.number, |system| {
+            (system.tag, system.keys) = (Some(tag), keys.split(' ').map(str::to_owned).collect());
+            system.message_group = Some(key).filter(|key| !key.is_empty());
+            change(system);
+        });
+        grpc::Message { body: self.body.clone().into(), user_properties: [(KIND.to_owned(), kind)].into(), ..message }
+    }
+}
+
+impl App {
+    /// A consumer has got a message from this offset of the queue that `queue` names.
+    pub(super) fn got(&self, content: &Content, queue: &str, offset: u64) {
+        self.stage.world.note(self.node, "consumed", &[content.number, offset], queue);
+        let mut shared = self.shared();
+        match shared.book.lives.get_mut(&content.number) {
+            Some(life) if *content == Content::new(&self.flow, content.number) => {
+                life.delivered_at.get_or_insert(self.now());
+                life.queued_at.get_or_insert(self.now());
+            }
+            _ => {
+                let finding = format!(
+                    "{} came from {queue} with {} bytes and {:?}",
+                    content.number,
+                    content.body.len(),
+                    content.values
+                );
+                self.stage.world.violated(Violation::new(WHOLE, finding));
+            }
+        }
+    }
+
+    /// A consumer begins to tell the broker that it has consumed a message, or that it hands it back.
+    pub(super) fn finishing(&self, message: Message, is_consumed: bool) {
+        let mut shared = self.shared();
+        let life = shared.book.life(message);
+        life.finishing_at.get_or_insert(self.now());
+        life.is_consumed |= is_consumed;
+    }
+}

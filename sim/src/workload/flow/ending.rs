@@ -1,0 +1,162 @@
+//! While the lasting faults are on, a flow has to go on in the documented time, and to finish all that it is owed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metaq::proto::body::{from_slice, ConsumeStats};
+use metaq::proto::message::record::{self, BodyCrc};
+use metaq::proto::remoting::{request, Command};
+
+use super::book::{Fate, Lag, Life, Place};
+use super::content::{is_hopeless, Content};
+use super::{App, QUEUES, QUEUES_MAX};
+use crate::checkers::{one_lock_holder, Violation};
+use crate::client::sdk::KEEP_ALIVE;
+use crate::client::stubborn::POLL_EVERY;
+use crate::cluster::AUDITORS;
+use crate::history::Message;
+use crate::kit::requests::{self, Pull};
+use crate::scenarios::Verdict;
+use crate::stage::failover::RECOVERY;
+use crate::stage::lasting::Phase;
+use crate::workload::pop::checkers;
+use crate::workload::{Consumes, Via};
+
+pub(crate) const SENDS: &str = "sends go on in the documented time";
+pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
+pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
+
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// For a call's time-out, and for a timed message or a back-check.
+const MARGIN: Duration = Duration::from_secs(10);
+/// The longest that a lost lease or lock hides a message.
+const LEASE: Duration = Duration::from_secs(60);
+
+/// How long after a fault a client may need to reach the master again (docs/replication.md, "What clients see").
+fn finds_master_within(via: Via) -> Duration {
+    RECOVERY + if via == Via::Remoting { 2 * POLL_EVERY } else { KEEP_ALIVE }
+}
+
+pub(super) async fn judge(app: &App) -> Verdict {
+    let (stage, flow) = (&app.stage, &*app.flow);
+    stage.reach(Phase::Settled).await;
+    let (struck_at, settled_at) = (stage.course().struck_at, app.now());
+    let sends_limit = finds_master_within(flow.sends_via) + MARGIN;
+    let waits = if matches!(flow.consumes, Consumes::Orderly | Consumes::Fifo) { LEASE } else { Duration::ZERO };
+    let deliveries_limit = sends_limit.max(finds_master_within(flow.consumes_via)) + MARGIN + waits;
+    let is_late = |life: &Life| life.sent_at >= settled_at && life.delivered_at.is_some();
+
+    while !stage.may_have_lost() {
+        app.sleep(LOOK_EVERY).await;
+        let (lag, after) = (lag(app).await?, app.now() - struck_at);
+        let (checker, finding) = if after > sends_limit && app.shared().late_messages == 0 {
+            (SENDS, "the producer has no send acknowledged".to_owned())
+        } else if lag == 0 && is_finished(app).await? {
+            return check(app);
+        } else if after > deliveries_limit && !app.shared().book.lives.values().any(is_late) {
+            (DELIVERIES, "the group gets no new message".to_owned())
+        } else if after > deliveries_limit + 2 * LEASE {
+            read_topic(app).await?;
+            let shared = app.shared();
+            shared.book.judge(false)?;
+            let open = shared.book.unfinished().map_or("no message".to_owned(), |message| message.to_string());
+            (FINISHED, format!("the lag is {lag}, and {open} is unfinished"))
+        } else {
+            continue;
+        };
+        return Err(Violation::new(
+            checker,
+            format!("{}: {} s after the last fault, {finding}", flow.topic, after.as_secs()),
+        ));
+    }
+    Ok(())
+}
+
+async fn lag(app: &App) -> Result<i64, Violation> {
+    let (asked, mut messages) = (app.now(), 0);
+    for broker in 0..app.stage.members.len() {
+        let request = Command::request(request::GET_CONSUME_STATS).with("consumerGroup", &app.flow.topic);
+        let answer = app.stage.insist(broker, request).await?;
+        messages += from_slice::<ConsumeStats>(&answer.body).map_or(0, |stats| stats.total_diff());
+    }
+    app.shared().book.lags.push(Lag { asked, answered: app.now(), messages });
+    Ok(messages)
+}
+
+/// Whether nothing is left to wait for. Then the book has the topic and the dead letters.
+async fn is_finished(app: &App) -> Result<bool, Violation> {
+    // By then a recalled message would have come.
+    let is_past = |life: &Life| life.fate == Fate::Owed || life.not_before + 3 * LOOK_EVERY < app.now();
+    if !app.shared().is_sent || !app.shared().book.lives.values().all(is_past) {
+        return Ok(false);
+    }
+    read_dead_letters(app).await?;
+    // Reading the topic gives it its removed queues back, so the group has to be through with them before.
+    let is_waiting = {
+        let book = &app.shared().book;
+        let is_open = |life: &Life| life.fate == Fate::Owed && !life.is_filtered_out && !life.is_consumed;
+        book.lives.iter().any(|(message, life)| is_open(life) && !book.dead.values().any(|dead| dead == message))
+    };
+    if is_waiting {
+        return Ok(false);
+    }
+    read_topic(app).await?;
+    let is_drained = lag(app).await? == 0;
+    read_dead_letters(app).await?;
+    Ok(is_drained && app.shared().book.unfinished().is_none())
+}
+
+async fn read_topic(app: &App) -> Verdict {
+    if app.flow.resized {
+        app.stage.insist_everywhere(requests::make_topic(&app.flow.topic, QUEUES_MAX)).await?;
+    }
+    let stored = read(app, &app.flow.topic, if app.flow.resized { QUEUES_MAX } else { QUEUES }).await?;
+    app.shared().book.stored = stored;
+    read_dead_letters(app).await
+}
+
+async fn read_dead_letters(app: &App) -> Verdict {
+    let dead = read(app, &format!("%DLQ%{}", app.flow.topic), 1).await?;
+    app.shared().book.dead = dead;
+    Ok(())
+}
+
+async fn read(app: &App, topic: &str, queues: u32) -> Result<BTreeMap<Place, Message>, Violation> {
+    let (stage, mut found) = (&app.stage, BTreeMap::new());
+    for (broker, queue) in (0..stage.members.len()).flat_map(|broker| (0..queues).map(move |queue| (broker, queue))) {
+        let end = stage.insist(broker, requests::max_offset(topic, queue)).await?;
+        let (mut next, end) = (0, end.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0));
+        while next < end {
+            let answer = stage.insist(broker, Pull::new(AUDITORS, topic, queue, next).command()).await?;
+            next += 1;
+            for record in record::iterate(&answer.body, BodyCrc::Verify).flatten() {
+                found.insert((broker, queue, record.queue_offset().0), Content::of_record(&record).number);
+                next = record.queue_offset().0 + 1;
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn check(app: &App) -> Verdict {
+    let (plan, flow, shared) = (&app.stage.plan, &*app.flow, &mut *app.shared());
+    // A broker that is down leaves the route, and keys move to the other one.
+    let keys_stay = !flow.resized && (plan.brokers == 1 || plan.faults.is_empty() && plan.lasting.is_empty());
+    shared.book.judge(keys_stay)?;
+    match flow.consumes {
+        Consumes::Orderly => app.stage.world.history().shown_to(one_lock_holder),
+        Consumes::Pull => match shared.book.dead.values().find(|dead| !is_hopeless(**dead)) {
+            Some(dead) => Err(Violation::new(checkers::ATTEMPTS, format!("{dead} is dead, and failed once at most"))),
+            None => Ok(()),
+        },
+        // A retry that moves to POP is a second copy, with attempts of its own.
+        Consumes::PullThenPop => Ok(()),
+        _ => shared.seen.iter_mut().enumerate().try_for_each(|(broker, seen)| {
+            let here = (broker, 0, 0)..(broker + 1, 0, 0);
+            let wanted = shared.book.stored.range(here.clone()).filter(|(_, message)| flow.matches(**message));
+            seen.stored = wanted.map(|((_, queue, offset), message)| ((*queue, *offset), *message)).collect();
+            seen.dead_letters = shared.book.dead.range(here).map(|(_, message)| *message).collect();
+            checkers::judge(seen)
+        }),
+    }
+}

@@ -1,0 +1,227 @@
+//! Receives, acks and changes of the invisible time on either protocol, recorded for the [POP checkers](crate::workload::pop).
+//!
+//! Each call is recorded before it is made, since its consumer may die before the response.
+
+use std::time::Duration;
+
+use metaq::proto::grpc::kinds::filter_type;
+use metaq::proto::grpc::{self, code, FilterExpression, ReceiveMessageRequest};
+use metaq::proto::message::record::{self, BodyCrc};
+use metaq::proto::remoting::response;
+
+use super::content::Content;
+use super::{App, Link};
+use crate::checkers::Violation;
+use crate::history::Message;
+use crate::kit::calls;
+use crate::kit::requests::{self, Pop};
+use crate::plan::broker_name;
+use crate::sometimes;
+use crate::stage::kept::POP_JOURNAL;
+use crate::workload::pop::checkers::HANDLE;
+use crate::workload::pop::seen::{Call, Delivery, Use};
+use crate::workload::{Consumes, Filter};
+
+/// The lease of a push consumer that nobody renews.
+const UNRENEWED: Duration = Duration::from_secs(60);
+/// [`Consumes::Push`] cannot read a response with the flow's message of this rank.
+const UNREADABLE: usize = 2;
+
+/// A received message.
+#[derive(Clone)]
+pub(super) struct Lease {
+    pub message: Message,
+    pub attempts: u32,
+    /// Index into the deliveries of its broker.
+    pub delivery: usize,
+    queue: u32,
+    offset: u64,
+    handle: String,
+}
+
+/// What a consumer does with a lease.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Deed {
+    Ack,
+    Hide {
+        ms: u64,
+    },
+    /// gRPC only: makes it a dead letter.
+    GiveUp,
+}
+
+/// A consumer's connection for the queues of one broker.
+pub(super) struct Leases<'a> {
+    pub app: &'a App,
+    pub link: Link,
+    pub broker: usize,
+    pub batch_size: u32,
+    /// `None` for a push consumer.
+    pub invisible_ms: Option<u64>,
+    /// The id of a receive that has failed. As the SDKs do, the next one repeats it.
+    pub failed_attempt: Option<String>,
+}
+
+impl Leases<'_> {
+    /// `None` after an error.
+    pub async fn receive(&mut self, poll_ms: u64) -> Option<Vec<Lease>> {
+        let (app, broker, (call, process)) = (self.app, self.broker, self.begin());
+        let receive = app.shared().seen[broker].receives.len();
+        app.shared().seen[broker].receives.push(call);
+        let is_repeated = self.failed_attempt.is_some();
+        let attempt = self.failed_attempt.get_or_insert_with(|| format!("attempt-{receive}")).clone();
+        let has_ids = app.flow.consumes.is_push() || app.flow.consumes == Consumes::Fifo;
+        let mut batch = self.fetch(poll_ms, has_ids.then_some(&attempt)).await?;
+
+        let unreadable = app.shared().book.lives.keys().nth(UNREADABLE).copied();
+        if app.flow.consumes == Consumes::Push && batch.iter().any(|(it, _)| Some(it.message) == unreadable) {
+            return None;
+        }
+        self.failed_attempt = None;
+        let call = self.answered(call, process);
+        // A broker ends a forwarded receive without messages when its master is replaced, whatever that one has leased.
+        if !batch.is_empty() || call.life.is_some() {
+            app.shared().seen[broker].receives[receive] = call;
+        }
+        for (lease, content) in &mut batch {
+            let Lease { message, attempts, queue, offset, .. } = *lease;
+            sometimes!(attempts > 1, "a POP message came again");
+            app.got(content, &format!("{}/{}/{queue}", broker_name(broker), app.flow.topic), offset);
+            let (invisible, token) =
+                (self.invisible_ms.map_or(UNRENEWED, Duration::from_millis), (false, attempts.into(), 0));
+            // A renewed lease has no known end.
+            let call = Call { life: call.life.filter(|_| self.invisible_ms.is_some()), ..call };
+            let deliveries = &mut app.shared().seen[broker].deliveries;
+            lease.delivery = deliveries.len();
+            deliveries.push(Delivery {
+                call,
+                receive,
+                message,
+                queue,
+                offset,
+                attempts,
+                token,
+                invisible,
+                uses: Vec::new(),
+            });
+        }
+        if let Some((lease, _)) = batch.first().filter(|_| !is_repeated) {
+            app.stage.must_keep(call.asked, lease.message, Some(POP_JOURNAL));
+        }
+        Some(batch.into_iter().map(|(lease, _)| lease).collect())
+    }
+
+    /// `false` without a clear response.
+    pub async fn apply(&mut self, lease: &Lease, deed: Deed) -> bool {
+        let (app, message, (call, process)) = (self.app, lease.message, self.begin());
+        let hide = if let Deed::Hide { ms } = deed { Some(Duration::from_millis(ms)) } else { None };
+        if hide.is_none() {
+            app.finishing(message, deed == Deed::Ack);
+        }
+        app.shared().seen[self.broker].deliveries[lease.delivery].uses.push(Use { call, hide, is_accepted: false });
+        let outcome = self.send(lease, deed).await;
+        let words = outcome.map_or("no clear response", |is_accepted| if is_accepted { "accepted" } else { "refused" });
+        app.tell(&format!("{deed:?} for attempt {} of #{message}: {words}", lease.attempts));
+        let Some(is_accepted) = outcome else { return false };
+
+        let (call, mut shared) = (self.answered(call, process), app.shared());
+        let seen = &mut shared.seen[self.broker];
+        let delivery = &seen.deliveries[lease.delivery];
+        let is_valid =
+            app.flow.consumes.is_pop() && delivery.uses.len() == 1 && app.now() < seen.leased_until(delivery, &call);
+        if is_valid && !is_accepted {
+            app.stage.object(Err(Violation::new(HANDLE, format!("the handle of {delivery} was refused"))));
+        } else if is_valid && !seen.terms.is_ordered {
+            app.stage.must_keep(call.asked, message, Some(POP_JOURNAL));
+        }
+        // To the checkers, giving up is an ack that may not have counted: the message must be a dead letter.
+        let uses = &mut seen.deliveries[lease.delivery].uses;
+        uses.pop();
+        uses.push(Use { call, hide, is_accepted: is_accepted && deed != Deed::GiveUp });
+        true
+    }
+
+    async fn fetch(&mut self, poll_ms: u64, attempt_id: Option<&str>) -> Option<Vec<(Lease, Content)>> {
+        let (flow, broker) = (&*self.app.flow, broker_name(self.broker));
+        let (topic, (kind, text)) = (&flow.topic, flow.expression());
+        match &mut self.link {
+            Link::Remoting(client) => {
+                let (most, is_ordered) = (self.batch_size, flow.consumes == Consumes::Fifo);
+                let pop = Pop { most, poll_ms, is_ordered, attempt_id, ..Pop::new(topic, topic, self.invisible_ms?) };
+                let request = pop.command().with("expType", kind).with("exp", text);
+                let answer = client.call(&broker, request, Duration::from_millis(poll_ms)).await?;
+                let terms =
+                    ["popTime", "invisibleTime", "reviveQid"].map(|name| answer.ext(name).unwrap_or("0")).join(" ");
+                let batch = record::iterate(&answer.body, BodyCrc::Verify).flatten().map(|record| {
+                    let (content, queue, offset) =
+                        (Content::of_record(&record), record.queue_id() as u32, record.queue_offset().0);
+                    let (handle, attempts) =
+                        (format!("{offset} {terms} 0 {broker} {queue} {offset}"), record.reconsume_times() as u32 + 1);
+                    (Lease { message: content.number, attempts, delivery: 0, queue, offset, handle }, content)
+                });
+                [response::SUCCESS, response::POLLING_TIMEOUT].contains(&answer.code).then(|| batch.collect())
+            }
+            Link::Grpc(sdk) => {
+                let kind = if flow.filter == Filter::Sql { filter_type::SQL } else { filter_type::TAG };
+                let request = ReceiveMessageRequest {
+                    filter_expression: Some(FilterExpression { kind, expression: text.to_owned() }),
+                    batch_size: self.batch_size as i32,
+                    attempt_id: attempt_id.map(str::to_owned),
+                    ..calls::receive(topic, topic, &broker, self.invisible_ms, poll_ms)
+                };
+                Some(sdk.receive(&request).await?.iter().map(|it| (lease_of(it), Content::of_grpc(it))).collect())
+            }
+        }
+    }
+
+    /// Whether the broker has accepted the handle.
+    async fn send(&mut self, lease: &Lease, deed: Deed) -> Option<bool> {
+        let (topic, Lease { queue, offset, handle, .. }) = (&self.app.flow.topic, lease);
+        let (code, accepted, refused) = match &mut self.link {
+            Link::Remoting(client) => {
+                let request = match deed {
+                    Deed::Hide { ms } => requests::change_invisible_time(topic, topic, *queue, *offset, handle, ms),
+                    Deed::Ack | Deed::GiveUp => requests::ack(topic, topic, *queue, *offset, handle),
+                };
+                let answer = client.call(&broker_name(self.broker), request, Duration::ZERO).await?;
+                (answer.code, response::SUCCESS, response::NO_MESSAGE)
+            }
+            Link::Grpc(sdk) => {
+                let code = match deed {
+                    Deed::Ack => sdk.code(&calls::ack(topic, topic, [handle.as_str()])).await,
+                    Deed::Hide { ms } => sdk.code(&calls::change(topic, topic, handle, ms)).await,
+                    Deed::GiveUp => sdk.code(&calls::give_up(topic, topic, handle)).await,
+                };
+                (code?, code::OK, code::INVALID_RECEIPT_HANDLE)
+            }
+        };
+        [accepted, refused].contains(&code).then_some(code == accepted)
+    }
+
+    /// A call without a response, and the process that is the master now.
+    fn begin(&self) -> (Call, u64) {
+        let (broker, asked) = (self.app.stage.members[self.broker][0], self.app.now());
+        (Call { broker, asked, answered: None, life: None, is_replicated: false }, self.process())
+    }
+
+    fn answered(&self, call: Call, process: u64) -> Call {
+        Call { answered: Some(self.app.now()), life: (process == self.process()).then_some(process), ..call }
+    }
+
+    fn process(&self) -> u64 {
+        let stage = &self.app.stage;
+        (stage.elections() << 32) + stage.world.incarnation(stage.present_master(self.broker))
+    }
+}
+
+fn lease_of(message: &grpc::Message) -> Lease {
+    let system = message.system_properties.clone().unwrap_or_default();
+    Lease {
+        message: calls::number_of(message),
+        attempts: system.delivery_attempt() as u32,
+        delivery: 0,
+        queue: system.queue_id as u32,
+        offset: system.queue_offset() as u64,
+        handle: system.receipt_handle.unwrap_or_default(),
+    }
+}

@@ -1,0 +1,221 @@
+//! An application: a [`producer`], a topic, and a group of two [`puller`]s or [`receiver`]s. Its clients behave like the
+//! foreign ones, and have only the rights that they need.
+
+pub(crate) mod book;
+mod content;
+pub(crate) mod ending;
+mod leases;
+mod producer;
+mod puller;
+mod receiver;
+mod transactions;
+
+use std::future::Future;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures::future::{join, try_join};
+use metaq::proto::body::SubscriptionGroupConfig;
+
+use self::book::Book;
+use super::pop::seen::{Seen, Terms};
+use super::{Consumes, Flow, Via};
+use crate::client::sdk::Sdk;
+use crate::client::stubborn::Stubborn;
+use crate::kit::requests::{self, Pop};
+use crate::kit::users;
+use crate::random::Stream;
+use crate::scenarios::Verdict;
+use crate::security::{self, Security};
+use crate::stage::lasting::Phase;
+use crate::stage::Stage;
+use crate::world::NodeId;
+
+/// At each broker, unless the topic is resized.
+const QUEUES: u32 = 2;
+const QUEUES_MAX: u32 = 4;
+/// A message is a dead letter after so many deliveries.
+const ATTEMPTS: u32 = 3;
+/// A client's pause after an error.
+const PAUSE: Duration = Duration::from_millis(700);
+
+/// What a flow's clients share. It outlives their processes.
+#[derive(Default)]
+struct Shared {
+    book: Book,
+    /// What POP consumers saw of each broker.
+    seen: Vec<Seen>,
+    /// Since the servers settled: the acknowledged messages that the group has to get.
+    late_messages: usize,
+    is_sent: bool,
+    /// Consumers that have left pulling behind.
+    switched: [bool; 2],
+    /// Which of the two long tasks of [`Consumes::SlowPush`] have begun.
+    slow_tasks: u32,
+    is_over: bool,
+}
+
+/// A flow on its stage, as seen from one machine.
+#[derive(Clone)]
+struct App {
+    stage: Stage,
+    flow: Arc<Flow>,
+    node: NodeId,
+    user: String,
+    shared: Arc<Mutex<Shared>>,
+}
+
+/// A client's way to the brokers.
+enum Link {
+    Remoting(Box<Stubborn>),
+    Grpc(Box<Sdk>),
+}
+
+pub(super) async fn prepare(stage: &Stage, flow: &Flow) -> Verdict {
+    for name in flow.machines() {
+        stage.world.add_node(&name);
+    }
+    let (topic, is_ordered) = (flow.topic.as_str(), flow.consumes == Consumes::Fifo);
+    let mut group = SubscriptionGroupConfig::new(topic);
+    (group.retry_max_times, group.consume_message_orderly) = (ATTEMPTS as i32 - 1, is_ordered);
+    let mut steps = vec![requests::make_topic(topic, QUEUES), requests::put_group(&group)];
+    // The group has consumed before, so it has a lag from the start.
+    match flow.consumes.is_pop() {
+        true => steps.push(Pop { is_ordered, ..Pop::new(topic, topic, 1_000) }.command()),
+        false => steps.extend((0..QUEUES).map(|queue| requests::reset(topic, topic, queue as i32, Some(0), 0))),
+    }
+    if stage.plan.security != Security::Open {
+        let ([producer, consumer], resources) = (users_of(flow), [format!("Topic:{topic}"), format!("Group:{topic}")]);
+        steps.extend([users::create(&producer), users::decide(&producer, "Allow", &["Pub"], &resources[..1])]);
+        steps.extend([users::create(&consumer), users::decide(&consumer, "Allow", &["Sub"], &resources)]);
+    }
+    for step in steps {
+        stage.insist_everywhere(step).await?;
+    }
+    Ok(())
+}
+
+fn users_of(flow: &Flow) -> [String; 2] {
+    ["producer", "consumer"].map(|role| format!("{role}-{}", flow.topic))
+}
+
+pub(super) async fn run(stage: &Stage, flow: Flow) -> Verdict {
+    let (is_ordered, has_failover) = (flow.consumes == Consumes::Fifo, stage.plan.failover.is_some());
+    let terms = Terms { is_ordered, attempts_max: ATTEMPTS, has_failover, ..Terms::default() };
+    let seen = stage.members.iter().map(|_| Seen { terms, ..Seen::default() }).collect();
+    let ([producing, consuming @ ..], [producer, consumer]) = (flow.machines(), users_of(&flow));
+    let (flow, shared) = (Arc::new(flow), Arc::new(Mutex::new(Shared { seen, ..Shared::default() })));
+    let app = App { stage: stage.clone(), flow, node: stage.clients.admin, user: "admin".to_owned(), shared };
+
+    app.launch(&producing, &producer, async |app| {
+        transactions::roll_back_undecided(&app);
+        join(producer::produce(&app), transactions::answer_back_checks(&app)).await;
+    });
+    for (index, machine) in consuming.iter().enumerate() {
+        app.launch(machine, &consumer, move |app| async move { app.consume(index).await });
+    }
+    let verdict = try_join(ending::judge(&app), app.resize()).await;
+    app.shared().is_over = true;
+    verdict.map(drop)
+}
+
+impl App {
+    fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().expect("no holder panics")
+    }
+
+    fn is_over(&self) -> bool {
+        self.shared().is_over
+    }
+
+    fn now(&self) -> Duration {
+        self.stage.world.now()
+    }
+
+    async fn sleep(&self, duration: Duration) {
+        self.stage.world.sleep(duration).await;
+    }
+
+    /// A line of the trace.
+    fn tell(&self, words: &str) {
+        self.stage.world.note(self.node, "history", &[], words);
+    }
+
+    /// Each process has its own.
+    fn client_id(&self) -> String {
+        format!("{}@{}", self.stage.world.name(self.node), self.stage.world.incarnation(self.node))
+    }
+
+    fn random(&self, purpose: &str) -> Stream {
+        self.stage.world.random(&format!("{} {purpose}", self.client_id()))
+    }
+
+    fn stubborn(&self) -> Stubborn {
+        Stubborn::new(&self.stage.world, self.node, &self.stage.nameservers(), &self.user, &self.flow.topic)
+    }
+
+    fn sdk(&self) -> Sdk {
+        let mut members = self.stage.members.concat();
+        let first = self.random("endpoint").below(members.len() as u64);
+        members.rotate_left(first as usize);
+        let mut sdk = Sdk::new(&self.stage.world, self.node, &self.client_id(), &members);
+        sdk.user = security::credentials(&self.user);
+        sdk
+    }
+
+    fn link(&self, via: Via) -> Link {
+        if via == Via::Remoting {
+            return Link::Remoting(Box::new(self.stubborn()));
+        }
+        let mut sdk = Box::new(self.sdk());
+        sdk.is_proxied = via == Via::Proxy;
+        Link::Grpc(sdk)
+    }
+
+    /// Runs `program` on a machine, and again after each of its crashes.
+    fn launch<F: Future<Output = ()> + 'static>(
+        &self,
+        machine: &str,
+        user: &str,
+        program: impl Fn(App) -> F + Copy + Send + Sync + 'static,
+    ) {
+        let world = &self.stage.world;
+        let node = world.find(machine).expect("it was added when the flow was prepared");
+        let app = App { node, user: user.to_owned(), ..self.clone() };
+        world.set_program(node, move |world| {
+            let app = app.clone();
+            world.spawn_local(node, move || program(app));
+        });
+        world.run_program(node);
+    }
+
+    async fn consume(&self, index: usize) {
+        if !self.flow.consumes.is_pop() {
+            puller::pull(self, index).await;
+            self.shared().switched[index] = true;
+            while self.shared().switched.contains(&false) {
+                self.sleep(PAUSE).await;
+            }
+        }
+        receiver::receive(self).await;
+    }
+
+    /// Adds queues among the first faults, and removes all but one at their end.
+    async fn resize(&self) -> Verdict {
+        if !self.flow.resized {
+            return Ok(());
+        }
+        let (stage, topic) = (&self.stage, &self.flow.topic);
+        for (pause, queues) in [(1, QUEUES_MAX), (6, 1)] {
+            self.sleep(Duration::from_secs(pause)).await;
+            for broker in 0..stage.members.len() {
+                while stage.phase() == Phase::Faults
+                    && stage.ask_master(broker, requests::make_topic(topic, queues)).await.is_none()
+                {
+                    self.sleep(PAUSE).await;
+                }
+            }
+        }
+        Ok(())
+    }
+}

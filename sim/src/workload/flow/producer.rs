@@ -1,0 +1,182 @@
+//! A flow's producer. It sends each message once, so a second copy is the broker's.
+
+use std::time::Duration;
+
+use metaq::proto::grpc::kinds::message_type;
+use metaq::proto::grpc::{code, SendResultEntry, SystemProperties, Time};
+use metaq::proto::message::system::TIMER_TOPIC;
+use metaq::proto::message::{batch, ids, properties};
+
+use super::book::{Fate, Life};
+use super::content::Content;
+use super::{transactions, App, Link, PAUSE};
+use crate::client::sdk::Sdk;
+use crate::client::stubborn::Stubborn;
+use crate::history::Message;
+use crate::kit::calls;
+use crate::kit::requests::{self, SendMessage};
+use crate::random::Stream;
+use crate::sometimes;
+use crate::stage::lasting::Phase;
+use crate::workload::Sends;
+
+/// Once the servers have settled, it sends until so many messages for the group were acknowledged.
+const LATE_MESSAGES: usize = 4;
+/// The clocks of two machines differ by this much at most.
+const CLOCKS_DIFFER: Duration = Duration::from_secs(1);
+
+/// What a successful send tells of a message.
+#[derive(Clone, Default)]
+pub(super) struct Receipt {
+    pub message: Message,
+    pub offset: u64,
+    /// A recall handle, or gRPC's transaction id.
+    pub handle: String,
+    /// On the remoting protocol: its broker, and its position in that log.
+    pub broker: String,
+    pub position: u64,
+}
+
+pub(super) async fn produce(app: &App) {
+    let (mut link, mut random) = (app.link(app.flow.sends_via), app.random("sends"));
+    for phase in [Phase::Faults, Phase::Struck] {
+        app.stage.reach(phase).await;
+        for _ in 0..app.flow.messages {
+            if app.stage.phase() != phase {
+                break;
+            }
+            // The sends spread over about 10 s.
+            app.sleep(Duration::from_micros(random.below(20_000_000 / app.flow.messages + 1))).await;
+            send(app, &mut link, &mut random).await;
+        }
+    }
+    app.stage.reach(Phase::Settled).await;
+    while app.shared().late_messages < LATE_MESSAGES && !app.is_over() {
+        let owed = send(app, &mut link, &mut random).await;
+        app.shared().late_messages += owed;
+        app.sleep(if owed == 0 { PAUSE } else { PAUSE / 4 }).await;
+    }
+    app.shared().is_sent = true;
+}
+
+/// One request, and what follows it. Returns how many more messages the group is owed for certain.
+async fn send(app: &App, link: &mut Link, random: &mut Stream) -> usize {
+    let (world, flow, asked) = (&app.stage.world, &*app.flow, app.now());
+    let count = if flow.sends == Sends::Plain { *random.pick(&[1, 1, 1, 3]) } else { 1 };
+    let contents: Vec<Content> = (0..count).map(|_| Content::new(flow, world.next_message())).collect();
+    let delay = (flow.sends == Sends::Timed).then(|| Duration::from_millis(random.between(1_500, 5_000)));
+    for &Content { number, .. } in &contents {
+        world.note(app.node, "sending", &[number], "");
+        let (is_filtered_out, key) = (!flow.matches(number), flow.key_of(number));
+        let not_before = asked + delay.map_or(Duration::ZERO, |delay| delay - CLOCKS_DIFFER);
+        *app.shared().book.life(number) = Life { sent_at: asked, is_filtered_out, key, not_before, ..Life::default() };
+    }
+    let due_ms = delay.map(|delay| world.env(app.node).clock.now().0 + delay.as_millis() as i64);
+    let receipts = match link {
+        Link::Remoting(client) => send_remoting(app, client, &contents, due_ms, random.draw()).await,
+        Link::Grpc(sdk) => send_grpc(app, sdk, &contents, due_ms).await,
+    };
+    for &Content { number, .. } in &contents {
+        let Some(receipt) = receipts.iter().flatten().find(|receipt| receipt.message == number) else {
+            world.note(app.node, "unknown", &[number], "");
+            transactions::roll_back_undecided(app);
+            continue;
+        };
+        app.stage.must_keep(asked, number, None);
+        match (flow.sends, delay) {
+            (Sends::Transactional, _) => transactions::decide(app, link, receipt, random).await,
+            (_, Some(delay)) => {
+                world.note(app.node, "scheduled", &[number, delay.as_millis() as u64], "");
+                app.shared().book.life(number).fate = Fate::Owed;
+                if random.chance(300) {
+                    app.sleep(delay * *random.pick(&[0, 0, 0, 1, 4]) / 4).await;
+                    recall(app, link, receipt).await;
+                }
+            }
+            _ => {
+                world.note(app.node, "acknowledged", &[number, receipt.offset], &flow.topic);
+                let mut shared = app.shared();
+                let life = shared.book.life(number);
+                (life.fate, life.offset, life.queued_at) = (Fate::Owed, Some(receipt.offset), Some(app.now()));
+            }
+        }
+    }
+    contents.iter().filter(|it| flow.matches(it.number) && app.shared().book.life(it.number).fate == Fate::Owed).count()
+}
+
+async fn send_remoting(
+    app: &App,
+    client: &mut Stubborn,
+    contents: &[Content],
+    due_ms: Option<i64>,
+    any: u64,
+) -> Option<Vec<Receipt>> {
+    let (flow, masters) = (&*app.flow, client.masters().await);
+    let queues: Vec<(&String, i32)> =
+        masters.iter().flat_map(|(name, master)| (0..master.write_queues).map(move |id| (name, id))).collect();
+    let choice = flow.key_of(contents[0].number).unwrap_or(any).checked_rem(queues.len() as u64)?;
+    let (broker, queue) = queues[choice as usize];
+    let (broker, mut send, mut body) = (broker.clone(), SendMessage::new(&flow.topic, queue), Vec::new());
+    (send.group, send.is_batch) = (&flow.topic, contents.len() > 1);
+    for content in contents {
+        if send.is_batch {
+            let item = batch::Item { flag: 0, body: &content.body, properties: &content.properties() };
+            batch::push_item(&mut body, &item).expect("it is small");
+        } else {
+            (send.properties, body) = (content.properties(), content.body.clone());
+        }
+    }
+    if let Some(due_ms) = due_ms {
+        send = send.with(properties::TIMER_DELIVER_MS, &due_ms.to_string());
+    }
+    if flow.sends == Sends::Transactional {
+        send = send.with(properties::TRANSACTION_PREPARED, "true").with(properties::PRODUCER_GROUP, &flow.topic);
+    }
+    let answer = client.ask(&broker, send.command(body)).await?;
+    let (first, handle): (u64, _) =
+        (answer.ext("queueOffset")?.parse().ok()?, answer.ext("recallHandle").unwrap_or_default());
+    let position = ids::parse_offset_message_id(answer.ext("msgId")?).map_or(0, |(_, at)| at.0);
+    let all = Receipt { handle: handle.to_owned(), broker, position, ..Receipt::default() };
+    Some(
+        contents
+            .iter()
+            .zip(first..)
+            .map(|(it, offset)| Receipt { message: it.number, offset, ..all.clone() })
+            .collect(),
+    )
+}
+
+async fn send_grpc(app: &App, sdk: &mut Sdk, contents: &[Content], due_ms: Option<i64>) -> Option<Vec<Receipt>> {
+    let mark = |system: &mut SystemProperties| {
+        system.delivery_timestamp = due_ms.map(Time::of_ms);
+        system.message_type = match app.flow.sends {
+            Sends::Plain => message_type::NORMAL,
+            Sends::Ordered => message_type::FIFO,
+            Sends::Transactional => message_type::TRANSACTION,
+            Sends::Timed => message_type::DELAY,
+        };
+    };
+    let response = sdk.call(&calls::send(contents.iter().map(|it| it.to_grpc(&app.flow.topic, mark)))).await?;
+    let receipt = |(content, entry): (&Content, SendResultEntry)| {
+        entry.status.filter(|status| status.code == code::OK)?;
+        let handle = if due_ms.is_some() { entry.recall_handle } else { entry.transaction_id };
+        Some(Receipt { message: content.number, offset: entry.offset as u64, handle, ..Receipt::default() })
+    };
+    Some(contents.iter().zip(response.entries).filter_map(receipt).collect())
+}
+
+async fn recall(app: &App, link: &mut Link, receipt: &Receipt) {
+    let (topic, message, asked) = (&app.flow.topic, receipt.message, app.now());
+    app.tell(&format!("recalling #{message}"));
+    app.shared().book.life(message).fate = Fate::Open;
+    let is_recalled = match link {
+        Link::Remoting(client) => client.ask(&receipt.broker, requests::recall(topic, &receipt.handle)).await.is_some(),
+        Link::Grpc(sdk) => sdk.is_ok(&calls::recall(topic, &receipt.handle)).await,
+    };
+    if is_recalled {
+        sometimes!("a timed message was taken back");
+        app.tell(&format!("recalled #{message}"));
+        app.shared().book.life(message).fate = Fate::Withdrawn;
+        app.stage.must_keep(asked, message, Some(TIMER_TOPIC));
+    }
+}

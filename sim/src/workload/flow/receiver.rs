@@ -1,0 +1,135 @@
+//! The habits of a flow's POP consumers: they acknowledge, fail, forget, extend and come late.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use metaq::proto::grpc::{NotifyClientTerminationRequest, Resource};
+
+use super::content::is_hopeless;
+use super::leases::{Deed, Lease, Leases};
+use super::{App, Link, ATTEMPTS, PAUSE};
+use crate::kit::calls;
+use crate::random::Stream;
+use crate::sometimes;
+use crate::stage::lasting::Phase;
+use crate::workload::{Consumes, Via};
+
+const POLL_MS: u64 = 3_000;
+const HEARTBEAT_EVERY: Duration = Duration::from_secs(10);
+/// Longer than a lease that nobody renews.
+const SLOW_WORK_MS: u64 = 65_000;
+/// Longer than the time between two renewals.
+const LONG_BACKOFF_MS: u64 = 30_000;
+
+/// Consumes from all brokers until the flow ends.
+pub(super) async fn receive(app: &App) {
+    let receiver = |broker| {
+        let (mut random, link) = (app.random(&format!("habits {broker}")), app.link(app.flow.consumes_via));
+        let batch_size = *random.pick(&[1, 4, 32]);
+        let invisible_ms = (!app.flow.consumes.is_push()).then(|| *random.pick(&[3_000, 5_000]));
+        let leases = Leases { app, link, broker, batch_size, invisible_ms, failed_attempt: None };
+        Receiver { leases, random, agenda: Vec::new(), next_heartbeat: Duration::ZERO, is_settled: false }.run()
+    };
+    join_all((0..app.stage.members.len()).map(receiver)).await;
+}
+
+struct Receiver<'a> {
+    leases: Leases<'a>,
+    random: Stream,
+    /// By time.
+    agenda: Vec<(Duration, Lease, Deed)>,
+    next_heartbeat: Duration,
+    /// It has had a response since the servers settled.
+    is_settled: bool,
+}
+
+impl Receiver<'_> {
+    async fn run(mut self) {
+        let app = self.leases.app;
+        if let Link::Grpc(sdk) = &mut self.leases.link {
+            sdk.name += &format!("/{}", self.leases.broker);
+        }
+        while !app.is_over() {
+            self.show_life().await;
+            let idle = self.agenda.first().map_or(Duration::MAX, |(at, ..)| at.saturating_sub(app.now()));
+            if idle.as_millis() == 0 {
+                let (_, lease, deed) = self.agenda[0].clone();
+                match self.leases.apply(&lease, deed).await {
+                    true => drop(self.agenda.remove(0)),
+                    false => app.sleep(PAUSE).await,
+                }
+                continue;
+            }
+            // A message that comes just before a receive's end leaves the checkers little to say about its lease.
+            let poll_ms = (*self.random.pick(&[POLL_MS / 3, POLL_MS])).min(idle.as_millis().min(POLL_MS.into()) as u64);
+            let asked = app.now();
+            match self.leases.receive(poll_ms).await {
+                Some(batch) if batch.is_empty() => app.sleep((asked + idle.min(PAUSE)).saturating_sub(app.now())).await,
+                Some(batch) => batch.iter().for_each(|lease| self.plan(lease)),
+                None => app.sleep(idle.min(PAUSE)).await,
+            }
+        }
+    }
+
+    /// What a push consumer does beside receiving.
+    async fn show_life(&mut self) {
+        let (app, group) = (self.leases.app, &self.leases.app.flow.topic);
+        let (Link::Grpc(sdk), true) = (&mut self.leases.link, app.flow.consumes.is_push()) else { return };
+        if !self.is_settled && app.stage.phase() == Phase::Settled && self.agenda.is_empty() {
+            // No broker sees a response get lost behind a proxy. Those messages wait for 3 h, or until their consumer
+            // shuts down (docs/pop.md). So it does, once.
+            if app.flow.consumes_via == Via::Proxy || app.random("restarts").chance(500) {
+                if !sdk.is_ok(&NotifyClientTerminationRequest { group: Resource::named(group) }).await {
+                    return;
+                }
+                (sdk.name, self.leases.failed_attempt) = (format!("{}/again", sdk.name), None);
+                self.next_heartbeat = Duration::ZERO;
+            }
+            self.is_settled = true;
+        }
+        if self.next_heartbeat <= app.now() {
+            self.next_heartbeat = app.now() + HEARTBEAT_EVERY;
+            sdk.call(&calls::heartbeat(Some(group))).await;
+        }
+    }
+
+    fn plan(&mut self, lease: &Lease) {
+        let now = self.leases.app.now();
+        for (after_ms, deed) in self.deeds(lease) {
+            self.agenda.push((now + Duration::from_millis(after_ms), lease.clone(), deed));
+        }
+        self.agenda.sort_by_key(|(at, ..)| *at);
+    }
+
+    /// Each with the milliseconds until it.
+    fn deeds(&mut self, lease: &Lease) -> Vec<(u64, Deed)> {
+        let (app, random) = (self.leases.app, &mut self.random);
+        let fail = Deed::Hide { ms: random.between(100, 2_000) };
+        if is_hopeless(lease.message) {
+            let gives_up = app.flow.consumes == Consumes::Fifo && app.flow.consumes_via != Via::Remoting;
+            return vec![(0, if gives_up && lease.attempts == ATTEMPTS { Deed::GiveUp } else { fail })];
+        }
+        let mut shared = app.shared();
+        if app.flow.consumes == Consumes::SlowPush && self.is_settled && shared.slow_tasks < 2 {
+            shared.slow_tasks += 1;
+            if shared.slow_tasks == 2 {
+                return vec![(0, Deed::Hide { ms: LONG_BACKOFF_MS })];
+            }
+            sometimes!("a push consumer worked for longer than a lease");
+            let delivery = &mut shared.seen[self.leases.broker].deliveries[lease.delivery];
+            delivery.invisible = Duration::from_millis(2 * SLOW_WORK_MS);
+            return vec![(SLOW_WORK_MS, Deed::Ack)];
+        }
+        // A backlog, above all that of a FIFO queue, has to drain in time.
+        let is_busy = lease.attempts > 1 || shared.book.life(lease.message).sent_at + 10 * PAUSE < app.now();
+        match (if is_busy { u64::MAX } else { random.below(16) }, self.leases.invisible_ms) {
+            (0, Some(_)) => Vec::new(),
+            (1, Some(ms)) => vec![(200, Deed::Hide { ms: ms + 2_000 }), (ms + 300, Deed::Ack)],
+            (2, Some(ms)) => vec![(ms + 100, Deed::Ack)],
+            (3, _) => vec![(0, Deed::Hide { ms: 1 }), (300, *random.pick(&[Deed::Ack, fail]))],
+            (4 | 5, _) => vec![(random.below(300), fail)],
+            (6..=9, _) => vec![(random.below(1_500), Deed::Ack)],
+            _ => vec![(0, Deed::Ack)],
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Random changes of a user, made to the [model](super::model) and returned as requests.
+
+use std::net::Ipv4Addr;
+
+use metaq::proto::remoting::{own_request, request, Command};
+use serde_json::{json, Value};
+
+use super::model::{Entry, User};
+use crate::kit::users;
+use crate::random::Stream;
+use crate::security::secret_of;
+
+/// Most cover a resource of the [probes](super::probes), and some miss one narrowly.
+#[rustfmt::skip]
+const RESOURCES: &[&str] = &[
+    "*", "Cluster:*",
+    "Topic:*", "Topic:v*", "Topic:vault*", "Topic:vault", "Topic:vault", "Topic:vaul", "Topic:lobby", "Topic:keepers",
+    "Topic:%DLQ%*", "Topic:%DLQ%keepers",
+    "Group:*", "Group:keep*", "Group:keepers", "Group:keepers", "Group:vault*",
+];
+
+const ACTIONS: &[&[&str]] =
+    &[&["All"], &["All"], &["Pub"], &["Sub"], &["Pub", "Sub"], &["Get", "List"], &["Update"], &["Create", "Delete"]];
+
+/// The user's requests come from the address `client`.
+pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Command {
+    let (name, new_secret) = (user.name.clone(), format!("secret {}", random.below(1 << 30)));
+    let about = |code, body: Value| users::about(&name, code, &body);
+    if user.secrets.is_empty() {
+        *user =
+            User { secrets: vec![secret_of(&name)], wrong_secret: new_secret, name: name.clone(), ..User::default() };
+        return users::create(&name);
+    }
+    match random.below(16) {
+        choice if choice == 0 || user.is_disabled => {
+            user.is_disabled ^= true;
+            about(
+                request::AUTH_UPDATE_USER,
+                json!({ "userStatus": if user.is_disabled { "disable" } else { "enable" } }),
+            )
+        }
+        _ if user.entries.is_empty() => about(request::AUTH_UPDATE_ACL, put_entries(user, client, random)),
+        1..=4 if user.secrets.len() == 2 => {
+            user.wrong_secret = user.secrets.remove(1);
+            about(own_request::ROTATE_SECRET, json!({}))
+        }
+        1..=3 => {
+            user.secrets.insert(0, new_secret.clone());
+            about(own_request::ROTATE_SECRET, json!({ "password": new_secret }))
+        }
+        choice @ 4..=8 if choice == 4 || user.secrets.len() == 2 => {
+            user.wrong_secret =
+                std::mem::replace(&mut user.secrets, vec![new_secret.clone()]).pop().unwrap_or_default();
+            about(request::AUTH_UPDATE_USER, json!({ "password": new_secret }))
+        }
+        5 => {
+            user.wrong_secret = std::mem::take(&mut user.secrets).remove(0);
+            about(request::AUTH_DELETE_USER, json!({}))
+        }
+        6 => {
+            user.entries.clear();
+            about(request::AUTH_DELETE_ACL, json!({}))
+        }
+        7 | 8 => {
+            let gone = random.pick(&user.entries).clone();
+            user.entries.retain(|entry| !entry.is_replaced_by(&gone));
+            about(request::AUTH_DELETE_ACL, json!({}))
+                .with("resource", gone.resource)
+                .with("policyType", gone.policy_type())
+        }
+        _ => about(request::AUTH_UPDATE_ACL, put_entries(user, client, random)),
+    }
+}
+
+fn put_entries(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Value {
+    // The last one holds for the first broker's machines, which forward calls.
+    let sources = [
+        (client.to_string(), true),
+        ("10.0.0.0/8".to_owned(), true),
+        ("10.0.0.0/30".to_owned(), client.octets()[3] < 4),
+    ];
+    let mut new: Vec<Entry> = Vec::new();
+    for _ in 0..random.between(3, 6) {
+        let (is_custom, allows, from) = (random.chance(750), random.chance(750), random.pick(&sources).clone());
+        let (resource, actions) = (*random.pick(RESOURCES), *random.pick(ACTIONS));
+        let entry = Entry { is_custom, resource, actions, allows, from: random.chance(300).then_some(from) };
+        // A tie.
+        new.extend(random.chance(150).then(|| Entry { allows: !allows, ..entry.clone() }));
+        new.push(entry);
+    }
+    user.entries.retain(|old| !new.iter().any(|new| old.is_replaced_by(new)));
+    user.entries.extend_from_slice(&new);
+    json!({ "policies": Vec::from_iter(new.iter().map(Entry::to_policy)) })
+}

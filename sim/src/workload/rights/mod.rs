@@ -1,0 +1,144 @@
+//! An administrator [changes](edits) a user again and again. After each change the user [tries](probes) requests at any
+//! member and on both protocols, and gets exactly what the [`model`] allows.
+
+mod edits;
+mod model;
+mod probes;
+mod waiting;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metaq::env::Credentials;
+use metaq::proto::message::properties::{PRODUCER_GROUP, TRANSACTION_PREPARED, UNIQ_KEY};
+use metaq::proto::remoting::{response, Command};
+
+use self::model::{Need, User};
+use self::probes::{Stored, GROUP, GRPC_CALLS, OTHER_TOPIC, TOPIC};
+use crate::checkers::Violation;
+use crate::client::sdk::Sdk;
+use crate::client::{body_of, Remote};
+use crate::kit::requests::{self, SendMessage};
+use crate::random::Stream;
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::stage::lasting::Phase;
+use crate::stage::Stage;
+use crate::world::NodeId;
+
+pub(crate) const RIGHTS: &str = "nothing is stored or read without the right";
+pub(crate) const GRANTED: &str = "a granted right holds";
+
+/// In each phase.
+const ROUNDS: u32 = 10;
+const CALL_LIMIT: Duration = Duration::from_secs(3);
+/// The numbers of the messages that [`Stored`] names.
+const STORED: [u64; 2] = [1, 2];
+
+pub(super) async fn prepare(stage: &Stage) -> Verdict {
+    let send = SendMessage { group: TOPIC, ..SendMessage::new(TOPIC, 0) };
+    let half = send.clone().with(TRANSACTION_PREPARED, "true").with(PRODUCER_GROUP, TOPIC).with(UNIQ_KEY, "open");
+    let topics = [TOPIC, OTHER_TOPIC, waiting::TOPIC].map(|topic| requests::make_topic(topic, 2));
+    let others =
+        [requests::make_group(GROUP), send.command(body_of(STORED[0], 8)), half.command(body_of(STORED[1], 8))];
+    for request in topics.into_iter().chain(others) {
+        stage.insist(0, request).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn run(stage: &Stage) -> Verdict {
+    let disk = stage.world.disk(stage.present_master(0));
+    let [plain, half] =
+        STORED.map(|number| disk.ledger().records.iter().rfind(|it| it.message == number).map_or(0, |it| it.position));
+    let (stored, random) = (Stored { plain, half }, stage.world.random("rights"));
+    let mut trial =
+        Trial { stage, stored, probes: probes::remoting(stored), random, user: None, connections: BTreeMap::new() };
+    for phase in [Phase::Faults, Phase::Settled] {
+        stage.reach(phase).await;
+        for _ in 0..ROUNDS {
+            // The last change has to hold after whatever has happened since.
+            trial.probe().await?;
+            trial.change().await;
+            trial.probe().await?;
+            let pause_ms = if stage.phase() == Phase::Faults { trial.random.below(2_000) } else { 0 };
+            stage.world.sleep(Duration::from_millis(pause_ms)).await;
+        }
+    }
+    waiting::gets_nothing_without_the_right(stage, &mut trial.random).await
+}
+
+struct Trial<'a> {
+    stage: &'a Stage,
+    stored: Stored,
+    probes: Vec<(Command, Vec<Need>)>,
+    random: Stream,
+    /// With whether every slave had its last change. One whose change has failed is given up: that may yet take effect.
+    user: Option<(User, bool)>,
+    /// They stay open across changes.
+    connections: BTreeMap<NodeId, (Remote, Sdk)>,
+}
+
+impl Trial<'_> {
+    async fn change(&mut self) {
+        let (stage, world) = (self.stage, &self.stage.world);
+        let new = || User { name: format!("user-{}", world.next_message() % 10_000), ..User::default() };
+        let mut user = self.user.take().map_or_else(new, |(user, _)| user);
+        let request = edits::edit(&mut user, world.ip(stage.clients.admin), &mut self.random);
+        // A master vouches only for the slaves that it knows, and forgets them when it restarts.
+        let mut is_copied = stage.phase() == Phase::Settled;
+        for broker in 0..stage.members.len() {
+            let Some(answer) = stage.ask_master(broker, request.clone()).await else { return };
+            is_copied &= answer.remark.is_none();
+        }
+        self.user = Some((user, is_copied));
+    }
+
+    async fn probe(&mut self) -> Verdict {
+        let Trial { stage, stored, probes, random, user: Some((user, is_copied)), connections } = self else {
+            return Ok(());
+        };
+        let (world, elections, admin) = (&stage.world, stage.elections(), stage.clients.admin);
+        let member = if random.chance(400) { stage.present_master(0) } else { *random.pick(&stage.members.concat()) };
+        let has_change = stage.plan.failover.is_some() || *is_copied || stage.clients.brokers.contains(&member);
+        let is_current =
+            || stage.is_well(member) && stage.is_well(stage.present_master(0)) && stage.elections() == elections;
+        if !has_change || !is_current() {
+            return Ok(());
+        }
+        let connect = || (Remote::new(world.env(admin), stage.address(member)), Sdk::new(world, admin, "", &[member]));
+        let (remote, sdk) = connections.entry(member).or_insert_with(connect);
+        for turn in 0..24 {
+            let is_wrong = user.secrets.is_empty() || random.chance(150);
+            let secret = if is_wrong { &user.wrong_secret } else { random.pick(&user.secrets) };
+            let signer = (!is_wrong || random.chance(800)).then(|| Credentials::new(&user.name, secret));
+            let (what, needs, is_served) = if turn % 4 == 0 {
+                (sdk.user, sdk.name) = (signer, format!("prober-{}", random.draw()));
+                let (name, needs, code) = probes::grpc(sdk, random.below(GRPC_CALLS), *stored).await;
+                (format!("{name} got {code:?}"), needs, code.and_then(probes::is_served))
+            } else if stage.members[0].contains(&member) {
+                let (request, needs) = random.pick(probes);
+                remote.user = signer;
+                let Ok(answer) = remote.call(request.clone(), CALL_LIMIT).await else { continue };
+                let is_clear = ![response::SYSTEM_ERROR, response::SYSTEM_BUSY].contains(&answer.code);
+                let what = format!("request {} got {} {:?}", request.code, answer.code, answer.remark);
+                (what, &needs[..], is_clear.then_some(answer.code != response::NO_PERMISSION))
+            } else {
+                continue;
+            };
+            if !is_current() {
+                break;
+            }
+            let Some((is_served, may)) = is_served.zip(user.may(secret, needs)) else { continue };
+            sometimes!(elections > 0 && may, "a right was used after an election");
+            if is_served != may {
+                let finding = format!(
+                    "{what} at {}; it needs {needs:?}, and is signed with {secret:?} of {user:?}",
+                    world.name(member)
+                );
+                return Err(Violation::new(if may { GRANTED } else { RIGHTS }, finding));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,126 @@
+//! What docs/access-control.md says a user may do. It shares no code with the product.
+
+use serde_json::{json, Value};
+
+/// An entry of a policy.
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    pub is_custom: bool,
+    pub resource: &'static str,
+    pub actions: &'static [&'static str],
+    pub allows: bool,
+    /// The addresses that it is limited to, and whether the client's is among them.
+    pub from: Option<(String, bool)>,
+}
+
+/// One of these actions on a resource.
+pub(super) type Need = (&'static [&'static str], &'static str);
+
+/// No entry grants this.
+pub(super) const SUPER_USER: Need = (&[], "");
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct User {
+    pub name: String,
+    /// The newest first.
+    pub secrets: Vec<String>,
+    /// One that is not valid, or no longer.
+    pub wrong_secret: String,
+    pub is_disabled: bool,
+    pub entries: Vec<Entry>,
+}
+
+impl Entry {
+    pub fn policy_type(&self) -> &'static str {
+        if self.is_custom {
+            "Custom"
+        } else {
+            "Default"
+        }
+    }
+
+    pub fn to_policy(&self) -> Value {
+        let (decision, from) =
+            (if self.allows { "Allow" } else { "Deny" }, Vec::from_iter(self.from.iter().map(|it| &it.0)));
+        let entry =
+            json!({ "resource": self.resource, "actions": self.actions, "decision": decision, "sourceIps": from });
+        json!({ "policyType": self.policy_type(), "entries": [entry] })
+    }
+
+    pub fn is_replaced_by(&self, other: &Entry) -> bool {
+        (self.is_custom, self.resource) == (other.is_custom, other.resource)
+    }
+
+    fn matches(&self, action: &str, resource: &str) -> bool {
+        self.resource.strip_suffix('*').map_or(self.resource == resource, |prefix| resource.starts_with(prefix))
+            && (self.actions.contains(&action) || self.actions == ["All"])
+            && self.from.as_ref().is_none_or(|(_, has_client)| *has_client)
+    }
+
+    /// A dead-letter topic is as specific as its group.
+    fn rank(&self) -> (bool, usize) {
+        let own = self.resource.len() + if self.resource.starts_with("Group:") { "%DLQ%".len() } else { 0 };
+        (self.is_custom, if self.resource.ends_with('*') { own } else { usize::MAX })
+    }
+}
+
+impl User {
+    /// Whether a request with this secret is served. `None` where the manual does not say.
+    pub fn may(&self, secret: &str, needs: &[Need]) -> Option<bool> {
+        let each: Vec<Option<bool>> = needs.iter().map(|need| self.has(*need)).collect();
+        let is_refused = self.is_disabled || !self.secrets.iter().any(|it| it == secret) || each.contains(&Some(false));
+        (is_refused || !each.contains(&None)).then_some(!is_refused)
+    }
+
+    fn has(&self, (actions, resource): Need) -> Option<bool> {
+        let each: Vec<bool> = actions.iter().filter_map(|action| self.decide(action, resource)).collect();
+        let (is_allowed, is_denied) = (each.contains(&true), each.contains(&false));
+        (!(is_allowed && is_denied)).then_some(is_allowed)
+    }
+
+    /// `None` without an entry.
+    fn decide(&self, action: &str, resource: &str) -> Option<bool> {
+        let own = self.entry(action, resource);
+        let Some(group) = resource.strip_prefix("Topic:%DLQ%") else { return own.map(|entry| entry.allows) };
+        let group = self.entry(action, &format!("Group:{group}"));
+        Some(match own {
+            Some(own) if !own.allows => false,
+            Some(own) if own.resource.contains("%DLQ%") => {
+                group.is_none_or(|group| group.allows || group.rank() < own.rank())
+            }
+            Some(_) => group?.allows,
+            None => group?.allows && !group?.resource.ends_with('*'),
+        })
+    }
+
+    fn entry(&self, action: &str, resource: &str) -> Option<&Entry> {
+        self.entries
+            .iter()
+            .filter(|entry| entry.matches(action, resource))
+            .max_by_key(|entry| (entry.rank(), !entry.allows))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn may_consume(resource: &'static str, entries: &[(&'static str, bool)]) -> Option<bool> {
+        let entry = |&(resource, allows)| Entry { is_custom: true, resource, actions: &["All"], allows, from: None };
+        let user = User { secrets: vec!["s".into()], entries: entries.iter().map(entry).collect(), ..User::default() };
+        assert_eq!([user.may("other", &[]), user.may("s", &[SUPER_USER])], [Some(false); 2]);
+        user.may("s", &[(&["Sub"], resource)])
+    }
+
+    #[test]
+    fn the_model_decides_as_the_manual_does() {
+        assert_eq!(may_consume("Topic:ab", &[]), Some(false));
+        assert_eq!(may_consume("Topic:ab", &[("*", false), ("Topic:a*", true)]), Some(true));
+        assert_eq!(may_consume("Topic:ab", &[("Topic:ab", false), ("Topic:ab*", true)]), Some(false));
+        assert_eq!(may_consume("Topic:ab", &[("Topic:*", false), ("Topic:*", true)]), Some(false));
+        assert_eq!(may_consume("Topic:%DLQ%g", &[("Topic:*", true)]), Some(false));
+        assert_eq!(may_consume("Topic:%DLQ%g", &[("Group:*", true)]), Some(false));
+        assert_eq!(may_consume("Topic:%DLQ%g", &[("Group:g", true)]), Some(true));
+        assert_eq!(may_consume("Topic:%DLQ%g", &[("Topic:%DLQ%*", true), ("Group:*", false)]), Some(false));
+    }
+}

@@ -1,0 +1,137 @@
+//! The responses of docs/grpc.md and docs/pop.md, step by step, once the servers have settled. The topics are at the first
+//! broker, and the calls go to any healthy member of any broker.
+
+mod receiving;
+mod sending;
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use futures::future::try_join_all;
+use futures::FutureExt;
+use metaq::proto::body::SubscriptionGroupConfig;
+use metaq::proto::grpc::{code, Message, Rpc, SendResultEntry, SystemProperties};
+
+use crate::checkers::Violation;
+use crate::client::sdk::Sdk;
+use crate::kit::{calls, requests};
+use crate::scenarios::Verdict;
+use crate::sometimes;
+use crate::stage::failover::RECOVERY;
+use crate::stage::lasting::Phase;
+use crate::stage::Stage;
+
+const DOCUMENTED: &str = "a gRPC call gets its documented response";
+const BROKER: &str = "broker-0";
+/// Of every group here.
+const RETRIES: i32 = 1;
+
+/// Each with its queues and its type, and with a group of the same name.
+const TOPICS: [(&str, u32, Option<&str>); 7] = [
+    ("sends", 1, None),
+    ("decisions", 1, None),
+    ("handles", 1, None),
+    ("polls", 1, None),
+    ("repeats", 1, None),
+    ("fifo", 2, Some("FIFO")),
+    ("priority", 3, Some("PRIORITY")),
+];
+
+pub(super) async fn prepare(stage: &Stage) -> Verdict {
+    for (name, queues, kind) in TOPICS {
+        let (mut topic, mut group) = (requests::topic_header(name, queues), SubscriptionGroupConfig::new(name));
+        topic.attributes = kind.map(|kind| format!("+message.type={kind}").into());
+        (group.retry_max_times, group.consume_message_orderly) = (RETRIES, name == "fifo");
+        stage.insist(0, requests::put_topic(&topic)).await?;
+        stage.insist_everywhere(requests::put_group(&group)).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn run(stage: &Stage) -> Verdict {
+    stage.reach(Phase::Settled).await;
+    let story = async |topic: &'static str| {
+        let client = &mut Client::start(stage, topic).await?;
+        match topic {
+            "sends" => sending::sends(client).await,
+            "decisions" => sending::decisions(client).await,
+            "handles" => receiving::handles(client).await,
+            "polls" => receiving::polls(client).await,
+            "repeats" => receiving::repeats(client).await,
+            "fifo" => receiving::fifo(client).await,
+            _ => receiving::priority(client).await,
+        }
+    };
+    try_join_all(TOPICS.map(|(topic, ..)| story(topic).boxed_local())).await?;
+    sometimes!("all steps of the gRPC rules were taken");
+    Ok(())
+}
+
+/// Of one topic and its group.
+struct Client<'a> {
+    stage: &'a Stage,
+    topic: &'static str,
+    sdk: Sdk,
+}
+
+impl<'a> Client<'a> {
+    /// Returns once its endpoint has found the master.
+    async fn start(stage: &'a Stage, topic: &'static str) -> Result<Client<'a>, Violation> {
+        let (world, mut members) = (&stage.world, stage.members.concat());
+        members.retain(|member| stage.is_well(*member));
+        members.push(stage.present_master(0));
+        let sdk = Sdk::new(world, stage.clients.admin, topic, &[*world.random(topic).pick(&members)]);
+        let (mut client, deadline) = (Client { stage, topic, sdk }, world.now() + 2 * RECOVERY);
+        // Another group asks, so that this topic's own is new when the story begins.
+        while client.sdk.receive(&calls::receive("scouts", topic, BROKER, Some(1_000), 0)).await.is_none() {
+            client.expect("a healthy member serves in time", world.now() < deadline, true)?;
+            client.sleep(500).await;
+        }
+        Ok(client)
+    }
+
+    fn expect<T: PartialEq + Debug>(&self, what: &str, outcome: T, expected: T) -> Verdict {
+        match outcome == expected {
+            true => Ok(()),
+            false => {
+                Err(Violation::new(DOCUMENTED, format!("topic {}, {what}: {outcome:?}, not {expected:?}", self.topic)))
+            }
+        }
+    }
+
+    async fn sleep(&self, ms: u64) {
+        self.stage.world.sleep(Duration::from_millis(ms)).await;
+    }
+
+    async fn gets_code<T: Rpc>(&mut self, what: &str, request: T, expected: i32) -> Verdict {
+        let code = self.sdk.code(&request).await;
+        self.expect(what, code, Some(expected))
+    }
+
+    fn message(&self, change: impl FnOnce(&mut SystemProperties)) -> Message {
+        calls::message(self.topic, self.stage.world.next_message(), change)
+    }
+
+    /// The number of the message, and its result.
+    async fn send(&mut self, change: impl FnOnce(&mut SystemProperties)) -> Result<(u64, SendResultEntry), Violation> {
+        let message = self.message(change);
+        let (number, mut response) =
+            (calls::number_of(&message), self.sdk.call(&calls::send([message])).await.unwrap_or_default());
+        self.expect(
+            "a send",
+            response.status.map(|status| (status.code, status.message)),
+            Some((code::OK, "OK".into())),
+        )?;
+        let entry = response.entries.pop().unwrap_or_default();
+        self.expect("the id of a sent message", &entry.message_id, &calls::id_of(number))?;
+        Ok((number, entry))
+    }
+
+    async fn send_several<const N: usize>(&mut self, change: fn(&mut SystemProperties)) -> Result<[u64; N], Violation> {
+        let mut numbers = [0; N];
+        for number in &mut numbers {
+            *number = self.send(change).await?.0;
+        }
+        Ok(numbers)
+    }
+}
