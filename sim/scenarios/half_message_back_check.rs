@@ -9,9 +9,9 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::transactions::decisions::crash;
-use super::transactions::story::{play, Strictness, SELLERS};
-use super::transactions::transaction_support::Habits;
+use crate::kit::draws::crash;
+use crate::kit::transactions::sellers::Habits;
+use crate::scenarios::transactions::story::{play, Strictness, SELLERS};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 

@@ -7,9 +7,9 @@
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::replication::{copies, settings};
 use crate::cluster::GROUP;
 use crate::faults::{DiskFault, Draw, Fault, NetFault, ProcessFault, WireFault};
+use crate::kit::replication::{copies, settings};
 use crate::scenarios::Scenario;
 use crate::triggers::Moment;
 

@@ -11,11 +11,12 @@ use metaq::env::Canary;
 use serde::Serialize;
 
 use crate::inspect::{DURABLE_FIRST, LOOKED_UP, OLDEST_GO, PUNCTUAL};
+use crate::kit::promises::{RENEWED, UNTOUCHED};
 use crate::ledger::{NEEDLESS, SYNCED_IN_TIME, VOUCHED};
 use crate::replicas::quorum::ON_QUORUM;
 use crate::scenarios;
 use crate::scenarios::failover::owed;
-use crate::scenarios::pop::{inside, renewal};
+use crate::scenarios::pop::inside;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
@@ -268,7 +269,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::StaleNameServerKeepsClients, "failover_cut_off", &[scenarios::failover::cut_off::SENT_ON]),
     row(Canary::CutOffMemberKeepsClients, "failover_cut_off", &[scenarios::failover::cut_off::SENT_ON]),
     row(Canary::ForwardOutlivesMaster, "failover_forwarded", &[scenarios::failover::cut_off::ENDS]),
-    row(Canary::TablesBeforeHistory, "slave_foreign", &[scenarios::replication::histories::UNTOUCHED]),
+    row(Canary::TablesBeforeHistory, "slave_foreign", &[UNTOUCHED]),
     row(Canary::AdoptedBeforeCatchUp, "failover_grow", &[scenarios::failover::growing::SERVES]),
     row(Canary::OpeningNotAwaited, "failover_grow", &[failover::TRUSTED, "a broker keeps running"]),
     row(Canary::LookUpEndsWithAttempt, "failover_slow_names", &[failover::LIVELY]),
@@ -290,9 +291,9 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopAcksNotReplayed, "pop_calm", &[inside::REPLAYED]),
     row(Canary::PopCancelKeepsLease, "pop_rules", &[pop::DOCUMENTED]),
     row(Canary::PopCancelEndsRepeatedLease, "pop_fifo", &[pop::DOCUMENTED]),
-    row(Canary::PopLateResponseRenewed, "pop_renewal", &[renewal::RENEWED]),
-    row(Canary::PopRenewalUndoesChange, "failover_leases", &[renewal::RENEWED]),
-    row(Canary::PopLeaseEndsWithConnection, "failover_leases", &[renewal::RENEWED]),
+    row(Canary::PopLateResponseRenewed, "pop_renewal", &[RENEWED]),
+    row(Canary::PopRenewalUndoesChange, "failover_leases", &[RENEWED]),
+    row(Canary::PopLeaseEndsWithConnection, "failover_leases", &[RENEWED]),
     row(Canary::PopRepeatsForEver, "failover_owed", &[owed::ARRIVES]),
     row(Canary::PopRemovedQueuesForgotten, "failover_owed", &[owed::ARRIVES]),
     row(Canary::RetriesStayBehind, "failover_owed", &[owed::ARRIVES]),

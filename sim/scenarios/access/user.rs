@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use metaq::env::Credentials;
 use metaq::proto::message::{parse, BodyCrc, Parsed};
-use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
 use metaq::proto::remoting::{request, Command};
 
 use super::checker::{Attempt, Journal};
 use crate::client::Remote;
 use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
+use crate::kit::requests::{Pull, SendMessage};
 use crate::world::{NodeId, World};
 
 pub(super) const NAME: &str = "alice";
@@ -62,35 +62,11 @@ pub(super) async fn keep_trying(
 }
 
 pub(super) fn send(topic: &str, body: &str) -> Command {
-    let (producer_group, default_topic) = ("shop".into(), "TBW102".into());
-    let header = SendHeader {
-        producer_group,
-        topic: topic.into(),
-        default_topic,
-        default_topic_queue_nums: 1,
-        ..SendHeader::default()
-    };
-    Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body)
+    SendMessage { group: "shop", template_queues: 1, ..SendMessage::new(topic, 0) }.command(body)
 }
 
 pub(super) fn pull(offset: i64, hold_ms: i64) -> Command {
-    const SUSPEND_AND_SUBSCRIPTION: i32 = 2 | 4;
-    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-        consumer_group: GROUP.into(),
-        topic: TOPIC.into(),
-        queue_id: 0,
-        queue_offset: offset,
-        max_msg_nums: 32,
-        sys_flag: SUSPEND_AND_SUBSCRIPTION,
-        commit_offset: 0,
-        suspend_timeout_millis: hold_ms,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    })
+    Pull { hold: Some(Duration::from_millis(hold_ms as u64)), ..Pull::new(GROUP, TOPIC, 0, offset as u64) }.command()
 }
 
 pub(super) fn bodies(mut records: &[u8]) -> Vec<String> {

@@ -13,6 +13,7 @@ use super::caller::Caller;
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -81,6 +82,6 @@ fn create_user(name: &str) -> Change {
 
 fn set_drained(is_drained: bool) -> Change {
     let shows = format!("brokerPermission={}", if is_drained { 4 } else { 6 });
-    let command = Command::request(request::UPDATE_BROKER_CONFIG).with_body(shows.clone());
+    let command = requests::configure(shows.clone());
     Change { command, look: request::GET_BROKER_CONFIG, shows }
 }

@@ -1,17 +1,17 @@
-//! A client whose requests are built by hand, for the scenarios about tables. All of them concern queues of their own topic.
+//! A client that follows the master, for the scenarios about tables. All of them concern queues of their own topic.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
-use metaq::proto::message::properties;
-use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::body::{from_slice, LockBatchResponseBody};
+use metaq::proto::remoting::{response, Command};
 
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
+use crate::kit::peer::Retry;
+use crate::kit::requests::{self, make_group, SendMessage};
+use crate::kit::transactions::sellers::PRODUCERS;
 use crate::plan::broker_name;
-use crate::scenarios::transactions::transaction_support::PRODUCERS;
 use crate::scenarios::Verdict;
 use crate::stage::failover::checkers::LIVELY;
 use crate::stage::failover::WHOLE_WITHIN;
@@ -20,6 +20,8 @@ use crate::world::NodeId;
 
 pub const TOPIC: &str = "ledger";
 pub const GROUP: &str = "billing";
+
+const RETRY: Retry = Retry { limit: Duration::from_secs(4), within: Some(WHOLE_WITHIN), checker: LIVELY };
 
 pub struct Caller {
     pub stage: Stage,
@@ -50,7 +52,7 @@ impl Caller {
 
     /// One attempt, over a new connection.
     pub async fn call(&self, member: NodeId, command: Command) -> Option<Command> {
-        self.connect(member).call(command, Duration::from_secs(4)).await.ok()
+        self.connect(member).call(command, RETRY.limit).await.ok()
     }
 
     /// Asks the master of each moment until it responds with success.
@@ -59,18 +61,7 @@ impl Caller {
     }
 
     pub async fn insist_until(&self, command: Command, is_final: fn(&Command) -> bool) -> Result<Command, Violation> {
-        let world = &self.stage.world;
-        let deadline = world.now() + WHOLE_WITHIN;
-        loop {
-            match self.call(self.master(), command.clone()).await {
-                Some(answer) if is_final(&answer) => return Ok(answer),
-                last if world.now() > deadline => {
-                    let last = last.map(|answer| (answer.code, answer.remark));
-                    return Err(Violation::new(LIVELY, format!("request {} keeps failing: {last:?}", command.code)));
-                }
-                _ => world.sleep(Duration::from_millis(100)).await,
-            }
-        }
+        self.stage.follower(self.node, 0).with_retry(RETRY).call_until(command, is_final).await
     }
 
     /// Waits until another member than `old` serves as the master.
@@ -90,64 +81,31 @@ impl Caller {
 
     /// [`GROUP`]'s offset in queue 0.
     pub async fn offset(&self) -> Result<Option<i64>, Violation> {
-        let answer = self.insist(of_queue(request::QUERY_CONSUMER_OFFSET)).await?;
+        let answer = self.insist(requests::query_offset(GROUP, TOPIC, 0, true)).await?;
         Ok(answer.ext("offset").and_then(|offset| offset.parse().ok()))
     }
 }
 
 pub fn make_topic(topic: &str) -> Command {
-    let fields = [("readQueueNums", "4"), ("writeQueueNums", "4"), ("perm", "6"), ("topicFilterType", "SINGLE_TAG")];
-    with(Command::request(request::UPDATE_AND_CREATE_TOPIC).with("topic", topic), &fields)
-}
-
-pub fn make_group(group: &str) -> Command {
-    Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(format!(r#"{{"groupName":"{group}"}}"#))
-}
-
-pub fn with(command: Command, fields: &[(&str, &str)]) -> Command {
-    fields.iter().fold(command, |command, (name, value)| command.with(name, value))
-}
-
-/// A request of [`GROUP`] about queue 0.
-pub fn of_queue(code: i32) -> Command {
-    with(Command::request(code), &[("consumerGroup", GROUP), ("topic", TOPIC), ("queueId", "0")])
+    requests::make_topic(topic, 4)
 }
 
 pub fn commit(offset: i64) -> Command {
-    of_queue(request::UPDATE_CONSUMER_OFFSET).with("commitOffset", &offset.to_string())
+    requests::commit(GROUP, TOPIC, 0, offset as u64)
 }
 
 pub fn reset(offset: i64) -> Command {
-    let fields = [("group", GROUP), ("timestamp", "0"), ("isForce", "true"), ("offset", &offset.to_string())];
-    with(of_queue(request::INVOKE_BROKER_TO_RESET_OFFSET), &fields)
+    requests::reset(GROUP, TOPIC, 0, Some(offset as u64), 0)
 }
 
 /// A send to queue 0, which creates its topic if need be.
 pub fn send(topic: &str, message: u64, pairs: &[(&str, &str)]) -> Command {
-    let mut text = String::new();
-    pairs.iter().for_each(|(name, value)| properties::append(&mut text, name, value));
-    let is_half = properties::find(&text, properties::TRANSACTION_PREPARED).is_some();
-    let header = SendHeader {
-        producer_group: PRODUCERS.into(),
-        topic: topic.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: 4,
-        sys_flag: if is_half { 4 } else { 0 },
-        properties: Text::plain(&text),
-        ..SendHeader::default()
-    };
-    let code = request::SEND_MESSAGE_V2;
-    Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body(body_of(message, 20))
+    let send = SendMessage { group: PRODUCERS, ..SendMessage::new(topic, 0) };
+    pairs.iter().fold(send, |send, (name, value)| send.with(name, value)).command(body_of(message, 20))
 }
 
 pub fn lock(client: &str, queue_id: i32) -> Command {
-    let body = LockBatchRequestBody {
-        client_id: client.to_owned(),
-        consumer_group: GROUP.to_owned(),
-        mq_set: [MessageQueue { broker_name: broker_name(0), queue_id, topic: TOPIC.to_owned() }].into(),
-        only_this_broker: false,
-    };
-    Command::request(request::LOCK_BATCH_MQ).with_body(to_vec(&body))
+    requests::lock(GROUP, client, [requests::queue(&broker_name(0), TOPIC, queue_id as u32)])
 }
 
 /// Whether the response to [`lock`] grants the queue.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::proto::body::{from_slice, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command};
 
 use super::drafts::{after, cluster, kill, power_cut};
@@ -13,6 +12,7 @@ use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
 use crate::draft::Draft;
 use crate::faults::role::MASTER;
+use crate::kit::requests::SendMessage;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -61,15 +61,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn send(stage: &Stage, address: String, topic: &str) -> bool {
-    let header = SendHeader {
-        producer_group: "producers".into(),
-        topic: topic.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: 4,
-        ..SendHeader::default()
-    };
-    let body = body_of(stage.world.next_message(), 20);
-    let request = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body);
+    let request = SendMessage::new(topic, 0).command(body_of(stage.world.next_message(), 20));
     let mut remote = Remote::new(stage.world.env(stage.clients.admin), address);
     let answer = remote.call(request, Duration::from_secs(1)).await;
     let is_acknowledged = answer.is_ok_and(|answer| answer.code == response::SUCCESS);

@@ -4,21 +4,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::body::{from_slice, ConsumeStats};
+use metaq::proto::body::{from_slice, ConsumeStats, SubscriptionGroupConfig};
 use metaq::proto::grpc::kinds::client_type::PUSH_CONSUMER;
 use metaq::proto::grpc::{HeartbeatRequest, Message, NotifyClientTerminationRequest, Resource};
 use metaq::proto::message::ids;
 use metaq::proto::remoting::{request, Command};
 
-use super::caller::{commit, make_group, make_topic, of_queue, send, with, Caller, GROUP, TOPIC};
+use super::caller::{commit, make_topic, send, Caller, GROUP, TOPIC};
 use super::cut_off::{a_slave, start, with_grpc, within};
 use super::proxied::{ack, change, Proxied};
 use super::sticky::{Sdk, SEND_LIMIT};
 use crate::checkers::Violation;
 use crate::client::body_of;
+use crate::kit::promises::RENEWED;
+use crate::kit::requests::{self, SendMessage};
 use crate::net::LinkState;
 use crate::plan::Plan;
-use crate::scenarios::pop::renewal::RENEWED;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -134,32 +135,27 @@ async fn lag(caller: &Caller) -> Result<i64, Violation> {
 
 /// Where a queue of the first group ends.
 async fn end_of(caller: &Caller, topic: &str) -> Result<u64, Violation> {
-    let answer = caller.insist(setting(of_queue(request::GET_MAX_OFFSET), &[("topic", topic)])).await?;
+    let answer = caller.insist(requests::max_offset(topic, 0)).await?;
     Ok(answer.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0))
-}
-
-fn setting(mut command: Command, fields: &[(&str, &str)]) -> Command {
-    fields.iter().for_each(|(name, value)| command.ext.set(name, value));
-    command
 }
 
 async fn owed(world: World, plan: Arc<Plan>) -> Verdict {
     let (stage, caller) = start(&world, &plan).await?;
     let workload = stage.begin();
     let [handed_back, unreadable, beside_it, in_removed_queue] = [(); 4].map(|()| world.next_message());
-    let queues = |count| setting(make_topic(TOPIC), &[("readQueueNums", count), ("writeQueueNums", count)]);
-    caller.insist(make_group(GROUP).with_body(format!(r#"{{"groupName":"{GROUP}","retryMaxTimes":1}}"#))).await?;
+    let queues = |count| requests::make_topic(TOPIC, count);
+    let group = SubscriptionGroupConfig { retry_max_times: 1, ..SubscriptionGroupConfig::new(GROUP) };
+    caller.insist(requests::put_group(&group)).await?;
 
     let sent = caller.insist(send(TOPIC, handed_back, &[])).await?;
     let position = sent.ext("msgId").and_then(|id| ids::parse_offset_message_id(id).ok()).map_or(0, |(_, at)| at.0);
-    let fields = [("group", GROUP), ("delayLevel", "1"), ("offset", &position.to_string())];
-    caller.insist(with(Command::request(request::CONSUMER_SEND_MSG_BACK), &fields)).await?;
+    caller.insist(requests::send_back(GROUP, TOPIC, position, 1, None)).await?;
     caller.insist(commit(1)).await?;
-    caller.insist(queues("5")).await?;
-    for (message, queue) in [(unreadable, "0"), (beside_it, "0"), (in_removed_queue, "4")] {
-        caller.insist(setting(send(TOPIC, message, &[]), &[("e", queue)])).await?;
+    caller.insist(queues(5)).await?;
+    for (message, queue) in [(unreadable, 0), (beside_it, 0), (in_removed_queue, 4)] {
+        caller.insist(SendMessage::new(TOPIC, queue).command(body_of(message, 20))).await?;
     }
-    caller.insist(queues("1")).await?;
+    caller.insist(queues(1)).await?;
     world.sleep(3 * SECOND).await;
     replace(&caller, caller.master()).await?;
     // An election can repeat a retry or a committed message.

@@ -9,9 +9,8 @@ use std::time::Duration;
 use futures::future::{join, select, Either};
 use futures::FutureExt;
 use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, Producer, PullConsumer};
-use metaq::proto::body::{from_slice, to_vec, ConsumerConnection, ConsumerData, HeartbeatData};
+use metaq::proto::body::{from_slice, ConsumerConnection};
 use metaq::proto::controller::Order;
-use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
 use metaq::proto::remoting::{request, response, Command};
 
 use super::drafts::cluster;
@@ -20,6 +19,7 @@ use crate::client::{body_of, Remote, Routes};
 use crate::cluster::TOPIC;
 use crate::draft::Draft;
 use crate::history::{Event, Queue};
+use crate::kit::requests::{self, Pull, SendMessage};
 use crate::plan::{broker_name, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -66,9 +66,7 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = stage.begin();
     let (first, others) = roles(&stage);
     let [mut client, mut puller] = [(); 2].map(|()| Remote::new(world.env(stage.clients.admin), stage.address(first)));
-    let consumer = ConsumerData { group_name: GROUP.to_owned(), ..ConsumerData::default() };
-    let data = HeartbeatData { client_id: CLIENT.to_owned(), consumer_data_set: vec![consumer], ..Default::default() };
-    let beat = client.call(Command::request(request::HEART_BEAT).with_body(to_vec(&data)), SEND_LIMIT).await;
+    let beat = client.call(requests::consumer_heartbeat(GROUP, CLIENT, &[]), SEND_LIMIT).await;
     require(RELAYS, beat.is_ok_and(|answer| answer.code == response::SUCCESS), || "no heartbeat".into())?;
 
     // Onto the relay, on to another master, and off the relay.
@@ -207,11 +205,11 @@ async fn during(
 /// Sends to the first queue in one write. Each send gives its offset, or what went wrong.
 async fn burst(stage: &Stage, client: &mut Remote) -> Vec<Result<u64, String>> {
     let (world, node) = (&stage.world, stage.clients.admin);
-    let header = SendHeader { producer_group: "producers".into(), topic: TOPIC.into(), ..SendHeader::default() };
+    let send = SendMessage { template: "", template_queues: 0, ..SendMessage::new(TOPIC, 0) };
     let messages = [(); 3].map(|()| world.next_message());
     let mut requests = messages.map(|message| {
         world.history().add(node, Event::Sending(message));
-        Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(message, 20))
+        send.command(body_of(message, 20))
     });
     let mut answers = [None, None, None];
     // Long enough for a relay that waits for an election; a time-out would close the connection.
@@ -241,23 +239,8 @@ async fn resumes(stage: &Stage, client: &mut Remote) -> Verdict {
 
 /// A pull of an empty queue, which the change of the master must end without an error.
 async fn long_poll(puller: &mut Remote) -> Verdict {
-    let header = PullHeader {
-        consumer_group: "waiting".into(),
-        topic: TOPIC.into(),
-        queue_id: 1,
-        queue_offset: 0,
-        max_msg_nums: 1,
-        sys_flag: metaq::broker::pull::flag::SUSPEND | metaq::broker::pull::flag::SUBSCRIPTION,
-        commit_offset: 0,
-        suspend_timeout_millis: 15_000,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    };
-    let answer = puller.call(Command::request(request::PULL_MESSAGE).with_ext(&header), PAUSE_MAX * 3).await;
+    let pull = Pull { most: 1, hold: Some(Duration::from_secs(15)), ..Pull::new("waiting", TOPIC, 1, 0) };
+    let answer = puller.call(pull.command(), PAUSE_MAX * 3).await;
     let is_harmless =
         |answer: &Command| (answer.code, answer.ext("nextBeginOffset")) == (response::PULL_NOT_FOUND, Some("0"));
     require(RELAYS, answer.as_ref().is_ok_and(is_harmless), || format!("a long poll ended with {answer:?}"))

@@ -6,11 +6,13 @@ use std::time::Duration;
 use futures::future::select_ok;
 use futures::FutureExt;
 use metaq::proto::remoting::{request, response, Command};
+use Change::{FirstSends, Group, GroupDeleted, Lock, Mode, PopLease, Reset, Topic, TopicDeleted};
 
-use super::caller::{commit, is_granted, lock, make_group, make_topic, reset, send, with, Caller, GROUP, TOPIC};
+use super::caller::{commit, is_granted, lock, make_topic, reset, send, Caller, GROUP, TOPIC};
 use super::drafts::{cluster, kill};
 use crate::checkers::Violation;
 use crate::faults::{Fault, NetFault};
+use crate::kit::requests::{self, make_group, Pop};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -41,8 +43,6 @@ enum Change {
     Lock,
     PopLease,
 }
-
-use Change::{FirstSends, Group, GroupDeleted, Lock, Mode, PopLease, Reset, Topic, TopicDeleted};
 
 const ALL: [Change; 9] = [Topic, FirstSends, TopicDeleted, Group, GroupDeleted, Reset, Mode, Lock, PopLease];
 /// The name that is created, and the one that is deleted.
@@ -95,9 +95,9 @@ impl Change {
         vec![match self {
             Topic => make_topic(NEW),
             FirstSends => return vec![send(NEW, world.next_message(), &[]), send(NEW, world.next_message(), &[])],
-            TopicDeleted => Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", OLD),
+            TopicDeleted => requests::delete_topic(OLD),
             Group => make_group(NEW),
-            GroupDeleted => Command::request(request::DELETE_SUBSCRIPTIONGROUP).with("groupName", OLD),
+            GroupDeleted => requests::delete_group(OLD, false),
             Reset => reset(1),
             Mode => Command::request(request::SET_MESSAGE_REQUEST_MODE).with_body(format!(
                 r#"{{"topic":"{TOPIC}","consumerGroup":"{GROUP}","mode":"POP","popShareQueueNum":0}}"#
@@ -115,7 +115,7 @@ impl Change {
         Ok(match self {
             Topic | FirstSends => lists(request::GET_ALL_TOPIC_CONFIG, NEW).await?,
             TopicDeleted => {
-                let end = with(Command::request(request::GET_MAX_OFFSET), &[("topic", OLD), ("queueId", "0")]);
+                let end = requests::max_offset(OLD, 0);
                 !lists(request::GET_ALL_TOPIC_CONFIG, OLD).await?
                     && caller.insist(end).await?.ext("offset") == Some("0")
             }
@@ -143,8 +143,5 @@ impl Change {
 
 /// Leases all messages of queue 0 in order, for ten minutes.
 fn receive() -> Command {
-    let queue = [("consumerGroup", POPPERS), ("topic", TOPIC), ("queueId", "0"), ("order", "true"), ("exp", "*")];
-    let terms =
-        [("maxMsgNums", "8"), ("invisibleTime", "600000"), ("pollTime", "0"), ("bornTime", "0"), ("initMode", "0")];
-    with(with(Command::request(request::POP_MESSAGE), &queue), &terms)
+    Pop { queue: 0, most: 8, is_ordered: true, ..Pop::new(POPPERS, TOPIC, 600_000) }.command()
 }

@@ -7,16 +7,17 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::message::{properties, sys_flag};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{response, Command};
 
-use super::caller::{of_queue, send, with, Caller, TOPIC};
+use super::caller::{send, Caller, GROUP, TOPIC};
 use super::drafts::{at, cluster, isolate, kill, load};
 use crate::checkers::Violation;
 use crate::client::message_of;
 use crate::faults::role::MASTER;
+use crate::kit::requests::Pull;
+use crate::kit::transactions::halves::{prepared, Prepared};
+use crate::kit::transactions::sellers::PRODUCERS;
 use crate::plan::Plan;
-use crate::scenarios::transactions::requests::{prepared, Prepared};
-use crate::scenarios::transactions::transaction_support::PRODUCERS;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::Stage;
 use crate::world::World;
@@ -98,12 +99,9 @@ fn has_ended(answer: &Command) -> bool {
 /// How often each message is in queue 0.
 async fn copies(caller: &Caller) -> Result<BTreeMap<u64, u32>, Violation> {
     let (mut found, mut next) = (BTreeMap::<u64, u32>::new(), 0_u64);
-    let fields = [("maxMsgNums", "32"), ("sysFlag", "4"), ("subscription", "*"), ("subVersion", "0")];
-    let pull =
-        with(of_queue(request::PULL_MESSAGE), &fields).with("commitOffset", "0").with("suspendTimeoutMillis", "0");
     loop {
         let is_served = |answer: &Command| [response::SUCCESS, response::PULL_NOT_FOUND].contains(&answer.code);
-        let answer = caller.insist_until(pull.clone().with("queueOffset", &next.to_string()), is_served).await?;
+        let answer = caller.insist_until(Pull::new(GROUP, TOPIC, 0, next).command(), is_served).await?;
         if answer.body.is_empty() {
             return Ok(found);
         }

@@ -5,16 +5,19 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use metaq::proto::body::{from_slice, ConsumerOffsetSerializeWrapper};
-use metaq::proto::remoting::requests::{CloneGroupOffset, DeleteSubscriptionGroup, ResetOffset};
+use metaq::proto::remoting::requests::CloneGroupOffset;
 use metaq::proto::remoting::{request, Command};
 
-use super::bench::{crashes, Bench};
-use super::peer::Peer;
 use crate::checkers::Violation;
+use crate::kit::exact::{choices, crashes};
+use crate::kit::operator::Request;
+use crate::kit::peer::Peer;
+use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::store::operator::Request;
+use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 pub const SCENARIO: Scenario = Scenario {
@@ -42,7 +45,8 @@ const CHANGES: u32 = 7;
 type Table = BTreeMap<(String, String, i32), i64>;
 
 struct Story {
-    bench: Bench,
+    stage: Stage,
+    random: Stream,
     tool: Peer,
     topics: Vec<&'static str>,
     groups: Vec<&'static str>,
@@ -50,19 +54,19 @@ struct Story {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await;
-    let (tool, topics, groups) = (bench.peer("tool"), TOPICS.to_vec(), GROUPS.to_vec());
-    let mut story = Story { bench, tool, topics, groups, offsets: Table::new() };
+    let stage = Stage::without_workload(&world, &plan).await;
+    let (tool, topics, groups) = (stage.peer("tool"), TOPICS.to_vec(), GROUPS.to_vec());
+    let mut story = Story { stage, random: choices(&world), tool, topics, groups, offsets: Table::new() };
     story.fill().await?;
-    let first = story.bench.random.below(4);
+    let first = story.random.below(4);
     for change in 0..u64::from(CHANGES) {
         let command = story.change((first + change) % 4);
         let what = format!("request {}", command.code);
         story.tool.ask(command).await?;
         story.check(&what).await?;
-        world.sleep(story.bench.saved_within()).await;
-        if story.bench.crash_point().await?.is_some() {
-            story.tool = story.bench.peer("tool");
+        world.sleep(story.stage.saved_within()).await;
+        if story.stage.crash_point().await?.is_some() {
+            story.tool = story.stage.peer("tool");
             story.check(&format!("{what} and a restart")).await?;
         }
     }
@@ -74,15 +78,14 @@ impl Story {
     async fn fill(&mut self) -> Verdict {
         for (topic, queue) in TOPICS.into_iter().flat_map(|topic| QUEUES.map(|queue| (topic, queue))) {
             for _ in 0..END {
-                self.tool.ask(Request { topic, queue, ..Request::new(&self.bench.world) }.command()).await?;
+                self.tool.ask(Request { topic, queue, ..Request::new(&self.stage.world) }.command()).await?;
             }
         }
         self.tool.join(&GROUPS).await?;
         for (topic, group) in TOPICS.into_iter().flat_map(|topic| GROUPS.map(|group| (topic, group))) {
             for queue in QUEUES {
-                let offset = self.bench.random.between(1, END as u64) as i64;
-                let commit = about_queue(request::UPDATE_CONSUMER_OFFSET, topic, queue).with("consumerGroup", group);
-                self.tool.ask(commit.with("commitOffset", &offset.to_string())).await?;
+                let offset = self.random.between(1, END as u64) as i64;
+                self.tool.ask(requests::commit(group, topic, queue as u32, offset as u64)).await?;
                 self.offsets.insert((topic.to_owned(), group.to_owned(), queue), offset);
             }
         }
@@ -91,7 +94,7 @@ impl Story {
 
     /// Applies a change to the expected offsets, and returns the request for it.
     fn change(&mut self, kind: u64) -> Command {
-        let random = &mut self.bench.random;
+        let random = &mut self.random;
         let (topic, group) = (*random.pick(&self.topics), *random.pick(&self.groups));
         let key = |group: &str, queue| (topic.to_owned(), group.to_owned(), queue);
         match kind {
@@ -99,20 +102,17 @@ impl Story {
                 self.topics.retain(|other| *other != topic);
                 self.offsets.retain(|(other, ..), _| other != topic);
                 sometimes!(!self.offsets.is_empty(), "a group kept its other offsets when a topic was deleted");
-                Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", topic)
+                requests::delete_topic(topic)
             }
             1 => {
                 self.groups.retain(|other| *other != group);
                 self.offsets.retain(|(_, other, _), _| other != group);
-                let header = DeleteSubscriptionGroup { group_name: group.into(), clean_offset: true };
-                Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)
+                requests::delete_group(group, true)
             }
             2 => {
                 let queue_id = *random.pick(&QUEUES);
                 self.offsets.insert(key(group, queue_id), 0);
-                let (topic, group) = (topic.into(), group.into());
-                let header = ResetOffset { topic, group, timestamp: 0, is_force: true, queue_id, offset: Some(0) };
-                Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)
+                requests::reset(group, topic, queue_id, Some(0), 0)
             }
             _ => {
                 let source = *self.groups.iter().find(|other| **other != group).expect("two groups are never deleted");
@@ -141,8 +141,9 @@ impl Story {
             return Err(broken(format!("{key:?} is at {:?}, not {:?}", found.get(key), self.offsets.get(key))));
         }
         for (topic, queue) in self.topics.iter().flat_map(|topic| QUEUES.map(|queue| (topic, queue))) {
-            for (code, expected) in [(request::GET_MIN_OFFSET, 0), (request::GET_MAX_OFFSET, END)] {
-                let response = self.tool.ask(about_queue(code, topic, queue)).await?;
+            let (min, max) = (requests::min_offset(topic, queue as u32), requests::max_offset(topic, queue as u32));
+            for (ask, expected) in [(min, 0), (max, END)] {
+                let (code, response) = (ask.code, self.tool.ask(ask).await?);
                 if response.ext("offset") != Some(&expected.to_string()) {
                     let said = response.ext("offset");
                     return Err(broken(format!("{topic}/{queue} holds 0 to {END}, and request {code} gets {said:?}")));
@@ -151,8 +152,4 @@ impl Story {
         }
         Ok(())
     }
-}
-
-fn about_queue(code: i32, topic: &str, queue: i32) -> Command {
-    Command::request(code).with("topic", topic).with("queueId", &queue.to_string())
 }

@@ -10,13 +10,16 @@ use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
 use metaq::proto::body::{from_slice, HeartbeatData, ProducerConnection, ProducerData};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::{Bench, DISK_SLACK};
-use super::peer::{subscriber, Peer, Pull};
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, TOPIC};
+use crate::kit::exact::{choices, DISK_SLACK};
+use crate::kit::peer::{pull_one, subscriber, Peer};
+use crate::kit::requests::Pull;
 use crate::plan::Plan;
+use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 /// Membership and notifications.
@@ -101,29 +104,30 @@ fn is_listed_rightly(
 }
 
 struct Group {
-    bench: Bench,
+    stage: Stage,
+    random: Stream,
     seats: Vec<Seat>,
     observer: Peer,
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut bench = Bench::start(&world, &plan).await;
+    let (stage, mut random) = (Stage::without_workload(&world, &plan).await, choices(&world));
     let seat = |index| Seat {
-        peer: bench.peer(&format!("member-{index}")),
+        peer: stage.peer(&format!("member-{index}")),
         heartbeat: None,
-        period: Duration::from_secs(*bench.random.pick(&[30, 30, 100])),
-        is_brief: bench.random.chance(500),
+        period: Duration::from_secs(*random.pick(&[30, 30, 100])),
+        is_brief: random.chance(500),
         topics: vec![TOPIC.to_owned()],
         notices: Notices::default(),
     };
     let seats = (0..MEMBERS).map(seat).collect();
-    let mut group = Group { observer: bench.peer("observer"), bench, seats };
+    let mut group = Group { observer: stage.peer("observer"), stage, random, seats };
     // Member 0 stays for the whole run, and member 1 falls silent. The others come and go.
     for index in 0..3 {
         group.beat(index, true).await?;
     }
-    let silent_from = group.bench.random.below(10);
-    let per_mille = if group.bench.cluster.config.real_time_notify_consumer_change { 400 } else { 200 };
+    let silent_from = group.random.below(10);
+    let per_mille = if group.stage.clients.config.real_time_notify_consumer_change { 400 } else { 200 };
     for round in 0..ROUNDS {
         for index in (0..MEMBERS).filter(|index| *index != 1 || round < silent_from) {
             let seat = &group.seats[index];
@@ -133,7 +137,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
         }
         // Nothing else happens around the expiry, so that only its own notification can tell of it.
         let expires = group.seats[1].heartbeat.is_some_and(|(sent, _)| sent + EXPIRY < world.now() + ROUND);
-        if group.bench.random.chance(per_mille) && !expires {
+        if group.random.chance(per_mille) && !expires {
             group.change(round).await?;
         }
         world.sleep(ROUND).await;
@@ -145,7 +149,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Group {
     /// Sends a heartbeat; `changes` says that it brings a new member or a new topic.
     async fn beat(&mut self, index: usize, changes: bool) -> Verdict {
-        let (seat, world) = (&mut self.seats[index], &self.bench.world);
+        let (seat, world) = (&mut self.seats[index], &self.stage.world);
         let without_sub = seat.is_brief && !changes;
         let topics: Vec<&str> = seat.topics.iter().filter(|_| !without_sub).map(String::as_str).collect();
         let data = HeartbeatData {
@@ -165,25 +169,25 @@ impl Group {
     }
 
     fn changed(&mut self) {
-        let now = self.bench.world.now();
+        let now = self.stage.world.now();
         self.seats.iter_mut().filter(|seat| seat.heartbeat.is_some()).for_each(|seat| seat.notices.on_change(now));
     }
 
     async fn change(&mut self, round: u64) -> Verdict {
-        let index = self.bench.random.between(2, MEMBERS as u64 - 1) as usize;
+        let index = self.random.between(2, MEMBERS as u64 - 1) as usize;
         let seat = &mut self.seats[index];
         if seat.heartbeat.is_none() {
-            (seat.peer, seat.notices) = (self.bench.peer(&seat.peer.name), Notices::default());
+            (seat.peer, seat.notices) = (self.stage.peer(&seat.peer.name), Notices::default());
             return self.beat(index, true).await;
         }
-        match self.bench.random.below(4) {
+        match self.random.below(4) {
             0 => {
                 seat.topics.push(format!("extra-{round}"));
                 return self.beat(index, true).await;
             }
             1 => {
                 // The old connection closes after the new one has registered, which must not remove the member.
-                let new = self.bench.peer(&seat.peer.name);
+                let new = self.stage.peer(&seat.peer.name);
                 let _old = std::mem::replace(&mut seat.peer, new);
                 return self.beat(index, true).await;
             }
@@ -196,7 +200,7 @@ impl Group {
     }
 
     async fn look(&mut self) -> Verdict {
-        let world = self.bench.world.clone();
+        let world = self.stage.world.clone();
         let mut heard = Vec::new();
         for seat in &mut self.seats {
             heard.push((world.now(), seat.listen(&world).await?));
@@ -208,7 +212,7 @@ impl Group {
             sometimes!("a member without heartbeats expired while the others stayed");
             self.changed();
         }
-        let at_once = self.bench.cluster.config.real_time_notify_consumer_change;
+        let at_once = self.stage.clients.config.real_time_notify_consumer_change;
         let limit = if at_once { DISK_SLACK } else { BATCHED + DISK_SLACK };
         for (seat, (at, heard)) in self.seats.iter_mut().zip(heard) {
             let Some(heard) = heard.filter(|_| seat.heartbeat.is_some()) else { continue };
@@ -220,7 +224,7 @@ impl Group {
 
     /// Requests the group's consumers or producers, and checks the list.
     async fn list(&mut self, code: i32) -> Result<BTreeSet<String>, Violation> {
-        let (world, of_consumers) = (&self.bench.world, code == request::GET_CONSUMER_LIST_BY_GROUP);
+        let (world, of_consumers) = (&self.stage.world, code == request::GET_CONSUMER_LIST_BY_GROUP);
         let role = if of_consumers { "consumerGroup" } else { "producerGroup" };
         let asked = world.now();
         let body = self.observer.call(Command::request(code).with(role, GROUP)).await?.body;
@@ -249,7 +253,7 @@ impl Seat {
     /// member, or may have expired. A pull is no heartbeat.
     async fn listen(&mut self, world: &World) -> Result<Option<bool>, Violation> {
         let Some((sent, _)) = self.heartbeat else { return Ok(None) };
-        match self.peer.pull(Pull { tags: None, ..Pull::new(GROUP, 0, 0) }).await {
+        match self.peer.pull(Pull { tags: None, ..pull_one(GROUP, 0, 0) }).await {
             Ok(pulled) if pulled.code == response::PULL_NOT_FOUND => {
                 Ok(Some(self.peer.remote.take_requests().contains(&request::NOTIFY_CONSUMER_IDS_CHANGED)))
             }

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
-use super::bench::{crashes, Bench, Restart};
-use super::peer::Peer;
 use crate::checkers::Violation;
+use crate::kit::exact::{choices, crashes, Restart};
+use crate::kit::peer::Peer;
 use crate::plan::Plan;
+use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 /// Leases to the second.
@@ -76,14 +78,20 @@ impl Lease {
 }
 
 struct Locks {
-    bench: Bench,
+    stage: Stage,
+    random: Stream,
     clients: [Peer; 3],
     leases: BTreeMap<(&'static str, u32), Lease>,
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await;
-    let mut locks = Locks { clients: CLIENTS.map(|name| bench.peer(name)), bench, leases: BTreeMap::new() };
+    let stage = Stage::without_workload(&world, &plan).await;
+    let mut locks = Locks {
+        clients: CLIENTS.map(|name| stage.peer(name)),
+        stage,
+        random: choices(&world),
+        leases: BTreeMap::new(),
+    };
     for queue in QUEUES {
         locks.clients[0].send(queue, world.next_message(), "a").await?;
     }
@@ -91,17 +99,17 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     // From the first grant on, the broker has a file that names all holders.
     locks.lock(0, GROUPS[0], &QUEUES).await?;
     for _ in 0..ROUNDS {
-        for _ in 0..locks.bench.random.between(2, 8) {
+        for _ in 0..locks.random.between(2, 8) {
             locks.act().await?;
         }
-        if let Some(restart) = locks.bench.crash_point().await? {
-            let (saved_within, leases) = (locks.bench.saved_within(), std::mem::take(&mut locks.leases));
+        if let Some(restart) = locks.stage.crash_point().await? {
+            let (saved_within, leases) = (locks.stage.saved_within(), std::mem::take(&mut locks.leases));
             let restored = |(key, lease): (_, Lease)| Some((key, lease.after(restart, saved_within)?));
             locks.leases = leases.into_iter().filter_map(restored).collect();
-            locks.clients = CLIENTS.map(|name| locks.bench.peer(name));
+            locks.clients = CLIENTS.map(|name| locks.stage.peer(name));
         }
         locks.join().await?;
-        if locks.bench.random.chance(500) {
+        if locks.random.chance(500) {
             locks.wait_out().await?;
         }
     }
@@ -117,7 +125,7 @@ impl Locks {
     }
 
     async fn act(&mut self) -> Verdict {
-        let random = &mut self.bench.random;
+        let random = &mut self.random;
         let (client, group) = (random.below(3) as usize, *random.pick(&GROUPS));
         let queues = *random.pick(&[&QUEUES[..], &QUEUES[..1], &QUEUES[1..]]);
         let (kind, rival) = (random.below(10), (client + 1) % CLIENTS.len());
@@ -135,17 +143,17 @@ impl Locks {
                 self.clients[client].remote.disconnect();
                 let held = self.leases.values_mut().filter(|lease| lease.client == Some(client));
                 // An older lease ends now, and is in the file until the next scan and save.
-                let oldest = self.bench.world.now().saturating_sub(SHORT_LEASE);
+                let oldest = self.stage.world.now().saturating_sub(SHORT_LEASE);
                 held.for_each(|lease| (lease.lasts, lease.to) = (SHORT_LEASE, lease.to.max(oldest)));
-                self.bench.world.sleep(Duration::from_millis(500)).await;
+                self.stage.world.sleep(Duration::from_millis(500)).await;
                 self.clients[client].join(&GROUPS).await?;
             }
-            3 => self.bench.world.sleep(Duration::from_millis(random.below(5_000))).await,
+            3 => self.stage.world.sleep(Duration::from_millis(random.below(5_000))).await,
             4 | 5 => self.commit(client, group, queues[0]).await?,
             _ => self.lock(client, group, queues).await?,
         }
         // What the client gave up is free at once, and nothing else is.
-        if kind < 3 && self.bench.random.chance(600) {
+        if kind < 3 && self.random.chance(600) {
             self.lock(rival, group, &QUEUES).await?;
         }
         Ok(())
@@ -153,7 +161,7 @@ impl Locks {
 
     /// The lease stays in the table with no time left, because a crash may bring it back.
     fn release(&mut self, client: usize, group: &'static str, queues: &[u32]) {
-        let now = self.bench.world.now();
+        let now = self.stage.world.now();
         for queue in queues {
             if let Some(lease) = self.leases.get_mut(&(group, *queue)).filter(|lease| lease.client == Some(client)) {
                 *lease = Lease { client: None, from: now, to: now - ROUNDING * 2, lasts: Duration::ZERO };
@@ -162,9 +170,9 @@ impl Locks {
     }
 
     async fn lock(&mut self, client: usize, group: &'static str, queues: &[u32]) -> Verdict {
-        let sent = self.bench.world.now();
+        let sent = self.stage.world.now();
         let granted = self.clients[client].lock(group, queues).await?;
-        let answered = self.bench.world.now();
+        let answered = self.stage.world.now();
         for queue in queues {
             let (lease, is_granted) = (self.leases.get(&(group, *queue)), granted.contains(queue));
             if !lease.map_or(is_granted, |lease| lease.allows(client, (sent, answered), is_granted)) {
@@ -184,15 +192,15 @@ impl Locks {
     /// Tries to flip the offset of a locked queue between 0 and 1.
     async fn commit(&mut self, client: usize, group: &'static str, queue: u32) -> Verdict {
         let Some(lease) = self.leases.get(&(group, queue)) else { return Ok(()) };
-        let mut stranger = self.bench.peer("tool");
-        let is_stranger = self.bench.random.chance(300);
+        let mut stranger = self.stage.peer("tool");
+        let is_stranger = self.random.chance(300);
         let peer = if is_stranger { &mut stranger } else { &mut self.clients[client] };
         let before = peer.offset(group, queue).await?;
         let wanted = u64::from(before != Some(1));
         peer.commit(group, queue, wanted).await?;
         let after = peer.offset(group, queue).await?;
         let expected = if lease.client == Some(client) && !is_stranger { Some(wanted) } else { before };
-        if lease.is_surely_held(self.bench.world.now()) && after != expected {
+        if lease.is_surely_held(self.stage.world.now()) && after != expected {
             let finding =
                 format!("{} committed {wanted}; queue {queue} of {group} is at {after:?}: {lease:.3?}", peer.name);
             return Err(Violation::new(FENCED, finding));
@@ -202,12 +210,12 @@ impl Locks {
 
     /// Another client asks for a lock just before its lease ends, and just after.
     async fn wait_out(&mut self) -> Verdict {
-        let (world, margin) = (self.bench.world.clone(), Duration::from_millis(200));
+        let (world, margin) = (self.stage.world.clone(), Duration::from_millis(200));
         let held: Vec<_> = self.leases.iter().filter(|(_, lease)| lease.is_surely_held(world.now() + margin)).collect();
         if held.is_empty() {
             return Ok(());
         }
-        let (&(group, queue), &lease) = *self.bench.random.pick(&held);
+        let (&(group, queue), &lease) = *self.random.pick(&held);
         let rival = lease.client.map_or(0, |holder| (holder + 1) % CLIENTS.len());
         world.sleep((lease.from + lease.lasts - margin).saturating_sub(world.now())).await;
         self.lock(rival, group, &[queue]).await?;

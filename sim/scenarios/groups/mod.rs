@@ -1,6 +1,5 @@
 //! Consumer groups at the broker: members, offsets, locks, retries.
 
-pub(crate) mod bench;
 mod bystanders;
 mod clients;
 mod filters;
@@ -8,7 +7,6 @@ mod heartbeats;
 mod leases;
 mod offsets;
 mod order;
-pub(crate) mod peer;
 mod pulls;
 mod requests;
 mod resets;

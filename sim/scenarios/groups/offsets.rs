@@ -6,16 +6,19 @@ use std::time::Duration;
 
 use futures::future::join;
 use futures::FutureExt;
-use metaq::proto::remoting::requests::{CloneGroupOffset, DeleteSubscriptionGroup, ResetOffset};
+use metaq::proto::remoting::requests::CloneGroupOffset;
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::{crashes, Bench, Restart, DISK_SLACK};
-use super::peer::{Peer, Pull, Pulled};
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, TOPIC};
+use crate::kit::exact::{choices, crashes, Restart, DISK_SLACK};
+use crate::kit::peer::{pull_one, Peer, Pulled};
+use crate::kit::requests::{self, Pull};
 use crate::plan::Plan;
+use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 /// Commits and saves.
@@ -89,7 +92,8 @@ impl Position {
 }
 
 struct Offsets {
-    bench: Bench,
+    stage: Stage,
+    random: Stream,
     clients: [Peer; 3],
     positions: BTreeMap<(&'static str, u32), Position>,
 }
@@ -97,13 +101,13 @@ struct Offsets {
 async fn commits(world: World, plan: Arc<Plan>) -> Verdict {
     let mut offsets = Offsets::start(&world, &plan).await?;
     for _ in 0..ROUNDS {
-        for _ in 0..offsets.bench.random.below(12) {
+        for _ in 0..offsets.random.below(12) {
             offsets.act().await?;
         }
         // The table is saved as a whole, so only a commit that comes alone shows that it marks the table as changed.
-        for _ in 0..offsets.bench.random.below(3) {
+        for _ in 0..offsets.random.below(3) {
             offsets.act().await?;
-            world.sleep(offsets.bench.saved_within()).await;
+            world.sleep(offsets.stage.saved_within()).await;
         }
         offsets.crash_point().await?;
     }
@@ -112,14 +116,14 @@ async fn commits(world: World, plan: Arc<Plan>) -> Verdict {
 
 async fn tools(world: World, plan: Arc<Plan>) -> Verdict {
     let mut offsets = Offsets::start(&world, &plan).await?;
-    let first = offsets.bench.random.below(5);
+    let first = offsets.random.below(5);
     for change in 0..u64::from(CHANGES) {
         for (group, queue) in keys() {
-            let offset = offsets.bench.random.between(1, END - 1);
+            let offset = offsets.random.between(1, END - 1);
             offsets.pull(0, group, queue, Some(offset)).await?;
         }
         // No save is due when the tool's change comes, so the change has to ask for its own.
-        world.sleep(offsets.bench.saved_within()).await;
+        world.sleep(offsets.stage.saved_within()).await;
         offsets.change((first + change) % 5).await?;
     }
     Ok(())
@@ -131,16 +135,15 @@ fn keys() -> impl Iterator<Item = (&'static str, u32)> {
 
 /// Resets the first group: one queue or, with -1, all.
 pub(super) fn reset(queue_id: i32, timestamp: i64, offset: Option<u64>) -> Command {
-    let (topic, group, offset) = (TOPIC.into(), GROUPS[0].into(), offset.map(|offset| offset as i64));
-    let header = ResetOffset { topic, group, timestamp, is_force: true, queue_id, offset };
-    Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)
+    requests::reset(GROUPS[0], TOPIC, queue_id, offset, timestamp)
 }
 
 impl Offsets {
     async fn start(world: &World, plan: &Arc<Plan>) -> Result<Offsets, Violation> {
-        let bench = Bench::start(world, plan).await;
+        let stage = Stage::without_workload(world, plan).await;
         let positions = keys().map(|key| (key, Position::default())).collect();
-        let mut offsets = Offsets { clients: CLIENTS.map(|name| bench.peer(name)), bench, positions };
+        let mut offsets =
+            Offsets { clients: CLIENTS.map(|name| stage.peer(name)), stage, random: choices(world), positions };
         for queue in QUEUES.repeat(END as usize) {
             offsets.clients[TOOL].send(queue, world.next_message(), "a").await?;
         }
@@ -160,7 +163,7 @@ impl Offsets {
     }
 
     async fn act(&mut self) -> Verdict {
-        let random = &mut self.bench.random;
+        let random = &mut self.random;
         let (client, group, queue) = (random.below(3) as usize, *random.pick(&GROUPS), *random.pick(&QUEUES));
         let offset = if random.chance(300) { *random.pick(&[0, END, END + 1]) } else { random.below(END) };
         match random.below(5) {
@@ -176,7 +179,7 @@ impl Offsets {
         if accepted != (offset <= END) {
             return Err(Violation::new(EXACT, format!("{what} in a queue of {END} messages; accepted: {accepted}")));
         }
-        let now = self.bench.world.now();
+        let now = self.stage.world.now();
         if accepted {
             self.position(group, queue).commit(client, offset, now);
         }
@@ -185,12 +188,12 @@ impl Offsets {
 
     async fn pull(&mut self, client: usize, group: &'static str, queue: u32, commit: Option<u64>) -> Verdict {
         let from = self.position(group, queue).offset.unwrap_or(0);
-        let pulled = self.clients[client].pull(Pull { commit, ..Pull::new(group, queue, from) }).await?;
+        let pulled = self.clients[client].pull(Pull { commit, ..pull_one(group, queue, from) }).await?;
         let what = format!("{} pulled at {from} with the commit {commit:?}", CLIENTS[client]);
         if pulled.code != if from < END { response::SUCCESS } else { response::PULL_NOT_FOUND } {
             return Err(Violation::new(MOVED, format!("{what} in queue {queue} of {group} and got {pulled:?}")));
         }
-        let now = self.bench.world.now();
+        let now = self.stage.world.now();
         let position = self.position(group, queue);
         position.owner = (client != TOOL).then_some(client);
         if let Some(offset) = commit.filter(|offset| *offset <= END) {
@@ -210,16 +213,16 @@ impl Offsets {
 
     /// True if the broker restarted.
     async fn crash_point(&mut self) -> Result<bool, Violation> {
-        let restart = self.bench.crash_point().await?;
+        let restart = self.stage.crash_point().await?;
         if restart.is_some() {
-            self.clients = CLIENTS.map(|name| self.bench.peer(name));
+            self.clients = CLIENTS.map(|name| self.stage.peer(name));
         }
         for (group, queue) in keys() {
             let Some(restart) = restart else {
                 self.check(group, queue, "requests about other queues").await?;
                 continue;
             };
-            let (found, saved_within) = (self.clients[TOOL].offset(group, queue).await?, self.bench.saved_within());
+            let (found, saved_within) = (self.clients[TOOL].offset(group, queue).await?, self.stage.saved_within());
             let position = self.position(group, queue);
             let allowed = position.after(restart, saved_within);
             sometimes!(
@@ -243,7 +246,7 @@ impl Offsets {
         let all = |target| QUEUES.map(|queue| (queue, target)).to_vec();
         let (command, targets) = match kind {
             0 => {
-                let target = self.bench.random.below(END);
+                let target = self.random.below(END);
                 (reset(0, 0, Some(target)), vec![(0, Some(target))])
             }
             1 => (reset(-1, -1, None), all(Some(END))),
@@ -254,10 +257,7 @@ impl Offsets {
                 let targets = QUEUES.map(|queue| (queue, self.position(other, queue).offset));
                 (Command::request(request::CLONE_GROUP_OFFSET).with_ext(&header), targets.to_vec())
             }
-            _ => {
-                let header = DeleteSubscriptionGroup { group_name: group.into(), clean_offset: true };
-                (Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header), all(None))
-            }
+            _ => (requests::delete_group(group, true), all(None)),
         };
         let what = format!("request {} of the tool", command.code);
         self.ask_during_pull(command, targets[0].1).await?;
@@ -272,19 +272,19 @@ impl Offsets {
         sometimes!(self.crash_point().await?, "a restart came right after a tool changed offsets");
         let targets: Vec<_> = targets.into_iter().filter_map(|(queue, target)| Some((queue, target?))).collect();
         // Without a further commit, taking the reset up has to get saved by itself.
-        let goes_on = self.bench.random.chance(500);
+        let goes_on = self.random.chance(500);
         for (queue, target) in &targets {
             self.take_up(*queue, *target).await?;
             if goes_on {
                 self.commit(1, group, *queue, END.min(target + 1)).await?;
             }
         }
-        self.bench.world.sleep(self.bench.saved_within()).await;
+        self.stage.world.sleep(self.stage.saved_within()).await;
         // A restart ends the guard too.
         if !self.crash_point().await? && !targets.is_empty() {
-            self.bench.world.sleep(GUARD * 3 / 4).await;
+            self.stage.world.sleep(GUARD * 3 / 4).await;
             self.commit_late(0, END - 1, "shortly before the reset's guard ends").await?;
-            self.bench.world.sleep(GUARD / 4).await;
+            self.stage.world.sleep(GUARD / 4).await;
         }
         self.commit(TOOL, group, 0, END - 1).await?;
         self.join().await
@@ -292,7 +292,7 @@ impl Offsets {
 
     /// A pull of member 0 at `from` has to be sent to `to`, and its commit ignored.
     async fn is_moved(&mut self, queue: u32, from: u64, to: u64) -> Verdict {
-        let pulled = self.clients[0].pull(Pull { commit: Some(from), ..Pull::new(GROUP, queue, from) }).await?;
+        let pulled = self.clients[0].pull(Pull { commit: Some(from), ..pull_one(GROUP, queue, from) }).await?;
         if pulled != Pulled::empty(response::PULL_OFFSET_MOVED, to) {
             return Err(Violation::new(
                 MOVED,
@@ -304,10 +304,10 @@ impl Offsets {
 
     /// Member 0 waits at the end of queue 0 when the tool's request comes, and has to be sent to `target` at once.
     async fn ask_during_pull(&mut self, command: Command, target: Option<u64>) -> Verdict {
-        let (world, [member, _, tool]) = (&self.bench.world, &mut self.clients);
+        let (world, [member, _, tool]) = (&self.stage.world, &mut self.clients);
         let Some(target) = target.filter(|target| *target < END) else { return tool.ask(command).await.map(drop) };
         let began = world.now();
-        let pull = Pull { hold: Some(Duration::from_secs(15)), ..Pull::new(GROUPS[0], 0, END) };
+        let pull = Pull { hold: Some(Duration::from_secs(15)), ..pull_one(GROUPS[0], 0, END) };
         let waiting = member.pull(pull).map(|pulled| (pulled, world.now() - began));
         let asking = world.sleep(Duration::from_millis(100)).then(|()| tool.ask(command));
         let ((pulled, took), asked) = join(waiting, asking).await;

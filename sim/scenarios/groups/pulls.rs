@@ -6,16 +6,19 @@ use std::time::Duration;
 use futures::future::join3;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
-use metaq::proto::body::{to_vec, ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
+use metaq::proto::body::{ConsumeType, ConsumerData, HeartbeatData, SubscriptionGroupConfig};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::bench::Bench;
-use super::peer::{subscriber, Peer, Pull, Pulled};
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, TOPIC};
+use crate::kit::exact::choices;
+use crate::kit::peer::{pull_one, subscriber, Peer, Pulled};
+use crate::kit::requests::{self, Pull};
 use crate::plan::Plan;
+use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 /// Long polling to the millisecond.
@@ -44,7 +47,8 @@ const TAGS: [&str; 2] = ["a", "b"];
 const ROUND_TRIP: Duration = Duration::from_millis(250);
 
 struct Pulls {
-    bench: Bench,
+    stage: Stage,
+    random: Stream,
     members: [Peer; 2],
     producer: Peer,
     /// Number and tag of each message in queue 0.
@@ -54,12 +58,12 @@ struct Pulls {
 }
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = Bench::start(&world, &plan).await;
-    let (members, producer) = (["member-0", "member-1"].map(|name| bench.peer(name)), bench.peer("producer"));
-    let mut pulls = Pulls { bench, members, producer, stored: Vec::new(), version: 0 };
+    let stage = Stage::without_workload(&world, &plan).await;
+    let (members, producer) = (["member-0", "member-1"].map(|name| stage.peer(name)), stage.peer("producer"));
+    let mut pulls = Pulls { stage, random: choices(&world), members, producer, stored: Vec::new(), version: 0 };
     pulls.put_group(true).await?;
     // The first pulls wait at a queue that does not exist yet.
-    let first = pulls.bench.random.below(3);
+    let first = pulls.random.below(3);
     for round in first..first + 9 {
         pulls.subscribe().await?;
         match round % 3 {
@@ -96,8 +100,7 @@ fn is_right(pulled: &Pulled, stored: &[(u64, &str)], (from, most): (u64, u32), t
 impl Pulls {
     async fn put_group(&mut self, consume_enable: bool) -> Verdict {
         let config = SubscriptionGroupConfig { consume_enable, ..SubscriptionGroupConfig::new(GROUP) };
-        let command = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&config));
-        self.producer.ask(command).await.map(drop)
+        self.producer.ask(requests::put_group(&config)).await.map(drop)
     }
 
     async fn subscribe(&mut self) -> Verdict {
@@ -110,17 +113,16 @@ impl Pulls {
 
     /// A pull at the end of the queue by the member's own subscription, and how long the broker may hold it.
     fn held(&mut self) -> (Pull<'static>, Duration) {
-        let (asked, config) =
-            (Duration::from_millis(self.bench.random.between(8_000, 15_000)), &self.bench.cluster.config);
-        let pull = Pull::new(GROUP, 0, self.stored.len() as u64);
+        let (asked, config) = (Duration::from_millis(self.random.between(8_000, 15_000)), &self.stage.clients.config);
+        let pull = pull_one(GROUP, 0, self.stored.len() as u64);
         let hold = if config.long_polling_enable { asked } else { Duration::from_millis(config.short_polling_time_ms) };
         (Pull { tags: None, sub_version: self.version, hold: Some(asked), ..pull }, hold)
     }
 
     async fn time_out(&mut self) -> Verdict {
-        let ((pull, hold), began) = (self.held(), self.bench.world.now());
+        let ((pull, hold), began) = (self.held(), self.stage.world.now());
         let pulled = self.members[0].pull(pull).await?;
-        let took = self.bench.world.now() - began;
+        let took = self.stage.world.now() - began;
         if pulled != Pulled::empty(response::PULL_NOT_FOUND, pull.from) || took.abs_diff(hold) > ROUND_TRIP {
             let finding = format!("a pull at {} to be held for {hold:?} got {pulled:?} after {took:.3?}", pull.from);
             return Err(Violation::new(HELD, finding));
@@ -130,7 +132,7 @@ impl Pulls {
 
     /// Both members wait. A message for each comes, and each member gets its own at once.
     async fn wake(&mut self) -> Verdict {
-        let ((pull, _), world) = (self.held(), self.bench.world.clone());
+        let ((pull, _), world) = (self.held(), self.stage.world.clone());
         let ([first, second], producer) = (&mut self.members, &mut self.producer);
         let sending = async {
             let mut sent = Vec::new();
@@ -160,7 +162,7 @@ impl Pulls {
 
     /// Member 0 subscribes to another tag while its pull is held, which must not pass over that tag's next message.
     async fn resubscribe(&mut self) -> Verdict {
-        let ((pull, _), world) = (self.held(), self.bench.world.clone());
+        let ((pull, _), world) = (self.held(), self.stage.world.clone());
         let (member, message) = (&mut self.members[0], world.next_message());
         let mut requests = [pull.command(), heartbeat(member, subscriber(GROUP, &[TOPIC], "a || c", self.version + 1))];
         let mut answers = [None, None];
@@ -179,10 +181,10 @@ impl Pulls {
 
     /// A pull that may not wait, anywhere in the queue or beyond its end.
     async fn read(&mut self) -> Verdict {
-        let random = &mut self.bench.random;
+        let random = &mut self.random;
         let (member, most) = (random.below(2) as usize, *random.pick(&[1, 2, 32]));
         let pull =
-            Pull { most, sub_version: self.version, ..Pull::new(GROUP, 0, random.below(self.stored.len() as u64 + 2)) };
+            Pull { most, sub_version: self.version, ..pull_one(GROUP, 0, random.below(self.stored.len() as u64 + 2)) };
         let (pull, tag) = match random.below(4) {
             0 => (pull, None),
             1 => (Pull { tags: Some("c"), ..pull }, Some("c")),
@@ -190,9 +192,9 @@ impl Pulls {
             // The heartbeat with this subscription is still on its way, so the old filter must not skip anything.
             _ => (Pull { tags: None, sub_version: self.version + 1, ..pull }, None),
         };
-        let began = self.bench.world.now();
+        let began = self.stage.world.now();
         let pulled = self.members[member].pull(pull).await?;
-        let took = self.bench.world.now() - began;
+        let took = self.stage.world.now() - began;
         if !is_right(&pulled, &self.stored, (pull.from, most), tag) || took > ROUND_TRIP {
             let finding =
                 format!("{pull:?} of member-{member} got {pulled:?} after {took:.3?}; the queue is {:?}", self.stored);
@@ -202,11 +204,11 @@ impl Pulls {
     }
 
     async fn switches(&mut self) -> Verdict {
-        let config = self.bench.cluster.config.clone();
-        let pull = Pull::new(GROUP, 0, 0).command();
+        let config = self.stage.clients.config.clone();
+        let pull = pull_one(GROUP, 0, 0).command();
         let lite = Command { code: request::LITE_PULL_MESSAGE, ..pull.clone() };
         self.expect("a lite pull", lite, config.lite_pull_message_enable).await?;
-        let unknown = Pull::new("unknown", 0, 0).command();
+        let unknown = pull_one("unknown", 0, 0).command();
         self.expect("a pull of an unknown group", unknown, config.auto_create_subscription_group).await?;
         for enabled in [false, true] {
             self.put_group(enabled).await?;
@@ -217,7 +219,7 @@ impl Pulls {
         }
         let active = ConsumerData { consume_type: ConsumeType::ConsumeActively, ..subscriber(GROUP, &[TOPIC], "*", 1) };
         self.producer.ask(heartbeat(&self.producer, active)).await?;
-        let list = Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP);
+        let list = requests::members(GROUP);
         self.expect("the list of a group of one pull consumer", list, !config.reject_pull_consumer_enable).await
     }
 

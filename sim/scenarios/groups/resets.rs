@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::remoting::requests::ResetOffset;
-use metaq::proto::remoting::{request, Command};
 
-use super::bench::{crashes, CRASH_POINT};
 use crate::checkers::Violation;
 use crate::client::Member;
 use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::history::Queue;
+use crate::kit::exact::{crashes, CRASH_POINT};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
@@ -102,15 +101,7 @@ impl Race {
     }
 
     async fn reset(&mut self, target: u64) -> Verdict {
-        let command = Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&ResetOffset {
-            topic: TOPIC.into(),
-            group: GROUP.into(),
-            timestamp: 0,
-            is_force: true,
-            queue_id: self.queue.id as i32,
-            offset: Some(target as i64),
-        });
-        self.cluster.ask(0, command).await.map(drop)
+        self.cluster.ask(0, requests::reset(GROUP, TOPIC, self.queue.id as i32, Some(target), 0)).await.map(drop)
     }
 
     async fn trouble(&mut self) {

@@ -7,15 +7,16 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::AsyncFlush;
 use metaq::proto::remoting::response;
 
-use super::bench::{at_step, Bench, CRASH_POINT};
 use super::offsets::reset;
-use super::peer::Peer;
 use crate::checkers::Violation;
 use crate::cluster::GROUP;
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
+use crate::kit::exact::{at_step, choices, CRASH_POINT};
+use crate::kit::peer::Peer;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::world::World;
 
 /// Saves that fail.
@@ -62,23 +63,23 @@ const SAVES_FAIL: &str = "saves may fail";
 const FAILING_FOR: Duration = Duration::from_secs(4);
 const ROUNDS: u32 = 6;
 
-/// A bench whose saves take less than a millisecond.
-async fn steady(world: &World, plan: &Arc<Plan>) -> Bench {
-    let bench = Bench::start(world, plan).await;
-    world.disk(bench.cluster.brokers[0]).make_steady();
-    bench
+/// A stage whose saves take less than a millisecond.
+async fn steady(world: &World, plan: &Arc<Plan>) -> Stage {
+    let stage = Stage::without_workload(world, plan).await;
+    world.disk(stage.clients.brokers[0]).make_steady();
+    stage
 }
 
 /// Lets saves fail from now on, and returns a new connection.
-async fn fail_saves(bench: &Bench) -> Peer {
-    bench.world.step(SAVES_FAIL);
-    bench.world.sleep(Duration::from_millis(1)).await;
-    bench.peer("member")
+async fn fail_saves(stage: &Stage) -> Peer {
+    stage.world.step(SAVES_FAIL);
+    stage.world.sleep(Duration::from_millis(1)).await;
+    stage.peer("member")
 }
 
 async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
-    let bench = steady(&world, &plan).await;
-    let (mut member, quiet) = (bench.peer("member"), Duration::from_secs(12));
+    let stage = steady(&world, &plan).await;
+    let (mut member, quiet) = (stage.peer("member"), Duration::from_secs(12));
     for _ in 0..2 {
         member.send(0, world.next_message(), "a").await?;
     }
@@ -86,9 +87,9 @@ async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
     // Nothing else is left to save afterwards.
     world.sleep(quiet).await;
 
-    fail_saves(&bench).await.commit(GROUP, 0, 2).await?;
+    fail_saves(&stage).await.commit(GROUP, 0, 2).await?;
     world.sleep(FAILING_FOR + quiet).await;
-    let found = bench.peer("member").offset(GROUP, 0).await?;
+    let found = stage.peer("member").offset(GROUP, 0).await?;
     if found != Some(2) {
         return Err(Violation::new(
             SAVED,
@@ -96,21 +97,21 @@ async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
         ));
     }
 
-    let is_reset = fail_saves(&bench).await.call(reset(0, 0, Some(1))).await?.code == response::SUCCESS;
+    let is_reset = fail_saves(&stage).await.call(reset(0, 0, Some(1))).await?.code == response::SUCCESS;
     world.sleep(quiet).await;
-    let found = bench.peer("member").offset(GROUP, 0).await?;
+    let found = stage.peer("member").offset(GROUP, 0).await?;
     if is_reset && found != Some(1) {
         return Err(Violation::new(SAVED, format!("a reset of {GROUP} to 1 was acknowledged, and it is at {found:?}")));
     }
 
     // The second request finds the lock in the table, where it is still unsaved.
-    let (mut member, mut is_locked) = (fail_saves(&bench).await, false);
+    let (mut member, mut is_locked) = (fail_saves(&stage).await, false);
     for _ in 0..2 {
         is_locked |= member.lock(GROUP, &[0]).await.is_ok_and(|granted| !granted.is_empty());
     }
     sometimes!(!is_reset || !is_locked, "a reset or a lock was refused because its save failed");
     world.sleep(quiet).await;
-    if is_locked && !bench.peer("rival").lock(GROUP, &[0]).await?.is_empty() {
+    if is_locked && !stage.peer("rival").lock(GROUP, &[0]).await?.is_empty() {
         return Err(Violation::new(
             SAVED,
             format!("rival got queue 0 of {GROUP} {quiet:?} after member, across a restart"),
@@ -120,20 +121,20 @@ async fn failing(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut bench = steady(&world, &plan).await;
+    let (stage, mut random) = (steady(&world, &plan).await, choices(&world));
     for _ in 0..ROUNDS {
-        let (mut member, mut committed) = (bench.peer("member"), 0);
+        let (mut member, mut committed) = (stage.peer("member"), 0);
         member.join(&[GROUP]).await?;
-        for _ in 0..bench.random.between(1, 6) {
+        for _ in 0..random.between(1, 6) {
             committed = member.send(0, world.next_message(), "a").await? + 1;
         }
         member.commit(GROUP, 0, committed).await?;
         world.sleep(Duration::from_millis(150)).await;
-        bench.crash_point().await?;
-        let expected = committed.min(bench.peer("member").max_offset(0).await?);
+        stage.crash_point().await?;
+        let expected = committed.min(stage.peer("member").max_offset(0).await?);
         // New messages take the lost offsets. The old offset would skip them if the second restart brought it back.
         for restarts in 1..=2 {
-            let mut member = bench.peer("member");
+            let mut member = stage.peer("member");
             let found = member.offset(GROUP, 0).await?;
             if found != Some(expected) {
                 let finding = format!(
@@ -145,7 +146,7 @@ async fn ahead(world: World, plan: Arc<Plan>) -> Verdict {
                 for _ in 0..6 {
                     member.send(0, world.next_message(), "a").await?;
                 }
-                bench.crash_point().await?;
+                stage.crash_point().await?;
             }
         }
     }

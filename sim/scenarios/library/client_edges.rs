@@ -6,19 +6,18 @@ use std::time::Duration;
 
 use futures::future::join;
 use futures::FutureExt;
-use metaq::client::{Client, ConsumeFrom, Message, MessageQueue, OrderlyAction};
+use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction};
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::body::{to_vec, LockBatchRequestBody};
-use metaq::proto::remoting::{request, Command};
 
-use super::client_producers::produce;
-use super::client_support::{Listening, Member};
-use super::converge::converge;
 use crate::checkers::Violation;
-use crate::client::Remote;
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::draft::Draft;
 use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::kit::library::converge::converge;
+use crate::kit::library::members::{Listening, Member};
+use crate::kit::library::producers::produce;
+use crate::kit::peer::{Peer, Retry};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::weather;
@@ -85,9 +84,9 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
     }
     world.sleep(Duration::from_millis(plan.below(15_000))).await;
     let broker = format!("{}:10911", world.ip(cluster.brokers[0]));
-    let mut remote = Remote::new(world.env(thief), broker);
-    lock(&mut remote, request::UNLOCK_BATCH_MQ, client.id(), &queue).await?;
-    lock(&mut remote, request::LOCK_BATCH_MQ, "thief", &queue).await?;
+    let mut peer = Peer::new(&world, thief, &broker).with_retry(Retry::never(Duration::from_secs(3)));
+    peer.call(requests::unlock(GROUP, client.id(), [queue.clone()])).await?;
+    peer.call(requests::lock(GROUP, "thief", [queue.clone()])).await?;
     // The member renews every 20 s: until then it cannot know, from then on it must stop.
     world.sleep(Duration::from_secs(25)).await;
     if finished.load(Ordering::SeqCst) > 0 || seen().len() > 1 {
@@ -98,7 +97,7 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
     if !matches!(committed, Ok(Some(0) | None)) {
         return Err(Violation::new("what a lost lock covered is not committed", format!("{committed:?}")));
     }
-    lock(&mut remote, request::UNLOCK_BATCH_MQ, "thief", &queue).await?;
+    peer.call(requests::unlock(GROUP, "thief", [queue.clone()])).await?;
     world.sleep(Duration::from_secs(5)).await;
     if seen() != [(0, 0), (0, 0), (1, 0)] {
         return Err(Violation::new("a dropped call comes again, and not as a failure", format!("{:?}", seen())));
@@ -112,17 +111,6 @@ async fn lock_lost(world: World, plan: Arc<Plan>) -> Verdict {
         return Err(Violation::new("a stop commits", format!("{committed:?}")));
     }
     Ok(())
-}
-
-async fn lock(remote: &mut Remote, code: i32, client: &str, queue: &MessageQueue) -> Result<(), Violation> {
-    let body = to_vec(&LockBatchRequestBody {
-        client_id: client.to_owned(),
-        consumer_group: GROUP.to_owned(),
-        mq_set: [queue.clone()].into(),
-        only_this_broker: false,
-    });
-    let answer = remote.call(Command::request(code).with_body(body), Duration::from_secs(3)).await;
-    answer.map(drop).map_err(|error| Violation::new("a broker without faults answers", error.to_string()))
 }
 
 /// One NameServer hears no broker any more, and forgets them all after two minutes; clients still reach it.

@@ -8,13 +8,13 @@ use futures::future::join;
 use futures::FutureExt;
 use metaq::client::{Client, Message, MessageQueue, Producer, Sent};
 
-use super::converge::until;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::kit::exact::at_step;
+use crate::kit::library::converge::until;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::groups::bench::at_step;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::{begin_faults, Bounds};

@@ -7,13 +7,14 @@ use futures::future::{join, select, Either};
 use futures::FutureExt;
 use metaq::client::Client;
 
-use super::client_producers::{produce, produce_gathered};
-use super::client_support::{commits_are_consumed, long_call_of, Listening, Member, Owners, LISTENER_FAILS};
-use super::converge::converge;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
+use crate::kit::draws::spread;
+use crate::kit::library::converge::converge;
+use crate::kit::library::members::{commits_are_consumed, long_call_of, Listening, Member, Owners, LISTENER_FAILS};
+use crate::kit::library::producers::{produce, produce_gathered};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
@@ -121,12 +122,6 @@ const MEMBERS: [&str; 4] = ["member-1", "member-2", "member-3", "member-4"];
 const COUNT: u64 = 120;
 /// Faults begin within this time.
 const SECONDS: u64 = 50;
-
-/// Spreads the faults drawn so far evenly over this time.
-pub fn spread(d: &mut Draft, seconds: u64) {
-    let mut random = d.random("spread");
-    d.each_fault(|timed| timed.at_us = random.below(seconds * 1_000_000));
-}
 
 fn troubles(d: &mut Draft) {
     d.nameservers(1..=2).brokers(1..=2).own_clients(&MEMBERS, SECONDS);

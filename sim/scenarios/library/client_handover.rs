@@ -10,15 +10,15 @@ use futures::future::join;
 use futures::FutureExt;
 use metaq::client::{Action, Allocation, Client, ConsumeFrom, Error, MessageQueue, NextPull, OrderlyAction, Received};
 
-use super::client_support::{consumed, judge_group};
-use super::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::checkers::{everything_consumed, Violation};
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
+use crate::kit::exact::{at_step, DISK_SLACK};
+use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
+use crate::kit::library::members::{consumed, judge_group};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::groups::bench::{at_step, DISK_SLACK};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;

@@ -10,14 +10,14 @@ use futures::FutureExt;
 use metaq::client::{Action, Client, ConsumeFrom, PushConsumer, PushConsumerBuilder};
 use metaq::env::Millis;
 
-use super::client_support::{number_of, place_of};
-use super::converge::admin_at;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::faults::{Fault, ProcessFault};
 use crate::history::{Event, Message};
+use crate::kit::exact::at_step;
+use crate::kit::library::converge::admin_at;
+use crate::kit::library::members::{number_of, place_of};
 use crate::plan::Plan;
-use crate::scenarios::groups::bench::at_step;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;

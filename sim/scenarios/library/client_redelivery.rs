@@ -9,14 +9,15 @@ use futures::FutureExt;
 use metaq::client::{Action, Client, ConsumeFrom, Error, OrderlyAction, Received};
 use metaq::proto::body::SubscriptionGroupConfig;
 
-use super::client_support::number_of;
-use super::converge::admin_at;
 use crate::checkers::Violation;
 use crate::client::Member;
 use crate::cluster::{Cluster, BROKER_PORT, QUEUES, TOPIC};
+use crate::kit::exact::DISK_SLACK;
+use crate::kit::library::converge::admin_at;
+use crate::kit::library::members::number_of;
+use crate::kit::peer::pull_one;
+use crate::kit::requests::Pull;
 use crate::plan::Plan;
-use crate::scenarios::groups::bench::DISK_SLACK;
-use crate::scenarios::groups::peer::Pull;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -148,8 +149,7 @@ async fn dead_letters(cluster: &Cluster, group: &str) -> Result<Vec<u64>, Violat
     }
     let (mut admin, mut letters) = (admin_at(cluster, 0), Vec::new());
     loop {
-        let pulled =
-            admin.pull(Pull { topic: &topic, most: 32, ..Pull::new("tools", 0, letters.len() as u64) }).await?;
+        let pulled = admin.pull(Pull { topic: &topic, most: 32, ..pull_one("tools", 0, letters.len() as u64) }).await?;
         if pulled.messages.is_empty() {
             letters.sort_unstable();
             return Ok(letters);

@@ -10,11 +10,11 @@ use metaq::client::{
 };
 use metaq::config::broker::FlushDiskType;
 
-use super::client_producers::produce;
-use super::client_support::SETTLE;
-use super::converge::until;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::kit::library::converge::until;
+use crate::kit::library::members::SETTLE;
+use crate::kit::library::producers::produce;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};

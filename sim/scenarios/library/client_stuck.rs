@@ -6,19 +6,19 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::proto::remoting::{request, Command};
 
-use super::client_support::{Listening, Member, LISTENER_FAILS};
-use super::converge::{admin_at, are_committed, converge, queues, send, until};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, TOPIC};
 use crate::faults::{Fault, ProcessFault};
 use crate::history::Event;
+use crate::kit::exact::at_step;
+use crate::kit::library::converge::{admin_at, are_committed, converge, queues, send, until};
+use crate::kit::library::members::{Listening, Member, LISTENER_FAILS};
+use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::groups::bench::at_step;
 use crate::scenarios::{Scenario, Verdict};
-use crate::sometimes;
 use crate::stage::begin_faults;
-use crate::triggers;
 use crate::world::World;
+use crate::{sometimes, triggers};
 
 /// A hand-back that fails.
 pub const HAND_BACK: Scenario = Scenario {
@@ -70,7 +70,7 @@ async fn expired(world: World, plan: Arc<Plan>) -> Verdict {
     }
     admin.ask(Command::request(request::DELETE_EXPIRED_COMMITLOG)).await?;
     world.sleep(SETTLED).await;
-    let answer = admin.ask(Command::request(request::GET_MIN_OFFSET).with("topic", TOPIC).with("queueId", "0")).await?;
+    let answer = admin.ask(requests::min_offset(TOPIC, 0)).await?;
     let first: u64 = answer.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0);
     sometimes!(first > 0, "a group began below the first message of its queue");
     Member::start(&world, &cluster, "member", &Listening::Told);

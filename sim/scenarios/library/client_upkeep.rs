@@ -6,16 +6,16 @@ use std::time::Duration;
 use futures::future::pending;
 use futures::FutureExt;
 use metaq::client::{Client, ConsumeFrom, OrderlyAction};
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::SubscriptionGroupConfig;
 
-use super::client_support::{Listening, Member};
-use super::converge::{admin_at, are_committed, are_shared, queues, send, until};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, BROKER_PORT, GROUP, QUEUES, TOPIC};
 use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::kit::exact::{at_step, DISK_SLACK};
+use crate::kit::library::converge::{admin_at, are_committed, are_shared, queues, send, until};
+use crate::kit::library::members::{Listening, Member};
+use crate::kit::requests;
 use crate::plan::Plan;
-use crate::scenarios::groups::bench::{at_step, DISK_SLACK};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::begin_faults;
@@ -137,8 +137,7 @@ async fn untold(world: World, plan: Arc<Plan>) -> Verdict {
     begin_faults(&world, &plan);
     let config =
         SubscriptionGroupConfig { notify_consumer_ids_changed_enable: false, ..SubscriptionGroupConfig::new(GROUP) };
-    let command = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&config));
-    admin_at(&cluster, 0).ask(command).await?;
+    admin_at(&cluster, 0).ask(requests::put_group(&config)).await?;
     let join = |name| Member::start(&world, &cluster, name, &Listening::Told);
     // A member may replace its consumer within its first 20 s, which is a rebalance too.
     join("member-0");

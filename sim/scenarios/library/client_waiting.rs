@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::client_producers::produce;
-use super::client_support::{Listening, Member};
-use super::converge::converge;
 use crate::checkers::{delivered_soon, Violation};
 use crate::cluster::{Cluster, GROUP};
 use crate::history::Event;
+use crate::kit::library::converge::converge;
+use crate::kit::library::members::{Listening, Member};
+use crate::kit::library::producers::produce;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::world::{NodeId, World};

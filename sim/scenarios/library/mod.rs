@@ -2,18 +2,15 @@
 
 mod client_edges;
 mod client_failover;
-pub(crate) mod client_groups;
+mod client_groups;
 mod client_handover;
 mod client_options;
-pub(crate) mod client_producers;
 mod client_redelivery;
 mod client_routes;
 mod client_seek;
 mod client_stuck;
-pub(crate) mod client_support;
 mod client_upkeep;
 mod client_waiting;
-pub(crate) mod converge;
 
 use super::Subject;
 

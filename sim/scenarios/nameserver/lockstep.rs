@@ -18,6 +18,7 @@ use super::route_model::{Name, Registered, RouteModel};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::Cluster;
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
@@ -114,7 +115,7 @@ fn body<T: DeserializeOwned>(answer: &Command) -> Option<T> {
 }
 
 fn route_of(topic: Name) -> Command {
-    Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", topic)
+    requests::route(topic)
 }
 
 impl Lockstep {

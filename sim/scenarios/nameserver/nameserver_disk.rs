@@ -12,6 +12,7 @@ use crate::client::Remote;
 use crate::cluster::{Cluster, TOPIC};
 use crate::faults::{self, Calls, DiskFault, Draw, Fault, ProcessFault};
 use crate::history::Event;
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
@@ -88,7 +89,7 @@ async fn watch_routes(cluster: &Cluster) {
     let mut remote = Remote::new(world.env(cluster.admin), &cluster.nameserver_addresses()[0]);
     let mut has_answered = None;
     loop {
-        let ask = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", TOPIC);
+        let ask = requests::route(TOPIC);
         let life = world.incarnation(node);
         let answer = remote.call(ask, LIMIT / 2).await;
         let lives = world.is_alive(node) && world.incarnation(node) == life;

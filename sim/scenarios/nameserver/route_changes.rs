@@ -8,7 +8,7 @@ use futures::future::{join, FutureExt};
 use metaq::nameserver::ORDER_TOPIC_CONFIG;
 use metaq::proto::body::{from_slice, to_vec, DataVersion, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper};
 use metaq::proto::message::system::{AUTO_CREATE_TOPIC, SELF_TEST_TOPIC};
-use metaq::proto::remoting::requests::{SendHeader, SendNames, UpdateAndCreateTopic};
+use metaq::proto::remoting::requests::UpdateAndCreateTopic;
 use metaq::proto::remoting::response::{SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
 use metaq::proto::remoting::{request, Command};
 
@@ -17,6 +17,7 @@ use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, QUEUES, START_LIMIT, TOPIC};
 use crate::faults::{Draw, Fault, NetFault, ProcessFault};
+use crate::kit::requests::{self, SendMessage};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
@@ -101,26 +102,16 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 fn update(config: &TopicConfig) -> Command {
-    Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-        topic: config.topic_name.as_str().into(),
-        default_topic: None,
-        read_queue_nums: config.read_queue_nums,
+    requests::put_topic(&UpdateAndCreateTopic {
         write_queue_nums: config.write_queue_nums,
         perm: config.perm,
-        topic_filter_type: None,
         topic_sys_flag: config.topic_sys_flag,
-        order: false,
-        attributes: None,
-        force: false,
+        ..requests::topic_header(&config.topic_name, config.read_queue_nums as u32)
     })
 }
 
 fn update_all(topic_config_list: Vec<TopicConfig>) -> Command {
     Command::request(request::UPDATE_AND_CREATE_TOPIC_LIST).with_body(to_vec(&TopicConfigList { topic_config_list }))
-}
-
-fn delete(topic: &str) -> Command {
-    Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", topic)
 }
 
 impl Operator {
@@ -140,7 +131,7 @@ impl Operator {
             3 => self.refusals(broker).await,
             4..=6 if told.topics.contains_key(topic) => {
                 self.told[broker].topics.remove(topic);
-                self.expect(broker, delete(topic), SUCCESS).await
+                self.expect(broker, requests::delete_topic(topic), SUCCESS).await
             }
             4..=7 if !told.topics.contains_key(topic) && told.config.is_writable() => {
                 self.first_send(broker, topic).await
@@ -185,20 +176,13 @@ impl Operator {
 
     async fn first_send(&mut self, broker: usize, topic: &str) -> Verdict {
         let (told, asked) = (&mut self.told[broker], self.random.between(1, 10) as i32);
-        let header = SendHeader {
-            producer_group: "producers".into(),
-            topic: topic.into(),
-            default_topic: AUTO_CREATE_TOPIC.into(),
-            default_topic_queue_nums: asked,
-            ..SendHeader::default()
-        };
-        let send = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header));
+        let send = SendMessage { template_queues: asked, ..SendMessage::new(topic, 0) };
         let creates = told.config.auto_create_topic_enable;
         if creates {
             let queues = asked.min(told.config.default_topic_queue_nums);
             told.topics.insert(topic.to_owned(), TopicConfig::new(topic, queues, 6));
         }
-        let send = send.with_body(body_of(self.cluster.world.next_message(), 20));
+        let send = send.command(body_of(self.cluster.world.next_message(), 20));
         self.expect(broker, send, if creates { SUCCESS } else { TOPIC_NOT_EXIST }).await
     }
 
@@ -215,7 +199,7 @@ impl Operator {
             self.expect(broker, update_all(numbers.map(extra).collect()), code).await?;
         }
         for number in 0..room {
-            self.expect(broker, delete(&extra(number).topic_name), SUCCESS).await?;
+            self.expect(broker, requests::delete_topic(&extra(number).topic_name), SUCCESS).await?;
         }
         Ok(())
     }
@@ -248,7 +232,7 @@ impl Operator {
     async fn set(&mut self, broker: usize, key: &str, value: impl ToString) -> Verdict {
         let value = value.to_string();
         self.told[broker].config.set(key, &value).expect("the setting exists");
-        let change = Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("{key}={value}\n"));
+        let change = requests::configure(format!("{key}={value}\n"));
         self.expect(broker, change, SUCCESS).await?;
         self.cluster.world.sleep(MOMENT).await;
         Ok(())

@@ -6,11 +6,12 @@ use std::time::Duration;
 use metaq::config::broker::BrokerConfig;
 use metaq::proto::body::{from_slice, BrokerData, QueueData, TopicConfig, TopicRouteData};
 use metaq::proto::message::system::AUTO_CREATE_TOPIC;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{Cluster, BROKER_PORT};
+use crate::kit::requests;
 use crate::scenarios::Verdict;
 
 const MATCH: &str = "routes match the brokers' topics";
@@ -46,7 +47,7 @@ pub(super) async fn routes_match(cluster: &Cluster, told: &[Told], topics: &[&st
     for (index, address) in cluster.nameserver_addresses().into_iter().enumerate() {
         let mut remote = Remote::new(cluster.world.env(cluster.admin), address);
         for topic in topics {
-            let ask = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", topic);
+            let ask = requests::route(topic);
             let got = match remote.call(ask, Duration::from_secs(1)).await {
                 Ok(answer) if answer.code == response::TOPIC_NOT_EXIST => Ok(TopicRouteData::default()),
                 Ok(answer) => from_slice(&answer.body).map_err(|error| error.to_string()),

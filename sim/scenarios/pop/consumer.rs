@@ -13,6 +13,7 @@ use crate::checkers::Violation;
 use crate::client::{message_of, Remote};
 use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
 use crate::history::{Event, Message, Queue};
+use crate::kit::requests::{self, Pop};
 use crate::plan::broker_name;
 use crate::sometimes;
 use crate::workload::pop::seen::{Call, Delivery, Seen, Use};
@@ -22,7 +23,7 @@ use crate::world::{NodeId, World};
 pub(super) const PATIENCE: Duration = Duration::from_secs(4);
 
 /// What the group's consumers share.
-pub(super) struct Group {
+pub(super) struct Shared {
     pub world: World,
     /// Stands in for the routes.
     pub master: Mutex<NodeId>,
@@ -30,7 +31,7 @@ pub(super) struct Group {
     pub is_stopping: AtomicBool,
 }
 
-impl Group {
+impl Shared {
     pub fn seen(&self) -> MutexGuard<'_, Seen> {
         self.seen.lock().expect("no holder panics")
     }
@@ -69,7 +70,7 @@ pub(super) struct Handle {
 }
 
 pub(super) struct Consumer {
-    pub group: Arc<Group>,
+    pub shared: Arc<Shared>,
     /// How long it waits for a response, beyond a receive's own wait. Then it closes the connection.
     pub patience: Duration,
     node: NodeId,
@@ -78,32 +79,31 @@ pub(super) struct Consumer {
 }
 
 impl Consumer {
-    pub fn new(group: &Arc<Group>, node: NodeId) -> Consumer {
-        Consumer { group: Arc::clone(group), patience: PATIENCE, node, remote: None }
+    pub fn new(shared: &Arc<Shared>, node: NodeId) -> Consumer {
+        Consumer { shared: Arc::clone(shared), patience: PATIENCE, node, remote: None }
     }
 
     /// The next request goes to the present master.
     pub fn follow_routes(&mut self) {
-        let master = *self.group.master.lock().expect("no holder panics");
+        let master = *self.shared.master.lock().expect("no holder panics");
         self.remote.take_if(|(broker, _)| *broker != master);
     }
 
     /// `None` without a clear response.
     pub async fn receive(&mut self, ask: Ask) -> Option<Vec<Handle>> {
-        let terms = self.group.seen().terms;
-        let mut command = of_group(request::POP_MESSAGE, ask.queue)
-            .with("maxMsgNums", &ask.messages_max.to_string())
-            .with("invisibleTime", &ask.invisible_ms.to_string())
-            .with("pollTime", &ask.wait_ms.to_string())
-            .with("bornTime", "0")
-            .with("initMode", "0")
-            .with("exp", if terms.is_filtered { "eighth" } else { "*" })
-            .with("order", &terms.is_ordered.to_string());
-        if let Some(id) = ask.attempt_id {
-            command = command.with("attemptId", &id.to_string());
-        }
-        let (call, answer) = self.call(command, ask.wait_ms, response::POLLING_TIMEOUT).await;
-        let (world, mut seen) = (&self.group.world, self.group.seen());
+        let terms = self.shared.seen().terms;
+        let attempt_id = ask.attempt_id.map(|id| id.to_string());
+        let pop = Pop {
+            queue: ask.queue,
+            most: ask.messages_max as u32,
+            poll_ms: ask.wait_ms,
+            tags: if terms.is_filtered { "eighth" } else { "*" },
+            is_ordered: terms.is_ordered,
+            attempt_id: attempt_id.as_deref(),
+            ..Pop::new(GROUP, TOPIC, ask.invisible_ms)
+        };
+        let (call, answer) = self.call(pop.command(), ask.wait_ms, response::POLLING_TIMEOUT).await;
+        let (world, mut seen) = (&self.shared.world, self.shared.seen());
         let receive = seen.receives.len();
         seen.receives.push(call);
         let (answer, mut handles) = (answer?, Vec::new());
@@ -138,7 +138,7 @@ impl Consumer {
         };
         let command = match handles {
             [] => return true,
-            [handle] => handle.request(request::ACK_MESSAGE),
+            [handle] => requests::ack(GROUP, TOPIC, handle.queue, handle.offset, &handle.receipt()),
             _ => {
                 let body =
                     json!({ "brokerName": broker_name(0), "acks": handles.iter().map(entry).collect::<Vec<_>>() });
@@ -150,7 +150,8 @@ impl Consumer {
 
     /// Whether the broker accepted the change; `None` without a clear response. The consumer keeps its first handle.
     pub async fn change(&mut self, handle: &Handle, hide_ms: u64) -> Option<bool> {
-        let command = handle.request(request::CHANGE_MESSAGE_INVISIBLETIME).with("invisibleTime", &hide_ms.to_string());
+        let command =
+            requests::change_invisible_time(GROUP, TOPIC, handle.queue, handle.offset, &handle.receipt(), hide_ms);
         self.use_handles(command, std::slice::from_ref(handle), Some(Duration::from_millis(hide_ms))).await
     }
 
@@ -162,12 +163,12 @@ impl Consumer {
         };
         let offsets = all.offset_table.remove(&ConsumerOffsetSerializeWrapper::key(TOPIC, GROUP)).unwrap_or_default();
         let call = Call { is_replicated: false, ..call };
-        self.group.seen().published.extend(offsets.into_iter().map(|(queue, at)| (call, queue as u32, at as u64)));
+        self.shared.seen().published.extend(offsets.into_iter().map(|(queue, at)| (call, queue as u32, at as u64)));
     }
 
     async fn use_handles(&mut self, command: Command, handles: &[Handle], hide: Option<Duration>) -> Option<bool> {
         let (call, answer) = self.call(command, 0, response::NO_MESSAGE).await;
-        let (is_accepted, mut seen) = (answer.map(|answer| answer.code == response::SUCCESS), self.group.seen());
+        let (is_accepted, mut seen) = (answer.map(|answer| answer.code == response::SUCCESS), self.shared.seen());
         for index in handles.iter().filter_map(|handle| handle.delivery) {
             let delivery = &mut seen.deliveries[index];
             let is_across = hide.is_none() && is_accepted.is_some() && delivery.call.broker != call.broker;
@@ -179,7 +180,7 @@ impl Consumer {
 
     /// SUCCESS and `negative` are the clear responses.
     async fn call(&mut self, command: Command, wait_ms: u64, negative: i32) -> (Call, Option<Command>) {
-        let (world, master) = (&self.group.world, *self.group.master.lock().expect("no holder panics"));
+        let (world, master) = (&self.shared.world, *self.shared.master.lock().expect("no holder panics"));
         let connect = || (master, Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(master))));
         let (broker, remote) = self.remote.get_or_insert_with(connect);
         let (broker, asked) = (*broker, world.now());
@@ -188,7 +189,7 @@ impl Consumer {
         let answer = remote.call(command, self.patience + Duration::from_millis(wait_ms)).await;
         let answer = answer.ok().filter(|answer| [response::SUCCESS, negative].contains(&answer.code));
         let (after, is_clear) = (process(), answer.is_some());
-        let is_replicated = is_clear && self.group.seen().terms.is_sync_master && before == after && after.1.is_some();
+        let is_replicated = is_clear && self.shared.seen().terms.is_sync_master && before == after && after.1.is_some();
         let life = (is_clear && before.0 == after.0).then_some(after.0);
         let call = Call { broker, asked, answered: is_clear.then(|| world.now()), life, is_replicated };
         if !is_clear {
@@ -199,14 +200,9 @@ impl Consumer {
 }
 
 impl Handle {
-    fn request(&self, code: i32) -> Command {
+    fn receipt(&self) -> String {
         let Handle { queue, offset, pop_time, revive_queue, invisible_ms, .. } = self;
-        let receipt =
-            format!("{offset} {pop_time} {invisible_ms} {revive_queue} 0 {} {queue} {offset}", broker_name(0));
-        of_group(code, *queue as i32).with("extraInfo", &receipt).with("offset", &offset.to_string())
-    }
-}
 
-fn of_group(code: i32, queue: i32) -> Command {
-    Command::request(code).with("consumerGroup", GROUP).with("topic", TOPIC).with("queueId", &queue.to_string())
+        format!("{offset} {pop_time} {invisible_ms} {revive_queue} 0 {} {queue} {offset}", broker_name(0))
+    }
 }

@@ -65,10 +65,10 @@ impl Agenda {
 
 /// Works until the group stops, and leaves open what it holds then. It never acknowledges a multiple of `poison`.
 pub(super) async fn work(mut consumer: Consumer, poison: u64, mut random: Stream) {
-    let (world, is_ordered) = (consumer.group.world.clone(), consumer.group.seen().terms.is_ordered);
+    let (world, is_ordered) = (consumer.shared.world.clone(), consumer.shared.seen().terms.is_ordered);
     let (messages_max, invisible_ms) = (*random.pick(&[1, 4, 32]), *random.pick(&[1_500, 2_000, 3_000]));
     let (mut agenda, mut attempt_id) = (Agenda::default(), random.draw());
-    while !consumer.group.is_stopping.load(Ordering::Relaxed) {
+    while !consumer.shared.is_stopping.load(Ordering::Relaxed) {
         if random.chance(50) {
             consumer.follow_routes();
             consumer.note_offsets().await;

@@ -6,7 +6,7 @@ use metaq::broker::PopSnapshot;
 
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
-use crate::scenarios::replication::lost_masters::started;
+use crate::kit::replication::slaves::started;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 

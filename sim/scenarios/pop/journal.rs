@@ -7,18 +7,17 @@ use std::time::Duration;
 use futures::future::join3;
 use futures::FutureExt;
 
-use super::bench::{gets, slaves_follow, Bench};
 use super::consumer::Ask;
+use super::group::{gets, slaves_follow, PopGroup};
 use super::rules::{stall, IMPATIENT, NEXT_SYNC};
 use crate::checkers::Violation;
 use crate::faults::{DataFault, DiskFault, Fault, ProcessFault};
+use crate::kit::replication::calm::configure;
+use crate::kit::replication::slaves::{in_sync, started};
+use crate::kit::script::{at_step, kill, power_cut, MASTER};
 use crate::plan::{broker_name, Plan};
 use crate::replicas::log_index::segments;
 use crate::replicas::LOG;
-use crate::scenarios::replication::calm::configure;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{at_step, kill, power_cut, MASTER};
-use crate::scenarios::replication::slaves::in_sync;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::triggers::{self, Moment, Trigger};
@@ -107,29 +106,29 @@ const QUEUES_SYNCED: Duration = Duration::from_secs(12);
 const EVERY_HOUR: &str = "deleteWhen=0;1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;16;17;18;19;20;21;22;23";
 
 async fn unsynced(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut script) = Bench::begin(&world, &plan, Terms::default()).await?;
+    let (group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
     let one = Ask { messages_max: 1, ..Ask::of(0, 5_000) };
     for _ in 0..CUTS {
-        let [mut holder, mut other, mut next] = bench.consumers();
-        bench.send(0, 2, 8).await?;
+        let [mut holder, mut other, mut next] = group.consumers();
+        group.send(0, 2, 8).await?;
         let batch = holder.receive(one).await.unwrap_or_default();
         (holder.patience, other.patience) = (IMPATIENT / 2, IMPATIENT);
         let acks = async { holder.ack(&batch).await || holder.ack(&batch).await };
         let (_, is_answered, _) = join3(script.step(NEXT_SYNC, &[]), acks, other.receive(one)).await;
         sometimes!(!is_answered, "an ack and its repetition waited for a power cut");
-        bench.recover(&script).await;
+        group.recover(&script).await;
         let visible = next.receive(Ask::of(0, 5_000)).await.unwrap_or_default();
         next.ack(&visible).await;
     }
-    bench.end().await
+    group.end().await
 }
 
 async fn lost_record(world: World, plan: Arc<Plan>) -> Verdict {
     /// Where the body of a record with IPv4 hosts begins.
     const BODY_AT: u64 = 88;
-    let (bench, _script) = Bench::begin(&world, &plan, Terms { keeps_journal: false, ..Terms::default() }).await?;
-    let (master, mut random, [mut consumer, ..]) = (bench.master(), world.random("rot"), bench.consumers());
-    bench.send(0, 12, 8).await?;
+    let (group, _script) = PopGroup::begin(&world, &plan, Terms { keeps_journal: false, ..Terms::default() }).await?;
+    let (master, mut random, [mut consumer, ..]) = (group.master(), world.random("rot"), group.consumers());
+    group.send(0, 12, 8).await?;
     for _ in 0..3 {
         let batch = consumer.receive(Ask { messages_max: 4, ..Ask::of(0, 2_000) }).await.unwrap_or_default();
         consumer.ack(&batch[..random.below(batch.len() as u64) as usize]).await;
@@ -147,34 +146,34 @@ async fn lost_record(world: World, plan: Arc<Plan>) -> Verdict {
     let position = if random.chance(500) { journal[1] } else { *random.pick(&journal) };
     let is_flipped = disk.flip_bit(&Path::new(LOG).join(format!("{:020}", 0)), position + BODY_AT + 1, 0).is_ok();
     sometimes!(is_flipped, "a record of the POP journal rotted");
-    started(&bench.cluster, master).await;
-    bench.end().await
+    started(&group.cluster, master).await;
+    group.end().await
 }
 
 async fn unconfirmed(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut script) = Bench::begin(&world, &plan, Terms { attempts_max: 1, ..Terms::default() }).await?;
-    let [mut holder, mut next, _] = bench.consumers();
-    bench.send(0, 1, 8).await?;
+    let (group, mut script) = PopGroup::begin(&world, &plan, Terms { attempts_max: 1, ..Terms::default() }).await?;
+    let [mut holder, mut next, _] = group.consumers();
+    group.send(0, 1, 8).await?;
     gets(&mut holder, Ask::of(0, 1_000), "the only delivery", &[0]).await?;
     script.step(LEASED, &[]).await;
     world.sleep(Duration::from_secs(3)).await;
     next.receive(Ask { wait_ms: 2_000, ..Ask::of(0, 1_000) }).await;
-    bench.recover(&script).await;
-    bench.end().await
+    group.recover(&script).await;
+    group.end().await
 }
 
 async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     /// More than the first record of a State can list.
     const OPEN: u64 = 288;
-    let (mut bench, mut script) = Bench::begin(&world, &plan, Terms::default()).await?;
-    let (master, [mut holder, mut rival, _]) = (bench.master(), bench.consumers());
+    let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
+    let (master, [mut holder, mut rival, _]) = (group.master(), group.consumers());
     // These stay open, and expire with the States.
-    bench.send(1, 2, 8).await?;
+    group.send(1, 2, 8).await?;
     gets(&mut holder, Ask::of(-1, 1_000), "a first receive", &[0, 1]).await?;
-    bench.send(1, 6, 2_800).await?;
-    slaves_follow(&bench.cluster).await?;
-    bench.cluster.members().into_iter().for_each(|node| world.shift_clock(node, 2 * 3_600_000));
-    bench.send(0, OPEN, 8).await?;
+    group.send(1, 6, 2_800).await?;
+    slaves_follow(&group.cluster).await?;
+    group.cluster.members().into_iter().for_each(|node| world.shift_clock(node, 2 * 3_600_000));
+    group.send(0, OPEN, 8).await?;
     let mut held = Vec::new();
     for _ in 0..OPEN / 32 {
         held.extend(holder.receive(Ask::of(0, 100_000)).await.unwrap_or_default());
@@ -182,7 +181,7 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     holder.ack(&held.split_off(held.len().saturating_sub(5))).await;
 
     world.sleep((world.began() + QUEUES_SYNCED).saturating_sub(world.now())).await;
-    configure(&bench.cluster, master, EVERY_HOUR.to_owned()).await?;
+    configure(&group.cluster, master, EVERY_HOUR.to_owned()).await?;
     script.step(EXPIRED, &[]).await;
     let deadline = world.now() + 3 * QUEUES_SYNCED;
     while segments(&world.disk(master)).first() == Some(&0) {
@@ -193,23 +192,23 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     }
     sometimes!("retention deleted the first State of a ledger");
     triggers::end(&world).await;
-    bench.recover(&script).await;
+    group.recover(&script).await;
 
     if plan.slaves > 0 {
         script.step(DELETED, &[]).await;
         script.over().await;
-        slaves_follow(&bench.cluster).await?;
-        in_sync(&bench.cluster).await?;
+        slaves_follow(&group.cluster).await?;
+        in_sync(&group.cluster).await?;
         script.step(COPIED, &[(MASTER, master)]).await;
-        bench.promote().await?;
-        bench.bring_back(master).await?;
+        group.promote().await?;
+        group.bring_back(master).await?;
     }
     // The checkers object if the rival gets anything.
     let stolen = rival.receive(Ask::of(0, 1_000)).await.unwrap_or_default();
-    let [mut holder, ..] = bench.consumers();
+    let [mut holder, ..] = group.consumers();
     for handle in held.split_off(held.len().saturating_sub(2)) {
         holder.change(&handle, 0).await;
     }
     holder.ack(&[held, stolen].concat()).await;
-    bench.end().await
+    group.end().await
 }

@@ -9,14 +9,13 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::request;
 use serde_json::Value;
 
-use super::bench::{Bench, CONSUMERS, NO_POISON};
 use super::consumer::Ask;
+use super::group::{PopGroup, CONSUMERS, NO_POISON};
 use crate::draft::Draft;
 use crate::faults::{Draw, Fault, FramesOf, ProcessFault, WireFault};
+use crate::kit::replication::slaves::{started, WORKING};
+use crate::kit::script::{master_is_lost, MASTER};
 use crate::plan::Plan;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{master_is_lost, MASTER};
-use crate::scenarios::replication::slaves::WORKING;
 use crate::scenarios::{Scenario, Verdict};
 use crate::triggers::{self, Moment, Trigger};
 use crate::workload::pop::seen::Terms;
@@ -145,10 +144,10 @@ async fn faults_end(world: &World, plan: &Plan) {
 
 async fn calm(world: World, plan: Arc<Plan>) -> Verdict {
     let terms = Terms { is_calm: true, is_ordered: false, ..any_terms(&world) };
-    let (bench, _script) = Bench::begin(&world, &plan, terms).await?;
+    let (group, _script) = PopGroup::begin(&world, &plan, terms).await?;
     // Under load, sends and other requests wake a receive anyway. Here only a change does.
-    let [mut holder, mut waiting, _] = bench.consumers();
-    bench.send(0, 8, 8).await?;
+    let [mut holder, mut waiting, _] = group.consumers();
+    group.send(0, 8, 8).await?;
     let mut held = Vec::new();
     while let Some(batch) = holder.receive(Ask::of(0, 2_000)).await.filter(|batch| !batch.is_empty()) {
         held.extend(batch);
@@ -157,37 +156,37 @@ async fn calm(world: World, plan: Arc<Plan>) -> Verdict {
         let change = world.sleep(Duration::from_millis(50)).then(|()| holder.change(first, 0));
         join(change, waiting.receive(Ask { wait_ms: 500, ..Ask::of(-1, 1_000) })).await;
     }
-    under_load(bench, &plan, POISON).await
+    under_load(group, &plan, POISON).await
 }
 
 async fn play(world: World, plan: Arc<Plan>, terms: Terms, poison: u64) -> Verdict {
-    under_load(Bench::begin(&world, &plan, terms).await?.0, &plan, poison).await
+    under_load(PopGroup::begin(&world, &plan, terms).await?.0, &plan, poison).await
 }
 
-async fn under_load(mut bench: Bench, plan: &Plan, poison: u64) -> Verdict {
-    bench.work(poison);
-    Workload::start(&bench.cluster, plan).finished().await;
-    bench.cluster.world.sleep(Duration::from_secs(1)).await;
-    faults_end(&bench.cluster.world, plan).await;
-    bench.end().await
+async fn under_load(mut group: PopGroup, plan: &Plan, poison: u64) -> Verdict {
+    group.work(poison);
+    Workload::start(&group.cluster, plan).finished().await;
+    group.cluster.world.sleep(Duration::from_secs(1)).await;
+    faults_end(&group.cluster.world, plan).await;
+    group.end().await
 }
 
 async fn swarm(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut bench, mut script) = Bench::begin(&world, &plan, any_terms(&world)).await?;
-    let (workload, mut random) = (Workload::start(&bench.cluster, &plan), world.random("promotion"));
-    bench.work(if random.chance(700) { POISON } else { NO_POISON });
+    let (mut group, mut script) = PopGroup::begin(&world, &plan, any_terms(&world)).await?;
+    let (workload, mut random) = (Workload::start(&group.cluster, &plan), world.random("promotion"));
+    group.work(if random.chance(700) { POISON } else { NO_POISON });
     faults_end(&world, &plan).await;
     crate::faults::heal(&world);
-    for node in bench.cluster.members() {
-        started(&bench.cluster, node).await;
+    for node in group.cluster.members() {
+        started(&group.cluster, node).await;
     }
-    script.step(WORKING, &[(MASTER, bench.master())]).await;
+    script.step(WORKING, &[(MASTER, group.master())]).await;
     world.sleep(Duration::from_millis(random.below(500))).await;
-    let old = bench.promote().await?;
+    let old = group.promote().await?;
     // One that hung or was cut off goes on for a while.
     world.resume_fully(old);
     world.sleep(Duration::from_millis(random.below(3_000))).await;
-    bench.bring_back(old).await?;
+    group.bring_back(old).await?;
     workload.finished().await;
-    bench.end().await
+    group.end().await
 }

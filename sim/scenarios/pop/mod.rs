@@ -1,10 +1,10 @@
 //! POP consumers: receives, acks and changes of the invisible time, under faults.
 //!
 //! [`consumer`] records what clients saw and [`crate::workload::pop`] judges that against INV-POP-1 to 6, 8 and 9.
-//! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`bench::Bench::end`].
+//! [`inside`] looks at the broker for INV-POP-7 and 10. Every scenario ends with all of them, in [`group::PopGroup::end`].
 
-mod bench;
 mod consumer;
+mod group;
 mod habits;
 pub(crate) mod inside;
 mod journal;

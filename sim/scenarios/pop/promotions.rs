@@ -6,18 +6,17 @@ use std::time::Duration;
 
 use futures::future::join;
 use futures::FutureExt;
-use metaq::proto::remoting::requests::ResetOffset;
-use metaq::proto::remoting::{request, Command};
 
-use super::bench::{expect, gets, slaves_follow, Bench};
 use super::consumer::{Ask, Consumer};
+use super::group::{expect, gets, slaves_follow, PopGroup};
 use crate::cluster::{GROUP, TOPIC};
 use crate::faults::{ClockFault, Fault, NetFault};
 use crate::history::Event;
+use crate::kit::requests;
+use crate::kit::script::{at_step, crash, cut_from_master, hold_log, stop, MASTER};
+use crate::kit::tables::make_topic;
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::replication::script::{at_step, crash, cut_from_master, hold_log, stop, MASTER};
-use crate::scenarios::replication::slave_metadata::make_topic;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
@@ -75,22 +74,22 @@ const LEASED: &str = "a message is leased";
 const ANEW: &str = "the group has begun anew";
 
 async fn old_handle(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut bench, mut script) = Bench::begin(&world, &plan, Terms::default()).await?;
-    let (master, [mut early, mut late, mut holder]) = (bench.master(), bench.consumers());
+    let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
+    let (master, [mut early, mut late, mut holder]) = (group.master(), group.consumers());
     gets(&mut early, Ask::of(0, 1_000), "a receive from an empty queue", &[]).await?;
-    slaves_follow(&bench.cluster).await?;
+    slaves_follow(&group.cluster).await?;
     if !script.step(COPIED, &[(MASTER, master)]).await {
         return Ok(());
     }
-    bench.send(0, 1, 8).await?;
+    group.send(0, 1, 8).await?;
     let old = gets(&mut early, Ask::of(0, 30_000), "a receive at the old master", &[0]).await?;
     script.step(LEASED, &[(MASTER, master)]).await;
-    bench.promote().await?;
+    group.promote().await?;
     stop(&world, master);
-    bench.send(0, 1, 8).await?;
+    group.send(0, 1, 8).await?;
 
-    let clock = world.oscillator(bench.master());
-    world.shift_clock(bench.master(), old[0].pop_time - clock.now().0);
+    let clock = world.oscillator(group.master());
+    world.shift_clock(group.master(), old[0].pop_time - clock.now().0);
     clock.freeze(true);
     let new = gets(&mut holder, Ask::of(0, 2_000), "a receive at the new master", &[0]).await?;
     clock.freeze(false);
@@ -99,46 +98,44 @@ async fn old_handle(world: World, plan: Arc<Plan>) -> Verdict {
     late.change(&old[0], 0).await;
     late.ack(&old).await;
     holder.change(&new[0], 0).await;
-    bench.end().await
+    group.end().await
 }
 
 async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut bench, mut script) = Bench::begin(&world, &plan, Terms::default()).await?;
+    let (mut group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
     let (master, mut random, [mut early, mut late, mut holder]) =
-        (bench.master(), world.random("reset"), bench.consumers());
-    bench.send(0, 8, 8).await?;
+        (group.master(), world.random("reset"), group.consumers());
+    group.send(0, 8, 8).await?;
     let mut old = gets(&mut early, Ask::of(0, 60_000), "a first receive", &[0, 1, 2, 3, 4, 5, 6, 7]).await?;
     early.ack(&old[..4]).await;
     // The group's offset becomes 4, and the slave copies it.
     world.sleep(Duration::from_secs(4)).await;
     // After a slow copy of the tables, the slave rests ten times as long.
     script.step(COPIED, &[(MASTER, master)]).await;
-    bench.cluster.ask(0, make_topic(1)).await?;
+    group.cluster.ask(0, make_topic(1)).await?;
     script.over().await;
     world.sleep(Duration::from_millis(20)).await;
     let start = match *random.pick(&[None, None, Some(0), Some(2), Some(6)]) {
         Some(offset) => {
-            let (topic, group) = (TOPIC.into(), GROUP.into());
-            let header = ResetOffset { topic, group, timestamp: 0, is_force: true, queue_id: 0, offset: Some(offset) };
-            bench.cluster.ask(0, Command::request(request::INVOKE_BROKER_TO_RESET_OFFSET).with_ext(&header)).await?;
+            group.cluster.ask(0, requests::reset(GROUP, TOPIC, 0, Some(offset as u64), 0)).await?;
             offset as u64
         }
         None => {
-            bench.cluster.ask(0, Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", TOPIC)).await?;
-            world.history().add(bench.cluster.admin, Event::MayLose);
-            bench.cluster.make_topic(0).await;
-            routes_are_true(&bench.cluster, Bounds::of(&plan).registered).await?;
-            bench.send(0, 8, 8).await?;
+            group.cluster.ask(0, requests::delete_topic(TOPIC)).await?;
+            world.history().add(group.cluster.admin, Event::MayLose);
+            group.cluster.make_topic(0).await;
+            routes_are_true(&group.cluster, Bounds::of(&plan).registered).await?;
+            group.send(0, 8, 8).await?;
             0
         }
     };
-    bench.begin_anew(BTreeMap::from([(0, start)]), &mut old);
+    group.begin_anew(BTreeMap::from([(0, start)]), &mut old);
     script.step(ANEW, &[(MASTER, master)]).await;
-    bench.promote().await?;
+    group.promote().await?;
     sometimes!("a slave was promoted right after a POP group had begun anew");
     // The slave may have copied the deletion, but not the new topic.
-    bench.cluster.make_topic(0).await;
-    bench.bring_back(master).await?;
+    group.cluster.make_topic(0).await;
+    group.bring_back(master).await?;
 
     let new = gets(&mut holder, Ask::of(0, 2_000), "a receive at the new master", &Vec::from_iter(start..8)).await?;
     expect("a change with a handle from before", late.change(&old[7], 0).await, Some(false))?;
@@ -146,34 +143,35 @@ async fn reset(world: World, plan: Arc<Plan>) -> Verdict {
     for handle in &new {
         holder.change(handle, 0).await;
     }
-    bench.end().await
+    group.end().await
 }
 
 async fn one_holder(world: World, plan: Arc<Plan>) -> Verdict {
     /// Longer than a promoted broker withholds all FIFO queues, and no longer than it keeps a replicated lease.
     const LONG_MS: u64 = 50_000;
-    let (mut bench, mut script) = Bench::begin(&world, &plan, Terms { is_ordered: true, ..Terms::default() }).await?;
-    let (master, [mut slow, mut at_old, at_new]) = (bench.master(), bench.consumers());
-    bench.send(0, 2, 8).await?;
-    bench.send(1, 12, 8).await?;
+    let (mut group, mut script) =
+        PopGroup::begin(&world, &plan, Terms { is_ordered: true, ..Terms::default() }).await?;
+    let (master, [mut slow, mut at_old, at_new]) = (group.master(), group.consumers());
+    group.send(0, 2, 8).await?;
+    group.send(1, 12, 8).await?;
     gets(&mut at_old, Ask::of(2, 1_000), "a receive from an empty queue", &[]).await?;
     gets(&mut slow, Ask::of(0, LONG_MS), "a receive with a long lease", &[0, 1]).await?;
     let until = world.now() + Duration::from_millis(LONG_MS);
     script.step(LEASED, &[(MASTER, master)]).await;
     let successor = async {
         world.sleep(Duration::from_millis(world.random("promotion").below(3_000))).await;
-        bench.promote().await?;
+        group.promote().await?;
         Ok(hold_in_turn(at_new, until).await)
     };
     let (at_old, at_new) = join(hold_in_turn(at_old, until), successor).await;
     sometimes!(at_new? > 0 && at_old > 0, "two masters gave out one FIFO queue in turn");
-    bench.bring_back(master).await?;
-    bench.end().await
+    group.bring_back(master).await?;
+    group.end().await
 }
 
 /// Takes one message at a time, and works long on it. Returns how many it got.
 async fn hold_in_turn(mut consumer: Consumer, until: Duration) -> usize {
-    let (world, mut count) = (consumer.group.world.clone(), 0);
+    let (world, mut count) = (consumer.shared.world.clone(), 0);
     // A failure would send it to the other master.
     consumer.patience *= 3;
     while world.now() < until {

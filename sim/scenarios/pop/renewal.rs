@@ -13,15 +13,17 @@ use metaq::proto::grpc::{
     ReceiveMessageRequest, Resource, Status, Time,
 };
 
-use super::bench::{expect, gets, Bench, CONSUMERS};
 use super::consumer::Ask;
+use super::group::{expect, gets, PopGroup, CONSUMERS};
 use crate::checkers::Violation;
-use crate::cluster::{GROUP, TOPIC};
+use crate::cluster::{Cluster, GROUP, STORE, TOPIC};
 use crate::faults::{Fault, NetFault};
+use crate::kit::promises::RENEWED;
+use crate::kit::script::at_step;
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::replication::script::at_step;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
+use crate::stage::Stage;
 use crate::workload::pop::seen::{Call, Terms};
 use crate::world::World;
 
@@ -42,8 +44,6 @@ pub const RENEWAL: Scenario = Scenario {
     },
     play: |world, plan| play(world, plan).boxed_local(),
 };
-
-pub(crate) const RENEWED: &str = "a renewed lease lasts as long as its consumer has the message";
 
 const LATE: &str = "a response follows";
 const PORT: u16 = 8081;
@@ -68,10 +68,10 @@ async fn heartbeat(channel: &Channel) -> Verdict {
 }
 
 /// The handle of the one visible message; `None` if no response came in time.
-async fn receive(bench: &Bench, channel: &Channel) -> Option<String> {
+async fn receive(group: &PopGroup, channel: &Channel) -> Option<String> {
     // The checkers count its lease among those that nobody saw.
-    let (broker, asked) = (bench.master(), bench.cluster.world.now());
-    bench.group.seen().receives.push(Call { broker, asked, answered: None, life: None, is_replicated: false });
+    let (broker, asked) = (group.master(), group.cluster.world.now());
+    group.shared.seen().receives.push(Call { broker, asked, answered: None, life: None, is_replicated: false });
     let request = ReceiveMessageRequest {
         group: Resource::named(GROUP),
         message_queue: Some(MessageQueue { topic: Resource::named(TOPIC), id: -1, ..MessageQueue::default() }),
@@ -84,29 +84,31 @@ async fn receive(bench: &Bench, channel: &Channel) -> Option<String> {
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let settings = format!("grpcServerPort={PORT}\n");
-    let (bench, mut script) = Bench::begin_with(&world, &plan, Terms::default(), &settings).await?;
-    let [_, mut rival, _] = bench.consumers();
+    let path = format!("{STORE}/config/broker.properties");
+    let cluster = Cluster::start_with(&world, &plan, &[(path.as_str(), settings.as_bytes())]).await;
+    let (group, mut script) = PopGroup::on(&Stage::with_fixed_roles(cluster, &plan), Terms::default()).await?;
+    let [_, mut rival, _] = group.consumers();
     gets(&mut rival, Ask::of(-1, 1_000), "a receive from empty queues", &[]).await?;
-    let env = world.env(world.find(CONSUMERS[0]).expect("the bench has this machine"));
-    let address = format!("{}:{PORT}", world.ip(bench.master()));
+    let env = world.env(world.find(CONSUMERS[0]).expect("the group has this machine"));
+    let address = format!("{}:{PORT}", world.ip(group.master()));
     let connect = async |name: &str| {
         let channel = Channel::connect(&env, &address, name).await.map_err(failed)?;
         heartbeat(&channel).await.map(|()| channel)
     };
     let hold = async |channel: &Channel, queue| {
-        bench.send(queue, 1, 8).await?;
-        receive(&bench, channel).await.ok_or_else(|| failed("a receive brought no message"))
+        group.send(queue, 1, 8).await?;
+        receive(&group, channel).await.ok_or_else(|| failed("a receive brought no message"))
     };
     let around = |after: Duration| world.now() + after - SLACK..world.now() + after + SLACK;
     // When the message of each queue has to become visible.
     let mut due: BTreeMap<u32, Range<Duration>> = BTreeMap::new();
 
     let late = connect("late").await?;
-    bench.send(0, 1, 8).await?;
+    group.send(0, 1, 8).await?;
     if !script.step(LATE, &[]).await {
         return Ok(());
     }
-    let is_late = receive(&bench, &late).await.is_none();
+    let is_late = receive(&group, &late).await.is_none();
     sometimes!(is_late, "a renewed message came after its receive's deadline");
     due.insert(0, world.now()..world.now() + AFTER_LOSS + SLACK);
     script.over().await;
@@ -152,5 +154,5 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     is_ok("a change with the first handle", stays.call(&failure, LIMIT).await.map_err(failed)?.status)?;
     due.insert(1, around(Duration::from_secs(1)));
     watch(world.now() + Duration::from_millis(500), &mut due).await?;
-    bench.end().await
+    group.end().await
 }

@@ -7,12 +7,12 @@ use futures::future::join;
 use futures::FutureExt;
 use metaq::proto::remoting::request;
 
-use super::bench::{expect, gets, Bench};
 use super::consumer::{Ask, PATIENCE};
+use super::group::{expect, gets, PopGroup};
 use crate::faults::{Calls, DiskFault, Fault, FramesOf, Limit, ProcessFault, WireFault};
+use crate::kit::replication::calm::configure;
+use crate::kit::script::{at_step, power_cut, Script};
 use crate::plan::{broker_name, Plan};
-use crate::scenarios::replication::calm::configure;
-use crate::scenarios::replication::script::{at_step, power_cut, Script};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::workload::pop::seen::Terms;
@@ -79,18 +79,18 @@ pub(super) fn stall(for_us: u64) -> Fault {
 }
 
 async fn rules(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut script) = Bench::begin(&world, &plan, Terms::default()).await?;
-    ack_3_exactly_the_others_return(&bench, &mut script).await?;
-    a_change_can_be_repeated(&bench, &mut script).await?;
-    ack_or_receive_wins(&bench).await?;
-    a_cancelled_receive_keeps_nothing(&bench, &mut script).await?;
-    open_messages_are_limited(&bench).await?;
-    bench.end().await
+    let (group, mut script) = PopGroup::begin(&world, &plan, Terms::default()).await?;
+    ack_3_exactly_the_others_return(&group, &mut script).await?;
+    a_change_can_be_repeated(&group, &mut script).await?;
+    ack_or_receive_wins(&group).await?;
+    a_cancelled_receive_keeps_nothing(&group, &mut script).await?;
+    open_messages_are_limited(&group).await?;
+    group.end().await
 }
 
-async fn ack_3_exactly_the_others_return(bench: &Bench, script: &mut Script) -> Verdict {
-    let (world, [mut first, mut second, _]) = (&bench.cluster.world, bench.consumers());
-    bench.send(0, 8, 8).await?;
+async fn ack_3_exactly_the_others_return(group: &PopGroup, script: &mut Script) -> Verdict {
+    let (world, [mut first, mut second, _]) = (&group.cluster.world, group.consumers());
+    group.send(0, 8, 8).await?;
     let mut batch = gets(&mut first, Ask::of(0, 3_000), "a first receive", &[0, 1, 2, 3, 4, 5, 6, 7]).await?;
     let mut random = world.random("acks");
     let acked: Vec<_> = (0..5).map(|_| batch.remove(random.below(batch.len() as u64) as usize)).collect();
@@ -100,15 +100,15 @@ async fn ack_3_exactly_the_others_return(bench: &Bench, script: &mut Script) -> 
     }
     script.step(PARTLY_ACKED, &[]).await;
     world.sleep(Duration::from_secs(4)).await;
-    bench.recover(script).await;
+    group.recover(script).await;
     let others: Vec<u64> = batch.iter().map(|handle| handle.offset).collect();
     let again = gets(&mut second, Ask::of(0, 3_000), "a receive after the invisible time", &others).await?;
     expect("an ack is answered", second.ack(&again).await, true)
 }
 
-async fn a_change_can_be_repeated(bench: &Bench, script: &mut Script) -> Verdict {
-    let [mut holder, mut rival, _] = bench.consumers();
-    bench.send(1, 1, 8).await?;
+async fn a_change_can_be_repeated(group: &PopGroup, script: &mut Script) -> Verdict {
+    let [mut holder, mut rival, _] = group.consumers();
+    group.send(1, 1, 8).await?;
     let batch = gets(&mut holder, Ask::of(1, 1_000), "a first receive", &[0]).await?;
     script.step(NEXT_RESPONSE, &[]).await;
     holder.patience = IMPATIENT;
@@ -121,12 +121,12 @@ async fn a_change_can_be_repeated(bench: &Bench, script: &mut Script) -> Verdict
 }
 
 /// If the receive wins, the late ack must not end its lease. If the ack wins, the message never comes again.
-async fn ack_or_receive_wins(bench: &Bench) -> Verdict {
+async fn ack_or_receive_wins(group: &PopGroup) -> Verdict {
     const INVISIBLE_MS: u64 = 100;
-    let (world, [mut holder, mut rival, _]) = (&bench.cluster.world, bench.consumers());
+    let (world, [mut holder, mut rival, _]) = (&group.cluster.world, group.consumers());
     let mut random = world.random("deadlines");
     for offset in 0..6 {
-        bench.send(2, 1, 8).await?;
+        group.send(2, 1, 8).await?;
         let asked = world.now();
         let batch = gets(&mut holder, Ask::of(2, INVISIBLE_MS), "a receive of the one open message", &[offset]).await?;
         let at = asked + Duration::from_micros(INVISIBLE_MS * 1_000 - 2_000 + random.below(4_000));
@@ -144,11 +144,11 @@ async fn ack_or_receive_wins(bench: &Bench) -> Verdict {
     Ok(())
 }
 
-async fn a_cancelled_receive_keeps_nothing(bench: &Bench, script: &mut Script) -> Verdict {
-    let [mut impatient, mut next, _] = bench.consumers();
+async fn a_cancelled_receive_keeps_nothing(group: &PopGroup, script: &mut Script) -> Verdict {
+    let [mut impatient, mut next, _] = group.consumers();
     // The group's start in this queue has to be stored before the stall.
     gets(&mut next, Ask::of(3, 1_000), "a receive from an empty queue", &[]).await?;
-    bench.send(3, 1, 8).await?;
+    group.send(3, 1, 8).await?;
     script.step(NEXT_SYNC, &[]).await;
     impatient.patience = IMPATIENT;
     if impatient.receive(Ask::of(3, 60_000)).await.is_some() {
@@ -161,12 +161,12 @@ async fn a_cancelled_receive_keeps_nothing(bench: &Bench, script: &mut Script) -
 }
 
 /// One group may have a tenth of the setting. Due messages are served at the limit too.
-async fn open_messages_are_limited(bench: &Bench) -> Verdict {
-    let [mut consumer, ..] = bench.consumers();
+async fn open_messages_are_limited(group: &PopGroup) -> Verdict {
+    let [mut consumer, ..] = group.consumers();
     let rest = consumer.receive(Ask { wait_ms: 2_000, ..Ask::of(3, 5_000) }).await.unwrap_or_default();
     consumer.ack(&rest).await;
-    configure(&bench.cluster, bench.master(), "popOpenMax=30".to_owned()).await?;
-    bench.send(1, 5, 8).await?;
+    configure(&group.cluster, group.master(), "popOpenMax=30".to_owned()).await?;
+    group.send(1, 5, 8).await?;
     let batch = gets(&mut consumer, Ask::of(1, 2_000), "a receive up to the limit", &[1, 2, 3]).await?;
     gets(&mut consumer, Ask::of(1, 2_000), "a receive at the limit", &[]).await?;
     consumer.change(&batch[0], 0).await;
@@ -176,11 +176,11 @@ async fn open_messages_are_limited(bench: &Bench) -> Verdict {
 }
 
 async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
-    let (bench, mut script) = Bench::begin(&world, &plan, Terms { is_ordered: true, ..Terms::default() }).await?;
-    let [mut holder, mut rival, mut overtaken] = bench.consumers();
+    let (group, mut script) = PopGroup::begin(&world, &plan, Terms { is_ordered: true, ..Terms::default() }).await?;
+    let [mut holder, mut rival, mut overtaken] = group.consumers();
     gets(&mut holder, Ask::of(-1, 1_000), "a receive from empty queues", &[]).await?;
     for queue in 0..3 {
-        bench.send(queue, 4, 8).await?;
+        group.send(queue, 4, 8).await?;
     }
     let batch_of = |queue, id| Ask { messages_max: 3, attempt_id: Some(id), ..Ask::of(queue, 30_000) };
 
@@ -222,6 +222,6 @@ async fn fifo(world: World, plan: Arc<Plan>) -> Verdict {
         }
     };
     holder.ack(&batch).await;
-    bench.recover(&script).await;
-    bench.end().await
+    group.recover(&script).await;
+    group.end().await
 }

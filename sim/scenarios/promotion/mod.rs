@@ -2,11 +2,10 @@
 
 mod client_promotion;
 mod late_tables;
-pub(crate) mod one_master;
-pub(crate) mod promoted;
+mod promoted;
 mod promotion_fails;
 mod reconfigured;
-pub(crate) mod retried;
+mod retried;
 mod rules;
 mod succession;
 mod superseded;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::response;
 
 use crate::checkers::{
     acknowledged_kept, delayed_kept, messages_intact, nothing_read_early, offsets_dense, timed_kept, timed_on_time,
@@ -16,14 +16,13 @@ use crate::checkers::{
 use crate::cluster::{Cluster, GROUP};
 use crate::draft::Draft;
 use crate::history::{Event, Timed};
+use crate::kit::replication::ending::slaves_are_copies;
+use crate::kit::replication::slaves::{a_while, ask, begin_in_sync, bring_back, promote_newest, Lost, COPIED, WORKING};
+use crate::kit::requests;
+use crate::kit::script::{at_step, hold_log, master_is_lost, Script, MASTER};
+use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
 use crate::plan::Plan;
 use crate::routes::routes_are_true;
-use crate::scenarios::replication::ending::slaves_are_copies;
-use crate::scenarios::replication::script::{at_step, hold_log, master_is_lost, Script, MASTER};
-use crate::scenarios::replication::slaves::{
-    a_while, ask, begin_in_sync, bring_back, promote_newest, Lost, COPIED, WORKING,
-};
-use crate::scenarios::transactions::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
@@ -159,17 +158,6 @@ fn judge_timed(history: &[Timed]) -> Verdict {
     timed_on_time(&history.iter().map(earlier).collect::<Vec<_>>(), None)
 }
 
-/// What the history says of messages about which anybody decided: the others are no transactions.
-pub(crate) fn of_transactions(events: &[Event]) -> Vec<Event> {
-    let decided = |event: &Event| match event {
-        Event::Prepared(message) | Event::Deciding(message, _) => Some(*message),
-        _ => None,
-    };
-    let messages: BTreeSet<u64> = events.iter().filter_map(decided).collect();
-    let is_one = |event: &&Event| event.message().is_some_and(|message| messages.contains(&message));
-    events.iter().filter(is_one).cloned().collect()
-}
-
 async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     let (bounds, mut random) = (Bounds::of(&plan), world.random("retention"));
     let mut cluster = begin_in_sync(&world, &plan).await?;
@@ -209,7 +197,7 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
 /// Sets how long a broker keeps files.
 async fn keep(cluster: &Cluster, node: crate::world::NodeId, text: &str) -> Verdict {
     for _ in 0..10 {
-        if ask(cluster, node, Command::request(request::UPDATE_BROKER_CONFIG).with_body(text)).await.is_some() {
+        if ask(cluster, node, requests::configure(text)).await.is_some() {
             return Ok(());
         }
         cluster.world.sleep(Duration::from_secs(1)).await;

@@ -7,21 +7,20 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::actors::settings_file::SettingsFile;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::{request, Command};
 
-use super::one_master::OneMaster;
 use crate::checkers::Violation;
 use crate::cluster::{GROUP, STORE};
 use crate::faults::{Calls, DiskFault, Fault};
+use crate::kit::replication::one_master::OneMaster;
+use crate::kit::replication::settings;
+use crate::kit::replication::slaves::{
+    ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, started, WORKING,
+};
+use crate::kit::requests;
+use crate::kit::script::{at_step, kill, power_cut, restart, Script, HELD_US, MASTER};
+use crate::kit::tables::make_topic;
 use crate::plan::Plan;
 use crate::replicas::log_length;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{at_step, kill, power_cut, restart, Script, HELD_US, MASTER};
-use crate::scenarios::replication::settings;
-use crate::scenarios::replication::slave_metadata::make_topic;
-use crate::scenarios::replication::slaves::{
-    ask, begin_in_sync, end_without_loss, in_sync, promote, promote_newest, WORKING,
-};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::triggers::{Moment, Trigger};
@@ -95,7 +94,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     drop(watch);
     end_without_loss(&cluster, &plan).await?;
     // What a failed promotion has done to a slave's tables must not make them count as the newer ones.
-    cluster.ask(0, Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "topic-1")).await?;
+    cluster.ask(0, requests::delete_topic("topic-1")).await?;
     cluster.ask(0, make_topic(2)).await?;
     in_sync(&cluster).await
 }

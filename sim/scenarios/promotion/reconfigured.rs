@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::remoting::requests::PromoteBroker;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{response, Command};
 
-use super::one_master::OneMaster;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, Slave, GROUP, START_LIMIT};
 use crate::draft::Draft;
-use crate::plan::Plan;
-use crate::routes::routes_are_true;
-use crate::scenarios::replication::script::{at_step, crash, hang, kill, stop, Script, MASTER};
-use crate::scenarios::replication::slaves::{
+use crate::kit::replication::one_master::OneMaster;
+use crate::kit::replication::slaves::{
     ask, begin_in_sync, end_without_loss, in_sync, promote_newest, replication_at, send_to, WORKING,
 };
+use crate::kit::requests;
+use crate::kit::script::{at_step, crash, hang, kill, stop, Script, MASTER};
+use crate::plan::Plan;
+use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::workload::Workload;
@@ -130,8 +130,7 @@ async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
         end_master(&cluster, &mut script).await;
         cluster.quorum().set_promoting(true);
         cluster.boot_once_as_slave(Slave { node, broker: 0, id });
-        let promote = Command::request(own_request::PROMOTE_BROKER)
-            .with_ext(&PromoteBroker { despite_master: true, despite_others: false });
+        let promote = requests::promote(true, false);
         let deadline = world.now() + START_LIMIT;
         while !replication_at(&cluster, node).await.is_some_and(|told| told.master) {
             if world.now() > deadline {
@@ -215,7 +214,7 @@ async fn nameservers(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 fn update(text: String) -> Command {
-    Command::request(request::UPDATE_BROKER_CONFIG).with_body(text)
+    requests::configure(text)
 }
 
 /// The master's process ends: by a fault of the plan, or else by its operator.

@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::proto::message::properties;
-use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::remoting::response;
 
 use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, Violation};
 use crate::client::{Producer, Routes};
@@ -16,10 +14,11 @@ use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::draft::Draft;
 use crate::faults::{self, Fault, NetFault, ProcessFault};
 use crate::history::Event;
+use crate::kit::replication::slaves::{promote_newest, WORKING};
+use crate::kit::script::{at_step, crash, restart, Script, MASTER};
+use crate::kit::transactions::halves::waiting;
 use crate::plan::{Plan, Send};
 use crate::routes::routes_are_true;
-use crate::scenarios::replication::script::{at_step, crash, restart, Script, MASTER};
-use crate::scenarios::replication::slaves::{promote_newest, WORKING};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::stage::Bounds;
@@ -166,31 +165,4 @@ fn repeat_waiting(cluster: &Cluster) -> madsim::task::JoinHandle<()> {
             }
         }
     })
-}
-
-/// A half message that nobody decides about, or one whose time does not come.
-pub(crate) fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
-    let mut text = String::new();
-    let key = format!("waiting-{number}");
-    properties::append(&mut text, properties::UNIQ_KEY, &key);
-    match is_half {
-        true => {
-            properties::append(&mut text, properties::TRANSACTION_PREPARED, "true");
-            properties::append(&mut text, properties::PRODUCER_GROUP, "sellers");
-        }
-        // From the arrival on: each attempt asks for another second.
-        false => properties::append(&mut text, properties::TIMER_DELAY_MS, "36000000"),
-    }
-    let header = SendHeader {
-        producer_group: "sellers".into(),
-        topic: TOPIC.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: QUEUES as i32,
-        queue_id,
-        sys_flag: if is_half { 4 } else { 0 },
-        properties: Text::plain(&text),
-        ..SendHeader::default()
-    };
-    let code = request::SEND_MESSAGE_V2;
-    Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body("waits")
 }

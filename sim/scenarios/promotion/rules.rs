@@ -3,23 +3,22 @@
 use std::sync::Arc;
 
 use futures::FutureExt;
-use metaq::proto::remoting::requests::PromoteBroker;
-use metaq::proto::remoting::{own_request, response, Command};
+use metaq::proto::remoting::response;
 use metaq::store::epoch::Epochs;
 
-use super::one_master::send_once;
 use crate::checkers::Violation;
 use crate::client::Routes;
 use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
+use crate::kit::replication::calm::{self, becomes, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::ending::slaves_are_copies;
+use crate::kit::replication::one_master::send_once;
+use crate::kit::replication::slaves::{ask, offsets, promote_despite, replication_at, send_to, started, PROMOTED};
+use crate::kit::requests;
+use crate::kit::script::{at_step, crash, kill, power_cut, restart, stop, Script, HELD_US, MASTER};
+use crate::kit::tables::commit;
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
 use crate::replicas::log_length;
-use crate::scenarios::replication::calm::{self, becomes, send_some, visible, AT_ONCE, REJOINED};
-use crate::scenarios::replication::ending::slaves_are_copies;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{at_step, crash, kill, power_cut, restart, stop, Script, HELD_US, MASTER};
-use crate::scenarios::replication::slave_metadata::commit;
-use crate::scenarios::replication::slaves::{ask, offsets, promote_despite, replication_at, send_to, PROMOTED};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -105,8 +104,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn is_refused(cluster: &Cluster, slave: Slave, despite_master: bool, why: &str) -> Verdict {
-    let header = PromoteBroker { despite_master, despite_others: false };
-    match ask(cluster, slave.node, Command::request(own_request::PROMOTE_BROKER).with_ext(&header)).await {
+    match ask(cluster, slave.node, requests::promote(despite_master, false)).await {
         Some(_) => Err(Violation::new(REFUSED, format!("{} was promoted, and {why}", cluster.world.name(slave.node)))),
         None => Ok(()),
     }

@@ -11,14 +11,14 @@ use crate::checkers::{acknowledged_kept, messages_intact, timed_kept, Violation}
 use crate::cluster::{Cluster, GROUP};
 use crate::draft::Draft;
 use crate::history::Event;
+use crate::kit::replication::settings;
+use crate::kit::replication::slaves::{
+    begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, replication_at, COPIED,
+};
+use crate::kit::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::{log_length, logs_become_equal, parked_on};
-use crate::scenarios::replication::script::{at_step, kill, power_cut, restart, stop, Script, MASTER};
-use crate::scenarios::replication::settings;
-use crate::scenarios::replication::slaves::{
-    begin_in_sync, end_in_sync, end_without_loss, in_sync, promote_newest, replication_at, COPIED,
-};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::workload::{all_take_messages, Workload};

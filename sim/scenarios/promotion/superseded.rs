@@ -7,15 +7,14 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
-use super::one_master::{send_once, OneMaster};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact};
 use crate::cluster::GROUP;
 use crate::faults::{DiskFault, Fault, ProcessFault};
 use crate::history::{Event, Timed};
+use crate::kit::replication::one_master::{send_once, OneMaster};
+use crate::kit::replication::slaves::{begin_in_sync, end_well, promote_newest, started, PROMOTED, WORKING};
+use crate::kit::script::{at_step, cut_from_master, hold_log, kill, stop, Script, MASTER};
 use crate::plan::Plan;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{at_step, cut_from_master, hold_log, kill, stop, Script, MASTER};
-use crate::scenarios::replication::slaves::{begin_in_sync, end_well, promote_newest, PROMOTED, WORKING};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::workload::Workload;

@@ -6,12 +6,11 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 
-use super::lost_masters::started;
 use super::slave_topics::shown;
-use super::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, COPIED};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, nothing_skipped, stored_once, Violation};
 use crate::cluster::{GROUP, QUEUES, TOPIC};
 use crate::history::Event;
+use crate::kit::replication::slaves::{begin_in_sync, end_in_sync, nothing_lost, promote_newest, started, COPIED};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::logs_become_equal;

@@ -6,36 +6,27 @@ use std::time::Duration;
 use futures::future::{abortable, FutureExt};
 use metaq::broker::metadata_sync::HOLD_MS;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
-use metaq::proto::remoting::requests::GetMaxOffset;
-use metaq::proto::remoting::{request, Command};
 
-use super::ending::{deliveries, slaves_are_copies};
-use super::lag::{mark_lag, mark_unsynced};
-use super::script::power_cut;
-use super::settings;
-use super::slaves::{ask, begin_in_sync, nothing_lost, COPIED};
-use crate::checkers::{acknowledged_kept, messages_intact, offsets_dense, stored_once, synced_kept, Violation};
+use crate::checkers::{messages_intact, Violation};
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
 use crate::draft::Draft;
-use crate::faults::{self, Draw, Fault, NetFault, ProcessFault};
-use crate::history::Event;
-use crate::judge::{as_sent, judge, unsafe_for};
-use crate::plan::{Plan, Timed};
+use crate::faults::{Draw, Fault, NetFault, ProcessFault};
+use crate::kit::replication::copies::{heal_after, play, COPIED_WITHIN};
+use crate::kit::replication::ending::{deliveries, slaves_are_copies};
+use crate::kit::replication::settings;
+use crate::kit::replication::slaves::{ask, begin_in_sync, nothing_lost};
+use crate::kit::requests;
+use crate::kit::script::power_cut;
+use crate::plan::Plan;
 use crate::random::Stream;
-use crate::replicas::{empty_spoiled_slaves, log_length, send_junk};
+use crate::replicas::{log_length, send_junk};
 use crate::routes::routes_are_true;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
-use crate::stage::{begin_faults, Bounds, GIVING_UP};
-use crate::triggers::{self, Moment, Trigger};
+use crate::stage::{begin_faults, Bounds};
+use crate::triggers::{Moment, Trigger};
 use crate::workload::{all_take_messages, Workload};
-use crate::world::{NodeId, World};
-
-/// Time for a slave to find its master again and to copy what it lacks.
-const COPIED_WITHIN: Duration = Duration::from_secs(90);
-
-/// Time for a slave that follows its master to copy and save the tables.
-const SAVED_WITHIN: Duration = Duration::from_secs(5);
+use crate::world::World;
 
 /// Whatever happens to whom, slaves become their master again.
 pub const COPIES: Scenario = Scenario {
@@ -210,73 +201,6 @@ pub(crate) fn members(d: &mut Draft) {
     settings::any_master(d);
 }
 
-pub(crate) async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut cluster = Cluster::start(&world, &plan).await;
-    let workload = Workload::start(&cluster, &plan);
-    let bounds = Bounds::of(&plan);
-    world.spawn_here(mark_lag(cluster.clone()));
-    mark_unsynced(&cluster);
-    begin_faults(&world, &plan);
-    heal_after(&world, &plan, &workload).await;
-    let (operator, on_duty) = abortable(empty_spoiled_slaves(cluster.clone()));
-    world.spawn_here(operator.map(drop));
-    routes_are_true(&cluster, bounds.registered).await?;
-    let all: Vec<usize> = (0..plan.brokers).collect();
-    all_take_messages(&cluster, &all, bounds.registered, "a healed broker takes messages").await?;
-    deliveries(&cluster, &plan).await;
-    // Corruption is found by a periodic scan, and an operator has to empty a slave whose disk has lied.
-    let needs_repair = world.has_spoiled_data() || cluster.slaves.iter().any(|it| world.disk(it.node).has_lied());
-    slaves_are_copies(&cluster, if needs_repair { COPIED_WITHIN + bounds.delivered } else { COPIED }).await?;
-    let was_wiped = |node| !world.noted(node, |noted| (noted.what == "disk replaced").then_some(())).is_empty();
-    sometimes!(cluster.slaves.iter().any(|it| was_wiped(it.node)), "a slave copied the log to an empty disk");
-    on_duty.abort();
-    if !world.random("replaced").chance(500) {
-        cluster.find_all().await;
-        return judge(&plan, &world, workload.acknowledged());
-    }
-    // A slave hears of its master's topics and groups on another connection, and saves them a moment later.
-    world.sleep(SAVED_WITHIN).await;
-    for slave in cluster.slaves.clone() {
-        if slave.id == 1 {
-            cluster.replace_by(slave).await;
-        }
-    }
-    // A registration of the dead master that is still on its way takes the place once more, until the new one's next.
-    world.sleep(GIVING_UP).await;
-    routes_are_true(&cluster, bounds.registered).await?;
-    cluster.find_all().await;
-    judge_replaced(&plan, &world)
-}
-
-/// Waits until the producers are through and the faults are over, then ends all faults. Triggers fire only until then: the
-/// events that these stories aim at come with the workload.
-async fn heal_after(world: &World, plan: &Plan, workload: &Workload) {
-    let end = |timed: &Timed| match timed.after {
-        Some(_) => Duration::ZERO,
-        None => Duration::from_micros(timed.at_us) + timed.fault.lasts(),
-    };
-    let faults_end =
-        world.began() + plan.faults.iter().map(end).fold(Duration::from_millis(plan.rest_ms), Duration::max);
-    workload.finished().await;
-    world.sleep(faults_end.saturating_sub(world.now())).await;
-    triggers::end(world).await;
-    world.note(NodeId::WORLD, "healing", &[], "");
-    faults::heal(world);
-}
-
-/// What slaves that took over must have. Consumers began anew there.
-fn judge_replaced(plan: &Plan, world: &World) -> Verdict {
-    let events = world.history().events();
-    let found: Vec<Event> = events.iter().filter(|event| matches!(event, Event::Found(..))).cloned().collect();
-    messages_intact(&events)?;
-    offsets_dense(&found)?;
-    stored_once(&as_sent(&found, plan))?;
-    if plan.may_lose() {
-        return synced_kept(&world.history().timed(), unsafe_for(plan));
-    }
-    acknowledged_kept(&events)
-}
-
 async fn master_lost(world: World, plan: Arc<Plan>) -> Verdict {
     let mut cluster = begin_in_sync(&world, &plan).await?;
     let workload = Workload::start(&cluster, &plan);
@@ -344,11 +268,10 @@ async fn expired(world: World, plan: Arc<Plan>) -> Verdict {
 
 /// Each slave would give the next message of each queue the number that its master would.
 async fn numbers_agree(cluster: &Cluster) -> Verdict {
-    for queue_id in 0..QUEUES as i32 {
-        let question = GetMaxOffset { topic: TOPIC.into(), queue_id, committed: true };
+    for queue_id in 0..QUEUES {
         let mut ends = Vec::new();
         for node in cluster.members() {
-            let answer = ask(cluster, node, Command::request(request::GET_MAX_OFFSET).with_ext(&question)).await;
+            let answer = ask(cluster, node, requests::max_offset(TOPIC, queue_id)).await;
             ends.push(answer.and_then(|answer| answer.ext("offset").map(str::to_owned)));
         }
         if ends.iter().any(|end| end.is_none() || *end != ends[0]) {

@@ -3,9 +3,10 @@
 use futures::future::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
-use super::{copies, settings};
+use super::copies::members;
 use crate::cluster::GROUP;
 use crate::faults::Harm;
+use crate::kit::replication::{copies, settings};
 use crate::scenarios::Scenario;
 
 /// Queues and index follow from the log, so their files may go.
@@ -29,7 +30,7 @@ pub const SLAVE_DISK: Scenario = Scenario {
     mark: "a slave copied the log to an empty disk",
     story: "a slave's machine comes back with an empty disk, and the slave gets everything again, byte for byte",
     draft: |d| {
-        copies::members(d);
+        members(d);
         d.faults(1..=3, &["disk_lost"]).faults(0..=3, &["kill", "power_cut", "clog", "pause"]);
     },
     play: |world, plan| copies::play(world, plan).boxed_local(),
@@ -42,7 +43,7 @@ pub const REPLICATED: Scenario = Scenario {
     story: "any faults at once, to disks of slaves also such that destroy what they have: lies, rot, loss, exchange; in the end \
             slaves are their masters, byte for byte, and what the flush mode promises is there",
     draft: |d| {
-        copies::members(d);
+        members(d);
         d.set("cleanResourceInterval", 1_000);
         // Without SYNC_FLUSH such a master needs a person after a power cut: `master_cut_unsynced` plays that.
         if d.random("role").chance(400) {

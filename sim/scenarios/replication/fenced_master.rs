@@ -6,12 +6,11 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::response;
 
-use super::calm::{self, send_some, AT_ONCE, REJOINED};
-use super::lost_masters::started;
-use super::script::{at_step, kill, stop, Script};
-use super::slaves::{send_to, tables};
 use crate::checkers::Violation;
 use crate::cluster::TOPIC;
+use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
+use crate::kit::replication::slaves::{send_to, started, tables};
+use crate::kit::script::{at_step, kill, stop, Script};
 use crate::plan::Plan;
 use crate::replicas::log_length;
 use crate::scenarios::{Scenario, Verdict};

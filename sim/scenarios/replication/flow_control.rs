@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use futures::FutureExt;
 
-use super::calm::{self, configure, AT_ONCE};
-use super::ending::slaves_are_copies;
-use super::script::{at_step, kill, Script};
 use crate::checkers::Violation;
+use crate::kit::replication::calm::{self, configure, AT_ONCE};
+use crate::kit::replication::ending::slaves_are_copies;
+use crate::kit::script::{at_step, kill, Script};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
 use crate::scenarios::{Scenario, Verdict};

@@ -5,26 +5,23 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, Command};
 
-use super::calm::{self, all_caught_up, becomes, send_some, visible, AT_ONCE, REJOINED};
-use super::ending::slaves_are_copies;
-use super::lost_masters::started;
-use super::slave_metadata::{commit, make_topic};
-use super::slave_tables::{compare, entries};
-use super::slaves::{promote_newest, replication_at, COPIED};
+use super::slave_tables::compare;
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP};
 use crate::faults::{heal, Fault, NetFault};
+use crate::kit::promises::UNTOUCHED;
+use crate::kit::replication::calm::{self, all_caught_up, becomes, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::ending::slaves_are_copies;
+use crate::kit::replication::slaves::{promote_newest, replication_at, started, COPIED};
+use crate::kit::requests;
+use crate::kit::tables::{commit, entries, make_topic};
 use crate::plan::Plan;
 use crate::replicas::{log_length, parked_on};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::World;
 
-/// INV-HA-6.
-pub const UNTOUCHED: &str = "a store of another history is refused and keeps what it has";
 const QUARANTINED: &str = "an old master quarantines what its successor lacks";
 const MESSAGES: u64 = 5;
 
@@ -69,8 +66,7 @@ async fn foreign(world: World, plan: Arc<Plan>) -> Verdict {
     world.disk(master).wipe();
     started(&cluster, master).await;
     cluster.make_topic(0).await;
-    let make_group = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP);
-    cluster.ask(0, make_group.with_body(to_vec(&SubscriptionGroupConfig::new(GROUP)))).await?;
+    cluster.ask(0, requests::make_group(GROUP)).await?;
     for number in 2..8 {
         cluster.ask(0, make_topic(number)).await?;
     }
@@ -127,5 +123,5 @@ async fn first_record(world: World, plan: Arc<Plan>) -> Verdict {
 /// Until the world is healed.
 fn cut_off_slave(cluster: &Cluster) {
     let [a, b] = [cluster.brokers[0], cluster.slaves[0].node].map(|node| cluster.world.name(node));
-    Fault::Net(NetFault::Cut { a, b, for_us: super::script::HELD_US }).apply(&cluster.world);
+    Fault::Net(NetFault::Cut { a, b, for_us: crate::kit::script::HELD_US }).apply(&cluster.world);
 }

@@ -5,20 +5,19 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::{BrokerRole, FlushDiskType};
-use metaq::proto::remoting::{request, Command};
 
-use super::script::{at_step, power_cut, Script, HELD_US, MASTER};
-use super::settings;
-use super::slaves::{ask, begin_in_sync, end_without_loss, promote_newest, COPIED, WORKING};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP};
+use crate::kit::replication::settings;
+use crate::kit::replication::slaves::{begin_in_sync, end_without_loss, promote_newest, started, COPIED, WORKING};
+use crate::kit::script::{at_step, power_cut, Script, HELD_US, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::replicas::log_length;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::workload::Workload;
-use crate::world::{NodeId, World};
+use crate::world::World;
 
 /// Disks of a master and of a slave that was away for a while are swapped.
 pub const SWAPPED: Scenario = Scenario {
@@ -110,14 +109,6 @@ async fn slaves_catch_up(cluster: &Cluster) {
     let (had, deadline) = (log_length(world, cluster.brokers[0]), world.now() + COPIED);
     while cluster.slaves.iter().any(|slave| log_length(world, slave.node) < had) && world.now() < deadline {
         world.sleep(Duration::from_millis(500)).await;
-    }
-}
-
-/// Boots a broker, unless it runs, and waits until it answers: nobody promotes a slave while a member starts.
-pub(crate) async fn started(cluster: &Cluster, node: NodeId) {
-    cluster.world.boot(node);
-    while ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
-        cluster.world.sleep(Duration::from_millis(100)).await;
     }
 }
 

@@ -1,25 +1,20 @@
 //! Masters and slaves.
 
 mod bit_rot;
-pub(crate) mod copies;
-pub(crate) mod calm;
+mod copies;
 mod data_lost;
-pub(crate) mod ending;
 mod fenced_master;
 mod flow_control;
-pub(crate) mod histories;
-mod lag;
+mod histories;
 mod quorum_rules;
-pub(crate) mod script;
-pub(crate) mod settings;
 mod slave_pulls;
-pub(crate) mod slave_tables;
-pub(crate) mod lost_masters;
+mod slave_tables;
+mod lost_masters;
 mod slave_disks;
-pub(crate) mod slave_metadata;
+mod slave_metadata;
 mod slave_reads;
 mod slave_topics;
-pub(crate) mod slaves;
+mod takeover;
 
 use super::Subject;
 
@@ -33,7 +28,7 @@ pub const SUBJECT: Subject = Subject {
         (slave_pulls::PULLS, 4),
         (slave_tables::TABLES, 4),
         (slave_metadata::METADATA, 3),
-        (slaves::PROMOTION, 2),
+        (takeover::PROMOTION, 2),
         (bit_rot::ROT, 2),
         (bit_rot::LAST, 1),
         (lost_masters::SWAPPED, 2),

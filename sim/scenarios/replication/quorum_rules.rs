@@ -10,13 +10,13 @@ use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::ha::{HEARTBEAT_MS, SILENCE_MS};
 use metaq::proto::remoting::response::{FLUSH_SLAVE_TIMEOUT, SLAVE_NOT_AVAILABLE, SUCCESS, SYSTEM_ERROR};
 
-use super::calm::{self, all_caught_up, becomes, configure, visible, AT_ONCE, REJOINED};
-use super::ending::slaves_are_copies;
-use super::script::{at_step, hang, kill, Script, MASTER};
-use super::slaves::{replication_at, send_to};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, TOPIC};
 use crate::faults::heal;
+use crate::kit::replication::calm::{self, all_caught_up, becomes, configure, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::ending::slaves_are_copies;
+use crate::kit::replication::slaves::{replication_at, send_to};
+use crate::kit::script::{at_step, hang, kill, Script, MASTER};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};

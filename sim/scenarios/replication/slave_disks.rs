@@ -8,11 +8,11 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use super::copies::{end_replaced, lose_machine};
-use super::settings;
-use super::slaves::{end_in_sync, nothing_lost};
 use crate::checkers::{acknowledged_kept, all_delivered, messages_intact, offsets_dense, stored_once};
 use crate::cluster::{Cluster, GROUP};
 use crate::history::{Event, Timed};
+use crate::kit::replication::settings;
+use crate::kit::replication::slaves::{end_in_sync, nothing_lost};
 use crate::plan::Plan;
 use crate::replicas::log_length;
 use crate::scenarios::{Scenario, Verdict};

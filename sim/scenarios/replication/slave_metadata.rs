@@ -4,15 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use metaq::proto::body::{to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig};
-use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndCreateTopic, UpdateConsumerOffset};
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::ConsumerOffsetSerializeWrapper;
 
-use super::script::power_cut;
-use super::slaves::{all_offsets, ask, in_sync, make_group, trouble, watch_offsets, COPIED};
 use crate::checkers::Violation;
 use crate::client::Producer;
 use crate::cluster::{Cluster, GROUP, TOPIC};
+use crate::kit::draws::trouble;
+use crate::kit::replication::slaves::{all_offsets, ask, in_sync, make_group, watch_offsets, COPIED};
+use crate::kit::requests;
+use crate::kit::script::power_cut;
+use crate::kit::tables::{commit, make_topic};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::routes::{routes_are_true, watch_routes};
@@ -114,8 +115,7 @@ impl<'a> Administrator<'a> {
 
     async fn make_group(&mut self, master: NodeId) {
         let name = format!("group-{}", self.made);
-        let make = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP);
-        let make = make.with_body(to_vec(&SubscriptionGroupConfig::new(&name)));
+        let make = requests::make_group(&name);
         // A request that was not answered may still come, after the deletion.
         if ask(self.cluster, master, make).await.is_some()
             && ask(self.cluster, master, commit(&name, 1)).await.is_some()
@@ -126,9 +126,7 @@ impl<'a> Administrator<'a> {
 
     async fn delete_group(&mut self, master: NodeId) {
         let name = self.groups.remove(0);
-        let header = DeleteSubscriptionGroup { group_name: name.as_str().into(), clean_offset: true };
-        let delete = Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header);
-        if ask(self.cluster, master, delete).await.is_some() {
+        if ask(self.cluster, master, requests::delete_group(&name, true)).await.is_some() {
             self.deleted.push(name);
         }
     }
@@ -159,30 +157,4 @@ impl<'a> Administrator<'a> {
             sometimes!("a group commits at a slave");
         }
     }
-}
-
-pub(crate) fn commit(group: &str, offset: i64) -> Command {
-    let (consumer_group, topic) = (group.into(), TOPIC.into());
-    let header = UpdateConsumerOffset { consumer_group, topic, queue_id: Some(0), commit_offset: Some(offset) };
-    Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)
-}
-
-pub(crate) fn make_topic(number: u64) -> Command {
-    topic_of(&format!("topic-{number}"), 1 + number as i32 % 4, 6)
-}
-
-/// Makes a topic, or changes it.
-pub(super) fn topic_of(name: &str, queues: i32, perm: i32) -> Command {
-    Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-        topic: name.to_owned().into(),
-        default_topic: None,
-        read_queue_nums: queues,
-        write_queue_nums: queues,
-        perm,
-        topic_filter_type: None,
-        topic_sys_flag: 0,
-        order: false,
-        attributes: None,
-        force: false,
-    })
 }

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
-use metaq::proto::remoting::requests::PullHeader;
 use metaq::proto::remoting::response::{
     PULL_NOT_FOUND, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, SUCCESS, SYSTEM_BUSY,
 };
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::Command;
 
-use super::calm::{self, becomes, configure, send_some, visible, AT_ONCE, REJOINED};
-use super::script::{at_step, kill, Script, MASTER};
-use super::slaves::{call, send_to};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, TOPIC};
 use crate::faults::{DiskFault, Fault};
+use crate::kit::replication::calm::{self, becomes, configure, send_some, visible, AT_ONCE, REJOINED};
+use crate::kit::replication::slaves::{call, send_to};
+use crate::kit::requests::Pull;
+use crate::kit::script::{at_step, kill, Script, MASTER};
 use crate::plan::Plan;
 use crate::replicas::log_index::LogIndex;
 use crate::scenarios::{Scenario, Verdict};
@@ -168,24 +168,8 @@ async fn far_behind(cluster: &Cluster) -> Verdict {
 }
 
 async fn pull(cluster: &Cluster, node: NodeId, from: i64) -> Option<Command> {
-    let header = PullHeader {
-        consumer_group: GROUP.into(),
-        topic: TOPIC.into(),
-        queue_id: 0,
-        queue_offset: from,
-        max_msg_nums: 1,
-        // It may be held, and brings its subscription.
-        sys_flag: 2 | 4,
-        commit_offset: 0,
-        suspend_timeout_millis: HOLD.as_millis() as i64,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    };
-    call(cluster, node, Command::request(request::PULL_MESSAGE).with_ext(&header)).await
+    let pull = Pull { most: 1, hold: Some(HOLD), ..Pull::new(GROUP, TOPIC, 0, from as u64) };
+    call(cluster, node, pull.command()).await
 }
 
 fn number(response: &Command, name: &str) -> Option<i64> {

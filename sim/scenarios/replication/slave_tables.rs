@@ -6,27 +6,24 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::broker::metadata_sync::PROGRESS_EVERY_MS;
-use metaq::proto::body::{
-    from_slice, to_vec, DelayOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupWrapper,
-    TopicConfigSerializeWrapper,
-};
-use metaq::proto::remoting::requests::DeleteSubscriptionGroup;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::body::SubscriptionGroupConfig;
+use metaq::proto::remoting::requests::UpdateAndCreateTopic;
+use metaq::proto::remoting::Command;
 
-use super::calm::{self, send_some, AT_ONCE, REJOINED};
-use super::lost_masters::started;
-use super::script::{at_step, crash, hang, kill, power_cut, Script, HELD_US, MASTER};
-use super::slave_metadata::{commit, topic_of};
-use super::slaves::{all_offsets, ask};
 use crate::checkers::Violation;
 use crate::client::Producer;
 use crate::cluster::{Cluster, TOPIC};
 use crate::faults::heal;
+use crate::kit::replication::calm::{self, send_some, AT_ONCE, REJOINED};
+use crate::kit::replication::slaves::{ask, started};
+use crate::kit::requests::{self, delete_topic};
+use crate::kit::script::{at_step, crash, hang, kill, power_cut, Script, HELD_US, MASTER};
+use crate::kit::tables::{commit, entries, Entries};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
-use crate::world::{NodeId, World};
+use crate::world::World;
 
 pub const TABLES: Scenario = Scenario {
     name: "slave_tables",
@@ -58,9 +55,6 @@ const MESSAGES: i64 = 12;
 /// Topics and groups are copied at once, after a rest of ten times the last copy's duration.
 const SETTINGS_WITHIN: Duration = Duration::from_millis(500);
 const PROGRESS_WITHIN: Duration = Duration::from_millis(PROGRESS_EVERY_MS as u64 + 700);
-
-/// Each entry of a broker's tables as text, by its table and key.
-pub(crate) type Entries = BTreeMap<String, String>;
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = calm::begin(&world, &plan).await?;
@@ -116,8 +110,7 @@ impl Admin<'_> {
             (4, Some(name)) => (group(&name, number), SETTINGS_WITHIN),
             (5, Some(name)) => {
                 self.groups.remove(&name);
-                let header = DeleteSubscriptionGroup { group_name: name.as_str().into(), clean_offset: true };
-                (Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header), SETTINGS_WITHIN)
+                (requests::delete_group(&name, true), SETTINGS_WITHIN)
             }
             (_, Some(name)) => {
                 let offset = self.groups.entry(name.clone()).or_default();
@@ -144,12 +137,12 @@ impl Admin<'_> {
 }
 
 fn group(name: &str, retry_max_times: i32) -> Command {
-    let group = SubscriptionGroupConfig { retry_max_times, ..SubscriptionGroupConfig::new(name) };
-    Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&group))
+    requests::put_group(&SubscriptionGroupConfig { retry_max_times, ..SubscriptionGroupConfig::new(name) })
 }
 
-fn delete_topic(name: &str) -> Command {
-    Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", name)
+/// Makes a topic, or changes it.
+fn topic_of(name: &str, queues: i32, perm: i32) -> Command {
+    requests::put_topic(&UpdateAndCreateTopic { perm, ..requests::topic_header(name, queues as u32) })
 }
 
 /// Looks once, after `limit`.
@@ -166,18 +159,4 @@ pub(crate) fn compare(own: Option<Entries>, masters: Option<Entries>) -> Result<
         Some(key) => Err(format!("has {:?} for {key}, and its master {:?}", own.get(key), masters.get(key))),
         None => Ok(()),
     }
-}
-
-pub(crate) async fn entries(cluster: &Cluster, node: NodeId) -> Option<Entries> {
-    let body = |code| async move { Some(ask(cluster, node, Command::request(code)).await?.body) };
-    let topics: TopicConfigSerializeWrapper = from_slice(&body(request::GET_ALL_TOPIC_CONFIG).await?).ok()?;
-    let groups: SubscriptionGroupWrapper = from_slice(&body(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await?).ok()?;
-    let delays = body(request::GET_ALL_DELAY_OFFSET).await.unwrap_or_default();
-    let delays: DelayOffsetSerializeWrapper = from_slice(&delays).unwrap_or_default();
-    let offsets = all_offsets(cluster, node).await?.offset_table;
-    let topics = topics.topic_config_table.iter().map(|(key, it)| (format!("topic {key}"), format!("{it:?}")));
-    let groups = groups.subscription_group_table.iter().map(|(key, it)| (format!("group {key}"), format!("{it:?}")));
-    let offsets = offsets.iter().map(|(key, it)| (format!("the offsets of {key}"), format!("{it:?}")));
-    let delays = delays.offset_table.iter().map(|(key, it)| (format!("delay level {key}"), it.to_string()));
-    Some(topics.chain(groups).chain(offsets).chain(delays).collect())
 }

@@ -6,15 +6,16 @@ use std::time::Duration;
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
 use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::requests::{DeleteTopicInBroker, PullHeader, UpdateAndCreateTopic};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{response, Command};
 
-use super::script::{at_step, hold_log, kill, stop, Script, MASTER};
-use super::slaves::{begin_in_sync, promote_newest, trouble, COPIED};
 use crate::checkers::{acknowledged_kept, Violation};
 use crate::client::{message_of, Producer, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, HA_PORT};
 use crate::history::{Event, Queue};
+use crate::kit::draws::trouble;
+use crate::kit::replication::slaves::{begin_in_sync, promote_newest, COPIED};
+use crate::kit::requests::{self, Pull};
+use crate::kit::script::{at_step, hold_log, kill, stop, Script, MASTER};
 use crate::plan::{Plan, Send};
 use crate::random::Stream;
 use crate::replicas::{log_length, logs_become_equal};
@@ -124,24 +125,11 @@ async fn promoted(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn make(cluster: &Cluster) -> Verdict {
-    let make = Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-        topic: TOPIC.into(),
-        default_topic: None,
-        read_queue_nums: QUEUES as i32,
-        write_queue_nums: QUEUES as i32,
-        perm: 6,
-        topic_filter_type: None,
-        topic_sys_flag: 0,
-        order: false,
-        attributes: None,
-        force: false,
-    });
-    insist(cluster, make).await
+    insist(cluster, requests::make_topic(TOPIC, QUEUES)).await
 }
 
 async fn delete(cluster: &Cluster) -> Verdict {
-    let header = DeleteTopicInBroker { topic: TOPIC.into() };
-    insist(cluster, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await?;
+    insist(cluster, requests::delete_topic(TOPIC)).await?;
     cluster.world.history().add(cluster.admin, Event::MayLose);
     Ok(())
 }
@@ -203,22 +191,7 @@ pub(crate) async fn shown(cluster: &Cluster, node: NodeId, topic: &str, id: u32)
     let mut remote = Remote::new(cluster.world.env(cluster.admin), address);
     let (mut found, mut next) = (Vec::new(), 0);
     loop {
-        let pull = Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-            consumer_group: "auditors".into(),
-            topic: topic.into(),
-            queue_id: id as i32,
-            queue_offset: next,
-            max_msg_nums: 32,
-            sys_flag: 4,
-            commit_offset: 0,
-            suspend_timeout_millis: 0,
-            subscription: Some("*".into()),
-            sub_version: 0,
-            expression_type: None,
-            max_msg_bytes: None,
-            request_source: None,
-            proxy_forward_client_id: None,
-        });
+        let pull = Pull::new("auditors", topic, id, next).command();
         let answer = remote.call(pull, LIMIT).await.ok()?;
         match answer.code {
             response::SUCCESS => {}

@@ -8,20 +8,21 @@ use futures::future::{join, select, Either};
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::{ids, sys_flag};
-use metaq::proto::remoting::requests::{SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
 use crate::client::body_of;
 use crate::cluster::{GROUP, TOPIC};
 use crate::faults::{DiskFault, Fault, Limit, ProcessFault};
+use crate::kit::exact::{at_step, choices};
+use crate::kit::peer::{pull_one, Peer, Pulled};
+use crate::kit::requests::{self, Pull, SendMessage};
+use crate::kit::transactions::halves::{half, prepared};
 use crate::plan::Plan;
-use crate::scenarios::groups::bench::{at_step, Bench};
-use crate::scenarios::groups::peer::{Peer, Pull, Pulled};
-use crate::scenarios::transactions::requests::{half, prepared};
 use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::stage::{self, Stage};
 use crate::world::World;
-use crate::{sometimes, stage};
 
 /// Every reader of the store meets cold pages, and all other promises hold meanwhile.
 pub const CACHE: Scenario = Scenario {
@@ -89,16 +90,16 @@ fn never_blocked(world: &World) -> Verdict {
 }
 
 async fn neighbours(world: World, plan: Arc<Plan>) -> Verdict {
-    let mut bench = Bench::start(&world, &plan).await;
-    let (broker, frozen) = (bench.cluster.brokers[0], world.clone());
+    let (stage, mut random) = (Stage::without_workload(&world, &plan).await, choices(&world));
+    let (broker, frozen) = (stage.clients.brokers[0], world.clone());
     // The machine's one thread stands still for as long as it waits.
     world.disk(broker).on_blocked(move |time| {
         frozen.later(Duration::ZERO, move |world| world.pause(broker));
         frozen.later(time, move |world| world.resume(broker));
     });
     world.step(FILL);
-    let (mut peer, mut positions) = (bench.peer("cold"), Vec::new());
-    let half = peer.ask(half(BACKLOG, 3, None, &mut bench.random)).await?;
+    let (mut peer, mut positions) = (stage.peer("cold"), Vec::new());
+    let half = peer.ask(half(BACKLOG, 3, None, &mut random)).await?;
     peer.ask(send("Gone", 0, 0)).await?;
     for message in 0..BACKLOG {
         let sent = peer.ask(send(TOPIC, i32::from(message % SPARSE != 0), message)).await?;
@@ -108,11 +109,11 @@ async fn neighbours(world: World, plan: Arc<Plan>) -> Verdict {
     let commit = prepared(BACKLOG, &half).expect("it is stored").end(sys_flag::TRANSACTION_COMMIT);
     let cold = async {
         sparse_pull(&world, &mut peer).await?;
-        beside_a_greedy_one(&world, &mut peer, bench.peer("greedy"), positions[0]).await?;
+        beside_a_greedy_one(&world, &mut peer, stage.peer("greedy"), positions[0]).await?;
         other_readers(&world, &mut peer, positions[50], commit).await
     };
     let (Either::Left((verdict, _)) | Either::Right((verdict, _))) =
-        select(pin!(cold), pin!(warm(&world, bench.peer("warm")))).await;
+        select(pin!(cold), pin!(warm(&world, stage.peer("warm")))).await;
     verdict?;
     sometimes!("warm requests were served beside cold ones");
     never_blocked(&world)
@@ -123,7 +124,7 @@ async fn warm(world: &World, mut peer: Peer) -> Verdict {
     for message in 1_000.. {
         let began = world.now();
         let offset = peer.send(WARM_QUEUE, message, "warm").await?;
-        let pulled = peer.pull(Pull::new(GROUP, WARM_QUEUE, offset)).await?;
+        let pulled = peer.pull(pull_one(GROUP, WARM_QUEUE, offset)).await?;
         // Its own page may have been evicted in between.
         let was_evicted = world.noted(world.find("broker-0").expect("it runs"), |noted| {
             (noted.what == "disk fault" && noted.at >= began).then_some(())
@@ -145,7 +146,7 @@ async fn evict(world: &World) {
 async fn sparse_pull(world: &World, peer: &mut Peer) -> Verdict {
     evict(world).await;
     let began = world.now();
-    let Pulled { messages, .. } = peer.pull(Pull { most: 32, ..Pull::new(GROUP, 0, 0) }).await?;
+    let Pulled { messages, .. } = peer.pull(Pull { most: 32, ..pull_one(GROUP, 0, 0) }).await?;
     let took = world.now() - began;
     if messages.is_empty() || !messages.iter().copied().eq((0..messages.len() as u64).map(|at| (at, at * SPARSE))) {
         return Err(Violation::new(SERVED, format!("a pull got {messages:?}")));
@@ -160,7 +161,7 @@ async fn sparse_pull(world: &World, peer: &mut Peer) -> Verdict {
 async fn beside_a_greedy_one(world: &World, peer: &mut Peer, mut greedy: Peer, position: u64) -> Verdict {
     evict(world).await;
     // Not neighbours in the log: those share pages.
-    let mut pulls: Vec<Command> = (5..85).map(|at| Pull::new(GROUP, 1, at * 2 - 5).command()).collect();
+    let mut pulls: Vec<Command> = (5..85).map(|at| pull_one(GROUP, 1, at * 2 - 5).command()).collect();
     let mut answers = vec![None; pulls.len()];
     let modest = async {
         world.sleep(READ / 4).await;
@@ -182,20 +183,18 @@ async fn beside_a_greedy_one(world: &World, peer: &mut Peer, mut greedy: Peer, p
 
 /// Every other kind of request that needs the device.
 async fn other_readers(world: &World, peer: &mut Peer, position: u64, commit: Command) -> Verdict {
-    let (topic, queue, position, never) =
-        (("topic", TOPIC), ("queueId", "0"), position.to_string(), i64::MAX.to_string());
+    let (topic, queue, never) = (("topic", TOPIC), ("queueId", "0"), i64::MAX.to_string());
     let key = [topic, ("key", "key-50"), ("maxNum", "8"), ("beginTimestamp", "0"), ("endTimestamp", &never)];
-    let back = [("offset", &*position), ("group", GROUP), ("delayLevel", "1"), ("unitMode", "false")];
     let requests = [
-        Pull { most: 32, tags: Some("tag-50"), ..Pull::new(GROUP, 1, 0) }.command(),
+        Pull { most: 32, tags: Some("tag-50"), ..pull_one(GROUP, 1, 0) }.command(),
         with(request::QUERY_MESSAGE, &key),
         with(request::SEARCH_OFFSET_BY_TIMESTAMP, &[topic, queue, ("timestamp", "1")]),
         with(request::GET_TOPIC_STATS_INFO, &[topic]),
         with(request::GET_BROKER_RUNTIME_INFO, &[]),
-        with(request::CONSUMER_SEND_MSG_BACK, &back),
+        requests::send_back(GROUP, TOPIC, position, 1, None),
         commit,
-        with(request::DELETE_TOPIC_IN_BROKER, &[("topic", "Gone")]),
-        with(request::UPDATE_BROKER_CONFIG, &[]).with_body(b"fileReservedTime=0".to_vec()),
+        requests::delete_topic("Gone"),
+        requests::configure("fileReservedTime=0"),
         with(request::DELETE_EXPIRED_COMMITLOG, &[]),
     ];
     for request in requests {
@@ -203,7 +202,7 @@ async fn other_readers(world: &World, peer: &mut Peer, position: u64, commit: Co
         peer.ask(request).await?;
     }
     let deadline = world.now() + Duration::from_secs(120);
-    while peer.ask(with(request::GET_MIN_OFFSET, &[topic, queue])).await?.ext("offset") == Some("0") {
+    while peer.ask(requests::min_offset(TOPIC, 0)).await?.ext("offset") == Some("0") {
         if world.now() > deadline {
             return Err(Violation::new(SERVED, "no segment has expired"));
         }
@@ -221,14 +220,5 @@ fn with(code: i32, fields: &[(&str, &str)]) -> Command {
 /// A message of about a page.
 fn send(topic: &str, queue_id: i32, message: u64) -> Command {
     let properties = format!("TAGS\u{1}tag-{message}\u{2}KEYS\u{1}key-{message}\u{2}");
-    let header = SendHeader {
-        properties: Text::plain(&properties),
-        producer_group: "producers".into(),
-        topic: topic.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: 4,
-        queue_id,
-        ..SendHeader::default()
-    };
-    Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(message, 4_200))
+    SendMessage { properties, ..SendMessage::new(topic, queue_id) }.command(body_of(message, 4_200))
 }

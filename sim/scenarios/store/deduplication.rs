@@ -7,9 +7,9 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::remoting::response;
 
-use super::operator::{Operator, Request};
 use crate::checkers::Violation;
 use crate::cluster::TOPIC;
+use crate::kit::operator::{Operator, Request};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;

@@ -12,12 +12,12 @@ use metaq::config::broker::BrokerSettings;
 use metaq::env::{Env, Stream};
 use metaq::proto::message::record::iterate;
 use metaq::proto::message::BodyCrc;
-use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Serialization};
+use metaq::proto::remoting::{response, Command, Serialization};
 
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{BROKER_PORT, GROUP, STORE, TOPIC};
+use crate::kit::requests::{Pull, SendMessage};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
 use crate::world::World;
@@ -80,38 +80,16 @@ async fn send_and_pull(remote: &mut Remote, offset: i64, len: usize, limit: Dura
         Ok(answer) => Err(Violation::new(SERVED, format!("{what} {offset}: code {} {:?}", answer.code, answer.remark))),
         Err(error) => Err(Violation::new(SERVED, format!("{what} {offset} of {len} bytes: {error}"))),
     };
-    let header = SendHeader {
-        producer_group: "shop".into(),
-        topic: TOPIC.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: 1,
-        ..SendHeader::default()
-    };
-    let (code, body) = (request::SEND_MESSAGE_V2, vec![offset as u8; len]);
-    call("send", Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body(body.clone())).await?;
+    let send = SendMessage { group: "shop", template_queues: 1, ..SendMessage::new(TOPIC, 0) };
+    let body = vec![offset as u8; len];
+    call("send", send.command(body.clone())).await?;
     let pulled = call("pull", pull(offset)).await?;
     let is_whole = iterate(&pulled.body, BodyCrc::Verify).flatten().next().is_some_and(|record| record.body() == body);
     is_whole.then_some(()).ok_or_else(|| Violation::new(SERVED, format!("message {offset} came back changed")))
 }
 
 fn pull(offset: i64) -> Command {
-    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-        consumer_group: GROUP.into(),
-        topic: TOPIC.into(),
-        queue_id: 0,
-        queue_offset: offset,
-        max_msg_nums: 1,
-        // It may be held, and brings its subscription.
-        sys_flag: 2 | 4,
-        commit_offset: 0,
-        suspend_timeout_millis: 5_000,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    })
+    Pull { most: 1, hold: Some(Duration::from_secs(5)), ..Pull::new(GROUP, TOPIC, 0, offset as u64) }.command()
 }
 
 fn pulls(count: usize) -> Vec<u8> {

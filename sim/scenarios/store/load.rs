@@ -4,7 +4,8 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
 use crate::cluster::GROUP;
-use crate::scenarios::replication::{copies, slaves};
+use crate::kit::draws::trouble;
+use crate::kit::replication::copies;
 use crate::scenarios::Scenario;
 
 /// What the simulator's own speed is measured with: a thousand messages a second for ten seconds.
@@ -47,7 +48,7 @@ pub const LARGE: Scenario = Scenario {
         let mut random = d.random("large");
         d.each_send(|send| send.bytes = 8 + (random.below(1_000_000) >> random.pick(&[0, 0, 2, 10])) as u32);
         d.faults(1..=5, &["kill", "power_cut", "stall", "cut", "clog", "client_dies", "client_stalls"]);
-        d.fault(0..=3, "members", slaves::trouble);
+        d.fault(0..=3, "members", trouble);
     },
     play: |world, plan| copies::play(world, plan).boxed_local(),
 };

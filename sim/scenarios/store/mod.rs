@@ -6,7 +6,6 @@ mod deduplication;
 mod disks;
 mod hoarders;
 mod load;
-pub(crate) mod operator;
 mod retention;
 mod small_disk;
 mod stalls;

@@ -9,13 +9,13 @@ use futures::FutureExt;
 use metaq::config::broker::BrokerConfig;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::{Disk, OpenMode};
-use metaq::proto::remoting::requests::{GetMaxOffset, GetMinOffset, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::operator::{Operator, Request};
 use crate::checkers::Violation;
 use crate::cluster::{QUEUES, STORE, TOPIC};
 use crate::disk::DriveSettings;
+use crate::kit::operator::{Operator, Request};
+use crate::kit::requests;
 use crate::ledger::NEEDLESS;
 use crate::plan::Plan;
 use crate::random::Stream;
@@ -98,23 +98,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 impl Story {
     async fn make_reserved_topic(&mut self) -> Verdict {
         let attributes = format!("+reserve.time={}", self.config.file_reserved_time + 2);
-        let header = UpdateAndCreateTopic {
-            topic: RESERVED.into(),
-            default_topic: None,
-            read_queue_nums: QUEUES as i32,
-            write_queue_nums: QUEUES as i32,
-            perm: 6,
-            topic_filter_type: Some("SINGLE_TAG".into()),
-            topic_sys_flag: 0,
-            order: false,
-            attributes: Some(attributes.into()),
-            force: false,
-        };
-        self.operator
-            .cluster
-            .ask(0, Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header))
-            .await
-            .map(drop)
+        let make = requests::make_topic(RESERVED, QUEUES).with("attributes", &attributes);
+        self.operator.cluster.ask(0, make).await.map(drop)
     }
 
     /// Writes some segments of different ages, outside of the hours in which expired ones are deleted.
@@ -239,11 +224,7 @@ impl Story {
                 let records = ledger.records.iter().filter(|record| record.topic == TOPIC && record.queue_id == id);
                 (records.clone().filter(|record| record.position < log_min).count() as u64, records.count() as u64)
             };
-            let (topic, queue_id) = (TOPIC.into(), id as i32);
-            let ask_min = Command::request(request::GET_MIN_OFFSET).with_ext(&GetMinOffset { topic, queue_id });
-            let header = GetMaxOffset { topic: TOPIC.into(), queue_id, committed: true };
-            for (ask, expected) in [(ask_min, min), (Command::request(request::GET_MAX_OFFSET).with_ext(&header), max)]
-            {
+            for (ask, expected) in [(requests::min_offset(TOPIC, id), min), (requests::max_offset(TOPIC, id), max)] {
                 let response = self.operator.call(ask).await?;
                 if response.ext("offset") != Some(&expected.to_string()) {
                     let finding =

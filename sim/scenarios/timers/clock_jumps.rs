@@ -13,14 +13,12 @@ use crate::checkers::{
 };
 use crate::cluster::{Cluster, GROUP};
 use crate::history::{Event, Timed};
+use crate::kit::transactions::sellers::{find_given_up, of_transactions, Database, Habits, Seller};
 use crate::plan::Plan;
-use crate::scenarios::transactions::transaction_support::{find_given_up, Database, Habits, Seller};
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::Bounds;
 use crate::workload::Workload;
 use crate::world::World;
-
-use crate::scenarios::promotion::promoted::of_transactions;
 
 /// Timed and delayed messages and transactions.
 pub const JUMPS: Scenario = Scenario {

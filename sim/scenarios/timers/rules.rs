@@ -9,18 +9,18 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::proto::message::properties;
 use metaq::proto::message::record::RecordView;
-use metaq::proto::remoting::requests::RecallMessage;
 use metaq::proto::remoting::response::{
     ILLEGAL_OPERATION, INVALID_PARAMETER, MESSAGE_ILLEGAL, NO_PERMISSION, SUCCESS, SYSTEM_ERROR,
 };
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::Command;
 
 use crate::checkers::Violation;
 use crate::client::{body_of, message_of};
 use crate::cluster::{QUEUES, TOPIC};
+use crate::kit::operator::{Operator, Request};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::store::operator::{Operator, Request};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::World;
@@ -126,7 +126,7 @@ impl Story {
     }
 
     async fn set(&mut self, setting: &str) -> Verdict {
-        self.operator.cluster.ask(0, Command::request(request::UPDATE_BROKER_CONFIG).with_body(setting)).await.map(drop)
+        self.operator.cluster.ask(0, requests::configure(setting)).await.map(drop)
     }
 
     async fn responds(
@@ -159,13 +159,7 @@ impl Story {
     }
 
     async fn recall(&mut self, message: u64, handle: &str, code: i32) -> Verdict {
-        let header = RecallMessage {
-            producer_group: Some("producers".into()),
-            topic: TOPIC.into(),
-            recall_handle: handle.into(),
-        };
-        let command = Command::request(request::RECALL_MESSAGE).with_ext(&header);
-        self.responds(&format!("the recall of {message}"), command, code).await?;
+        self.responds(&format!("the recall of {message}"), requests::recall(TOPIC, handle), code).await?;
         if code == SUCCESS {
             self.expected.remove(&message);
         }

@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
-use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{request, Command};
 
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, GROUP, QUEUES, TOPIC};
@@ -15,6 +13,7 @@ use crate::draft::Draft;
 use crate::faults::{self, Calls, DiskFault, Fault};
 use crate::inspect::only_in_read_queues;
 use crate::judge::judge;
+use crate::kit::requests;
 use crate::plan::{Expect, Plan};
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::{begin_faults, Bounds};
@@ -168,7 +167,7 @@ async fn retention(world: World, plan: Arc<Plan>) -> Verdict {
     let workload = Workload::start(&cluster, &plan);
     begin_faults(&world, &plan);
     workload.finished().await;
-    let change = |text: &str| Command::request(request::UPDATE_BROKER_CONFIG).with_body(text);
+    let change = |text: &str| requests::configure(text);
     cluster.ask(0, change(KEEP_NOTHING)).await?;
     let files = || world.env(cluster.brokers[0]).disk.read_dir(Path::new(COMMIT_LOG)).unwrap_or_default();
     // The last ones are the one in work and the one made for the time after it; both will hold what is put again.
@@ -195,19 +194,7 @@ async fn queues_removed(world: World, plan: Arc<Plan>) -> Verdict {
     workload.finished().await;
     begin_faults(&world, &plan);
     let queues = world.random("queues").between(1, u64::from(QUEUES) - 1) as u32;
-    let header = UpdateAndCreateTopic {
-        topic: TOPIC.into(),
-        default_topic: None,
-        read_queue_nums: queues as i32,
-        write_queue_nums: queues as i32,
-        perm: 6,
-        topic_filter_type: Some("SINGLE_TAG".into()),
-        topic_sys_flag: 0,
-        order: false,
-        attributes: None,
-        force: false,
-    };
-    cluster.ask(0, Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header)).await?;
+    cluster.ask(0, requests::make_topic(TOPIC, queues)).await?;
     world.sleep(Duration::from_secs(100)).await;
     faults::heal(&world);
     world.sleep(Bounds::of(&plan).delivered).await;

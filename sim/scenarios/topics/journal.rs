@@ -2,7 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::draft::Draft;
-use crate::scenarios::transactions::decisions::crash;
+use crate::kit::draws::crash;
 use crate::triggers::Moment;
 
 /// The step after each change.

@@ -8,21 +8,21 @@ use futures::FutureExt;
 use metaq::proto::body::{
     from_slice, to_vec, SubscriptionGroupConfig, SubscriptionGroupList, SubscriptionGroupWrapper,
 };
-use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndGetGroupForbidden};
+use metaq::proto::remoting::requests::UpdateAndGetGroupForbidden;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
 use crate::client::{Asker, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, TOPIC};
-use crate::faults;
+use crate::kit::requests;
 use crate::model::{Answer, Request};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
-use crate::triggers;
 use crate::world::World;
+use crate::{faults, triggers};
 
 /// Single groups change while changes go to the journal.
 pub const MANY_GROUPS: Scenario = Scenario {
@@ -88,8 +88,7 @@ impl Operator<'_> {
         let command = match (self.known.get_mut(&name), self.random.below(3)) {
             (Some(_), 0) => {
                 self.known.remove(&name);
-                let delete = DeleteSubscriptionGroup { group_name: name.as_str().into(), clean_offset: false };
-                Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&delete)
+                requests::delete_group(&name, false)
             }
             (Some(group), 1) => {
                 group.forbidden = !group.forbidden;
@@ -123,8 +122,7 @@ impl Operator<'_> {
         let mut asker = Asker::new(&cluster.world, cluster.admin, &address, &cluster.broker_name(0));
         for (group, clean_offset) in [(name(0), false), (name(1), true)] {
             asker.ask(&Request::Commit(group.clone(), "tool".to_owned(), queue.clone(), 0), "tool").await;
-            let delete = DeleteSubscriptionGroup { group_name: group.as_str().into(), clean_offset };
-            cluster.ask(0, Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&delete)).await?;
+            cluster.ask(0, requests::delete_group(&group, clean_offset)).await?;
             let told = asker.ask(&Request::Offset(group.clone(), queue.clone(), false), "tool").await;
             if matches!(told, Some(Answer::Offset(Some(_)))) == clean_offset {
                 let finding = format!("{group} was deleted with cleanOffset={clean_offset}, and has {told:?}");
@@ -142,10 +140,7 @@ impl Operator<'_> {
         let address = format!("{}:{BROKER_PORT}", world.ip(self.cluster.brokers[0]));
         let mut remote = Remote::new(world.env(self.cluster.admin), address);
         let get = |group| Command::request(request::GET_SUBSCRIPTIONGROUP_CONFIG).with("group", group);
-        let create = |group| {
-            Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP)
-                .with_body(to_vec(&SubscriptionGroupConfig::new(group)))
-        };
+        let create = requests::make_group;
         for (what, command, succeeds) in [
             ("asking for a new group", get("last"), creates),
             ("creating the last group", create("last"), true),

@@ -6,19 +6,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList, TopicConfigSerializeWrapper};
-use metaq::proto::remoting::requests::{DeleteTopicInBroker, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, Command};
 
 use super::journal::{crashes, has_restarted, reach_mark, ACKNOWLEDGED, CHANGES};
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
-use crate::faults;
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
 use crate::stage::begin_faults;
-use crate::triggers;
 use crate::world::World;
+use crate::{faults, triggers};
 
 /// Single topics change where changes stand beside the file.
 pub const MANY_TOPICS: Scenario = Scenario {
@@ -82,25 +81,12 @@ impl Operator<'_> {
         // Old ones and new ones.
         let topic = name(TOPICS as u64 - CHANGING / 2 + self.random.below(CHANGING));
         if self.known.contains_key(&topic) && self.random.below(3) == 0 {
-            let delete = DeleteTopicInBroker { topic: topic.as_str().into() };
-            self.cluster.ask(0, Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&delete)).await?;
+            self.cluster.ask(0, requests::delete_topic(&topic)).await?;
             self.known.remove(&topic);
             return Ok(());
         }
         let queues = 1 + self.random.below(8) as i32;
-        let make = UpdateAndCreateTopic {
-            topic: topic.as_str().into(),
-            default_topic: None,
-            read_queue_nums: queues,
-            write_queue_nums: queues,
-            perm: 6,
-            topic_filter_type: None,
-            topic_sys_flag: 0,
-            order: false,
-            attributes: None,
-            force: false,
-        };
-        self.cluster.ask(0, Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&make)).await?;
+        self.cluster.ask(0, requests::make_topic(&topic, queues as u32)).await?;
         self.known.insert(topic, queues);
         Ok(())
     }

@@ -9,18 +9,17 @@ use std::time::Duration;
 use futures::future::join;
 use futures::FutureExt;
 use metaq::config::properties;
-use metaq::proto::body::{from_slice, to_vec, GroupForbidden, SubscriptionGroupConfig};
-use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, DeleteTopicInBroker, UpdateAndCreateTopic};
+use metaq::proto::body::{from_slice, GroupForbidden, SubscriptionGroupConfig};
 use metaq::proto::remoting::{request, response, Command};
 
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, TOPIC};
 use crate::disk::Drive;
 use crate::inspect::Tables;
+use crate::kit::replication::slaves::{ask, send_to, started, tables};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::slaves::{ask, send_to, tables};
 use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -128,23 +127,12 @@ impl Told {
             0 | 1 => {
                 self.tables.topics.insert(name.to_owned(), number);
                 self.messages.entry(name).or_default();
-                Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-                    topic: name.into(),
-                    default_topic: None,
-                    read_queue_nums: number,
-                    write_queue_nums: number,
-                    perm: 6,
-                    topic_filter_type: Some("SINGLE_TAG".into()),
-                    topic_sys_flag: 0,
-                    order: false,
-                    attributes: None,
-                    force: false,
-                })
+                requests::make_topic(name, number as u32)
             }
             2 | 3 => {
                 self.tables.topics.remove(name);
                 self.messages.remove(name);
-                Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&DeleteTopicInBroker { topic: name.into() })
+                requests::delete_topic(name)
             }
             4..=6 if self.tables.groups.contains_key(name) && number > 1 => {
                 let readable = self.forbidden.remove(name) || !self.forbidden.insert(name);
@@ -153,17 +141,16 @@ impl Told {
             4..=6 => {
                 self.tables.groups.insert(name.to_owned(), number);
                 let group = SubscriptionGroupConfig { retry_max_times: number, ..SubscriptionGroupConfig::new(name) };
-                Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&group))
+                requests::put_group(&group)
             }
             7 | 8 => {
                 self.tables.groups.remove(name);
                 self.forbidden.remove(name);
-                let header = DeleteSubscriptionGroup { group_name: name.into(), clean_offset: true };
-                Command::request(request::DELETE_SUBSCRIPTIONGROUP).with_ext(&header)
+                requests::delete_group(name, true)
             }
             _ => {
                 let value = self.setting.insert((1_000 + number).to_string());
-                Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("{SETTING}={value}\n"))
+                requests::configure(format!("{SETTING}={value}\n"))
             }
         }
     }
@@ -173,8 +160,7 @@ impl Told {
         let asked = |command| async { ask(cluster, broker, command).await.ok_or("does not answer") };
         tables(cluster, broker).await.ok_or("does not answer")?.are_those_of(&self.tables)?;
         for (topic, messages) in &self.messages {
-            let end =
-                asked(Command::request(request::GET_MAX_OFFSET).with("topic", topic).with("queueId", "0")).await?;
+            let end = asked(requests::max_offset(topic, 0)).await?;
             if end.ext("offset") != Some(&messages.to_string()) {
                 return Err(format!("has {:?} messages of {topic}, and {messages} were sent", end.ext("offset")));
             }

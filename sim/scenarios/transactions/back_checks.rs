@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use super::account::Transaction;
 use crate::checkers::Violation;
+use crate::kit::transactions::sellers::Talk;
 use crate::scenarios::Verdict;
 
 const NOT_EARLY: &str = "back-checks are not early";
@@ -17,15 +18,6 @@ const SLACK_MS: i64 = 300;
 const RECONNECT_MS: i64 = 12_000;
 /// For so much longer a broker may send back-checks into a connection that is dead.
 const HALF_OPEN_MS: i64 = 20_000;
-
-/// What the producers know of one transaction.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Talk {
-    /// Back-checks that they received.
-    pub asked: usize,
-    /// When they first sent a decision that the broker has to take.
-    pub told_at: Option<i64>,
-}
 
 /// The schedule of one broker, in milliseconds of its wall clock.
 #[derive(Debug)]

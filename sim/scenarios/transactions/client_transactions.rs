@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use metaq::client::{Client, LocalTransaction, Message, Received, TransactionProducer};
 
-use super::transaction_support::{Seller, COMMIT, PRODUCERS, ROLLBACK};
 use crate::client::body_of;
 use crate::cluster::TOPIC;
 use crate::history::Event;
+use crate::kit::transactions::sellers::{Seller, COMMIT, PRODUCERS, ROLLBACK};
 use crate::random::Stream;
 
 impl Seller {

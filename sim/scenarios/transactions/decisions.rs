@@ -4,9 +4,10 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{self, AsyncFlush, SyncFlush};
 
 use super::story::{play, Strictness, SELLERS};
-use super::transaction_support::Habits;
 use crate::draft::Draft;
-use crate::faults::{ClientFault, ClockFault, DiskFault, Draw, Fault, NetFault, ProcessFault};
+use crate::faults::{ClientFault, ClockFault, DiskFault, Fault, NetFault, ProcessFault};
+use crate::kit::draws::{crash, power_cut};
+use crate::kit::transactions::sellers::Habits;
 use crate::scenarios::Scenario;
 use crate::triggers::{Moment, Trigger};
 use crate::world::World;
@@ -156,16 +157,4 @@ fn spread(d: &mut Draft) {
 
 fn saved_progress() -> Moment {
     Moment::Save("consumerOffset".to_owned())
-}
-
-fn power_cut(d: &mut Draw<'_>) -> Fault {
-    Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.us_up_to(1_000) })
-}
-
-/// A broker is killed or loses its power.
-pub(crate) fn crash(d: &mut Draw<'_>) -> Fault {
-    match d.random.below(3) {
-        0 => Fault::Process(ProcessFault::Kill { machine: d.broker(), down_us: d.us_up_to(3_000) }),
-        _ => power_cut(d),
-    }
 }

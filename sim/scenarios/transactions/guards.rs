@@ -9,14 +9,15 @@ use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::response::{ILLEGAL_OPERATION, NO_PERMISSION, SUCCESS, SYSTEM_BUSY, TOPIC_NOT_EXIST};
 use metaq::proto::remoting::{request, Command};
 
-use super::decisions::crash;
 use super::on_disk::LogReader;
-use super::requests::{half, prepared, pull_given_up, Prepared};
-use super::transaction_support::{Database, Habits, Seller, COMMIT, ROLLBACK};
 use crate::checkers::Violation;
 use crate::client::{message_of, Remote};
 use crate::cluster::{Cluster, BROKER_PORT, TOPIC};
 use crate::faults::{Calls, DiskFault, Fault, ProcessFault};
+use crate::kit::draws::crash;
+use crate::kit::requests;
+use crate::kit::transactions::halves::{half, prepared, pull_given_up, Prepared};
+use crate::kit::transactions::sellers::{Database, Habits, Seller, COMMIT, ROLLBACK};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::scenarios::{Scenario, Verdict};
@@ -141,9 +142,7 @@ impl Script {
         for half in open {
             self.expect("a rollback", half.end(ROLLBACK), SUCCESS).await?;
         }
-        let reject = |is_on: bool| {
-            Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("rejectTransactionMessage={is_on}\n"))
-        };
+        let reject = |is_on: bool| requests::configure(format!("rejectTransactionMessage={is_on}\n"));
         self.expect("a change of rejectTransactionMessage", reject(true), SUCCESS).await?;
         self.expect("a half message under rejectTransactionMessage", extra, NO_PERMISSION).await?;
         self.expect("a change of rejectTransactionMessage", reject(false), SUCCESS).await.map(drop)
@@ -151,7 +150,7 @@ impl Script {
 
     async fn deleted_topic(&mut self) -> Verdict {
         let half = self.prepare(None).await?;
-        let delete = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", TOPIC);
+        let delete = requests::delete_topic(TOPIC);
         self.expect("the deletion of the topic", delete, SUCCESS).await?;
         self.expect("a commit into a deleted topic", half.end(COMMIT), TOPIC_NOT_EXIST).await?;
         self.cluster.make_topic(0).await;

@@ -6,9 +6,7 @@ mod client_transactions;
 pub(crate) mod decisions;
 mod guards;
 mod on_disk;
-pub(crate) mod requests;
 pub(crate) mod story;
-pub(crate) mod transaction_support;
 
 use super::Subject;
 

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use metaq::proto::body::TopicRouteData;
 use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::requests::{ConsumerSendMsgBack, PullHeader, QueryConsumerOffset};
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{response, Command};
 
 use super::routes::CALL_LIMIT;
 use super::{message_of, ClientError, Routes};
 use crate::checkers::Violation;
 use crate::history::{Event, Message, Queue};
+use crate::kit::requests::{self, Pull};
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
@@ -165,15 +165,8 @@ impl Consumer {
     }
 
     async fn hand_back(&mut self, route: &TopicRouteData, pulled: &Pulled) -> Result<(), ClientError> {
-        let request = Command::request(request::CONSUMER_SEND_MSG_BACK).with_ext(&ConsumerSendMsgBack {
-            offset: pulled.position as i64,
-            group: self.group.as_str().into(),
-            delay_level: 1 + (pulled.message % 2) as i32,
-            origin_msg_id: None,
-            origin_topic: Some((*self.queue.topic).into()),
-            unit_mode: false,
-            max_reconsume_times: Some(self.tries_max as i32),
-        });
+        let level = 1 + (pulled.message % 2) as i32;
+        let request = requests::send_back(&self.group, &self.queue.topic, pulled.position, level, Some(self.tries_max));
         let (group, history): (Arc<str>, _) = (self.group.as_str().into(), self.world.history());
         history.add(self.node, Event::HandingBack(group.clone(), pulled.message));
         let answer = self.routes.ask(route, &self.queue.broker, request, CALL_LIMIT).await?;
@@ -194,12 +187,7 @@ impl Consumer {
 
     /// The group's offset, or the queue's beginning if it has none.
     async fn committed(&mut self, route: &TopicRouteData) -> Result<u64, ClientError> {
-        let ask = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&QueryConsumerOffset {
-            consumer_group: self.group.as_str().into(),
-            topic: (*self.queue.topic).into(),
-            queue_id: self.queue.id as i32,
-            set_zero_if_not_found: true,
-        });
+        let ask = requests::query_offset(&self.group, &self.queue.topic, self.queue.id, true);
         let answer = self.routes.ask(route, &self.queue.broker, ask, CALL_LIMIT).await?;
         match answer.code {
             response::SUCCESS => Ok(answer.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0)),
@@ -231,22 +219,9 @@ impl Consumer {
 
 /// A pull of `count` messages at most, without a filter.
 pub(super) fn pull(group: &str, queue: &Queue, from: u64, sys_flag: i32, count: i32) -> Command {
-    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-        consumer_group: group.into(),
-        topic: (*queue.topic).into(),
-        queue_id: queue.id as i32,
-        queue_offset: from as i64,
-        max_msg_nums: count,
-        sys_flag,
-        commit_offset: from as i64,
-        suspend_timeout_millis: HOLD.as_millis() as i64,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: Some("TAG".into()),
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    })
+    let pull =
+        Pull { most: count as u32, expression_type: Some("TAG"), ..Pull::new(group, &queue.topic, queue.id, from) };
+    Pull { commit: Some(from), hold: Some(HOLD), ..pull }.command_with_flags(sys_flag)
 }
 
 fn next_of(answer: &Command) -> Option<u64> {

@@ -5,20 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metaq::proto::body::small::GetConsumerListByGroupResponseBody;
-use metaq::proto::body::{
-    from_slice, to_vec, ConsumerData, HeartbeatData, LockBatchRequestBody, LockBatchResponseBody, MessageQueue,
-};
-use metaq::proto::filter::SubscriptionData;
-use metaq::proto::remoting::requests::{
-    GetConsumerListByGroup, GetMaxOffset, GetMinOffset, PullHeader, QueryConsumerOffset, UnregisterClient,
-    UpdateAndCreateTopic, UpdateConsumerOffset,
-};
+use metaq::proto::body::{from_slice, LockBatchResponseBody, MessageQueue};
+use metaq::proto::remoting::requests::GetConsumerListByGroup;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::routes::CALL_LIMIT;
 use super::Remote;
 use crate::cluster::TOPIC;
 use crate::history::{Event, Queue};
+use crate::kit::peer::{number, pull_one};
+use crate::kit::requests::{self, Pull};
 use crate::world::{NodeId, World};
 
 /// How long a client trusts in a lock, counted from its request: RocketMQ's clients count from the answer, which is as
@@ -68,34 +64,14 @@ impl Member {
 
     /// Says that it is there; true if it was heard.
     pub async fn beat(&mut self) -> bool {
-        let subscription = SubscriptionData {
-            topic: TOPIC.to_owned(),
-            sub_string: "*".to_owned(),
-            sub_version: 1,
-            ..SubscriptionData::default()
-        };
-        let data = HeartbeatData {
-            client_id: self.client.to_string(),
-            consumer_data_set: vec![ConsumerData {
-                group_name: self.group.to_string(),
-                subscription_data_set: vec![subscription],
-                ..ConsumerData::default()
-            }],
-            ..HeartbeatData::default()
-        };
         // What the broker makes of a heartbeat is unknown if no answer comes, so it counts from here on.
         self.note(Event::Joined(self.group.clone(), self.client.clone()));
-        let request = Command::request(request::HEART_BEAT).with_body(to_vec(&data));
-        self.ask(request).await.is_some()
+        self.ask(requests::consumer_heartbeat(&self.group, &self.client, &[TOPIC])).await.is_some()
     }
 
     /// Says goodbye to the group.
     pub async fn leave(&mut self) {
-        let request = Command::request(request::UNREGISTER_CLIENT).with_ext(&UnregisterClient {
-            client_id: (*self.client).into(),
-            producer_group: None,
-            consumer_group: Some((*self.group).into()),
-        });
+        let request = requests::unregister(&self.client, None, Some(&self.group));
         self.note(Event::Left(self.group.clone(), self.client.clone()));
         self.ask(request).await;
         self.remote.disconnect();
@@ -115,7 +91,9 @@ impl Member {
     /// Locks queues, or renews what it holds of them.
     pub async fn lock(&mut self, queues: &[Queue]) {
         let until = self.world.now() + LOCK_TRUST;
-        let Some(answer) = self.ask(self.lock_request(request::LOCK_BATCH_MQ, queues)).await else { return };
+        let Some(answer) = self.ask(requests::lock(&self.group, &self.client, queues.iter().map(named))).await else {
+            return;
+        };
         let granted = from_slice::<LockBatchResponseBody>(&answer.body).map(|body| body.lock_ok_mq_set);
         let granted = granted.unwrap_or_default();
         for queue in queues {
@@ -135,7 +113,7 @@ impl Member {
                 self.note(Event::Unlocking(self.group.clone(), self.client.clone(), queue.clone()));
             }
         }
-        self.ask(self.lock_request(request::UNLOCK_BATCH_MQ, queues)).await;
+        self.ask(requests::unlock(&self.group, &self.client, queues.iter().map(named))).await;
     }
 
     /// Whether it believes that it holds a queue.
@@ -146,21 +124,6 @@ impl Member {
     /// Believes in no lock any more; nobody is told.
     pub fn forget(&mut self) {
         self.held.clear();
-    }
-
-    fn lock_request(&self, code: i32, queues: &[Queue]) -> Command {
-        let queue = |queue: &Queue| MessageQueue {
-            broker_name: queue.broker.to_string(),
-            queue_id: queue.id as i32,
-            topic: queue.topic.to_string(),
-        };
-        let body = LockBatchRequestBody {
-            client_id: self.client.to_string(),
-            consumer_group: self.group.to_string(),
-            mq_set: queues.iter().map(queue).collect(),
-            only_this_broker: false,
-        };
-        Command::request(code).with_body(to_vec(&body))
     }
 
     /// Commits an offset; true if that was acknowledged.
@@ -175,23 +138,12 @@ impl Member {
 
     /// Commits an offset of a queue that another member has taken over; that must change nothing.
     pub async fn commit_late(&mut self, queue: &Queue, offset: u64) -> bool {
-        let request = Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&UpdateConsumerOffset {
-            consumer_group: (*self.group).into(),
-            topic: (*queue.topic).into(),
-            queue_id: Some(queue.id as i32),
-            commit_offset: Some(offset as i64),
-        });
-        self.ask(request).await.is_some()
+        self.ask(requests::commit(&self.group, &queue.topic, queue.id, offset)).await.is_some()
     }
 
     /// Asks for the group's offset.
     pub async fn offset(&mut self, queue: &Queue) -> Option<u64> {
-        let request = Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&QueryConsumerOffset {
-            consumer_group: (*self.group).into(),
-            topic: (*queue.topic).into(),
-            queue_id: queue.id as i32,
-            set_zero_if_not_found: false,
-        });
+        let request = requests::query_offset(&self.group, &queue.topic, queue.id, false);
         let answer = self.remote.call(request, CALL_LIMIT).await.ok()?;
         let told = match answer.code {
             response::SUCCESS => number(&answer, "offset"),
@@ -204,33 +156,15 @@ impl Member {
 
     /// Pulls at an offset and drops what comes: from then on the queue is its own. True if there was an answer.
     pub async fn pull(&mut self, queue: &Queue, from: u64) -> bool {
-        const SUBSCRIPTION: i32 = 4;
-        let request = Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-            consumer_group: (*self.group).into(),
-            topic: (*queue.topic).into(),
-            queue_id: queue.id as i32,
-            queue_offset: from as i64,
-            max_msg_nums: 1,
-            sys_flag: SUBSCRIPTION,
-            commit_offset: 0,
-            suspend_timeout_millis: 0,
-            subscription: Some("*".into()),
-            sub_version: 1,
-            expression_type: Some("TAG".into()),
-            max_msg_bytes: None,
-            request_source: None,
-            proxy_forward_client_id: None,
-        });
+        let request = Pull { topic: &queue.topic, ..pull_one(&self.group, queue.id, from) }.command();
         self.remote.call(request, CALL_LIMIT).await.is_ok()
     }
 
     /// Asks for a queue's range.
     pub async fn range(&mut self, queue: &Queue) -> Option<(u64, u64)> {
-        let (topic, queue_id, asked) = (&*queue.topic, queue.id as i32, self.world.now());
-        let ask = GetMinOffset { topic: topic.into(), queue_id };
-        let min = self.ask(Command::request(request::GET_MIN_OFFSET).with_ext(&ask)).await?;
-        let ask = GetMaxOffset { topic: topic.into(), queue_id, committed: true };
-        let max = self.ask(Command::request(request::GET_MAX_OFFSET).with_ext(&ask)).await?;
+        let asked = self.world.now();
+        let min = self.ask(requests::min_offset(&queue.topic, queue.id)).await?;
+        let max = self.ask(requests::max_offset(&queue.topic, queue.id)).await?;
         let (min, max) = (number(&min, "offset")?, number(&max, "offset")?);
         self.note(Event::Range(queue.clone(), min, max, asked));
         Some((min, max))
@@ -238,19 +172,7 @@ impl Member {
 
     /// Makes a topic, or changes it; true if that was acknowledged.
     pub async fn make_topic(&mut self, topic: &str) -> bool {
-        let request = Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-            topic: topic.into(),
-            default_topic: Some("TBW102".into()),
-            read_queue_nums: 1,
-            write_queue_nums: 1,
-            perm: 6,
-            topic_filter_type: Some("SINGLE_TAG".into()),
-            topic_sys_flag: 0,
-            order: false,
-            attributes: None,
-            force: false,
-        });
-        let made = self.ask(request).await.is_some();
+        let made = self.ask(requests::make_topic_as_mqadmin(topic, 1)).await.is_some();
         if made {
             self.note(Event::TopicMade(topic.into()));
         }
@@ -284,6 +206,6 @@ impl Member {
     }
 }
 
-fn number(answer: &Command, name: &str) -> Option<u64> {
-    answer.ext(name).and_then(|value| value.parse().ok())
+fn named(queue: &Queue) -> MessageQueue {
+    requests::queue(&queue.broker, &queue.topic, queue.id)
 }

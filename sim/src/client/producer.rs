@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use metaq::proto::body::{QueueData, TopicRouteData};
 use metaq::proto::message::batch;
-use metaq::proto::remoting::requests::{RecallMessage, SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::remoting::{response, Command};
 
 use super::routes::CALL_LIMIT;
 use super::{body_of, ClientError, Routes};
 use crate::history::{Event, Place, Queue};
+use crate::kit::requests::{self, SendMessage};
 use crate::plan::{Manner, Send};
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -125,11 +125,7 @@ impl Producer {
         let (wait, nameservers) = (Duration::from_millis(u64::from(send.recall_ms)), self.nameservers.clone());
         world.clone().spawn(node, async move {
             env.clock.sleep(wait).await;
-            let request = Command::request(request::RECALL_MESSAGE).with_ext(&RecallMessage {
-                producer_group: Some("producers".into()),
-                topic: topic.as_str().into(),
-                recall_handle: handle.as_str().into(),
-            });
+            let request = requests::recall(&topic, &handle);
             world.history().add(node, Event::Recalling(message));
             let answer = Routes::new(env, &nameservers).ask(&route, &broker, request, CALL_LIMIT).await;
             if answer.is_ok_and(|answer| answer.code == response::SUCCESS) {
@@ -167,29 +163,19 @@ impl Producer {
     /// The request for one message, or for a batch of several.
     fn request(&self, sends: &[Send], id: i32) -> Command {
         let body = |send: &Send| body_of(send.message, send.bytes as usize);
-        let (code, properties, body) = match sends {
-            [send] => (request::SEND_MESSAGE_V2, self.properties(send), body(send)),
+        let (properties, body) = match sends {
+            [send] => (self.properties(send), body(send)),
             _ => {
                 let mut items = Vec::new();
                 for send in sends {
                     let item = batch::Item { flag: 0, body: &body(send), properties: &self.properties(send) };
                     batch::push_item(&mut items, &item).expect("it is small");
                 }
-                (request::SEND_BATCH_MESSAGE, String::new(), items)
+                (String::new(), items)
             }
         };
-        let header = SendHeader {
-            properties: Text::plain(&properties),
-            producer_group: "producers".into(),
-            topic: self.topic.as_str().into(),
-            default_topic: "TBW102".into(),
-            default_topic_queue_nums: 4,
-            queue_id: id,
-            born_timestamp: self.routes.env().clock.now().0,
-            batch: sends.len() > 1,
-            ..SendHeader::default()
-        };
-        let request = Command::request(code).with_ext(&(SendNames::V2, &header)).with_body(body);
+        let (born_ms, is_batch) = (self.routes.env().clock.now().0, sends.len() > 1);
+        let request = SendMessage { properties, born_ms, is_batch, ..SendMessage::new(&self.topic, id) }.command(body);
         match sends[0].manner {
             Manner::Oneway => request.oneway(),
             _ => request,

@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use metaq::proto::message::properties;
 use metaq::proto::message::record::{iterate, BodyCrc};
-use metaq::proto::remoting::requests::{
-    BoundaryType, GetMinOffset, QueryMessage, SearchOffsetByTimestamp, ViewMessageById,
-};
+use metaq::proto::remoting::requests::{BoundaryType, QueryMessage, SearchOffsetByTimestamp, ViewMessageById};
 use metaq::proto::remoting::{request, response, Command};
 
 use super::consumer::{pull, SUBSCRIPTION};
@@ -16,6 +14,7 @@ use crate::checkers::Violation;
 use crate::cluster::{AUDITORS, BROKER_PORT, GROUP};
 use crate::history::Queue;
 use crate::inspect::{Lookups, Record, Sight, LOOKED_UP};
+use crate::kit::requests;
 use crate::random::Stream;
 use crate::sometimes;
 use crate::world::{NodeId, World};
@@ -128,9 +127,10 @@ impl Seeker {
     }
 
     async fn range(&mut self, queue: &Queue) -> Option<(u64, u64)> {
-        let of = GetMinOffset { topic: (*queue.topic).into(), queue_id: queue.id as i32 };
-        let min = self.offset(Command::request(request::GET_MIN_OFFSET).with_ext(&of)).await?;
-        Some((min, self.offset(Command::request(request::GET_MAX_OFFSET).with_ext(&of)).await?))
+        let min = self.offset(requests::min_offset(&queue.topic, queue.id)).await?;
+        // Without the field `committed`, as older clients ask.
+        let max = Command { code: request::GET_MAX_OFFSET, ..requests::min_offset(&queue.topic, queue.id) };
+        Some((min, self.offset(max).await?))
     }
 
     async fn pulled(&mut self, queue: &Queue, offset: u64) -> Option<Option<Record>> {

@@ -1,3 +1,16 @@
 //! What scenarios and workloads share. A subject's scenarios import from here, and never from another subject.
 
+pub(crate) mod draws;
+pub(crate) mod exact;
+pub(crate) mod library;
+pub(crate) mod operator;
+pub(crate) mod peer;
+pub(crate) mod promises;
+pub(crate) mod replication;
 pub mod requests;
+pub(crate) mod script;
+pub(crate) mod tables;
+pub(crate) mod transactions;
+
+#[cfg(test)]
+mod tests;

@@ -173,6 +173,12 @@ pub fn make_topic(topic: &str, queues: u32) -> Command {
     put_topic(&topic_header(topic, queues))
 }
 
+/// [`make_topic`] with the optional fields that mqadmin fills in.
+pub fn make_topic_as_mqadmin(topic: &str, queues: u32) -> Command {
+    let (default_topic, topic_filter_type) = (Some("TBW102".into()), Some("SINGLE_TAG".into()));
+    put_topic(&UpdateAndCreateTopic { default_topic, topic_filter_type, ..topic_header(topic, queues) })
+}
+
 /// Deletes a topic on a broker.
 pub fn delete_topic(topic: &str) -> Command {
     Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", topic)
@@ -343,6 +349,8 @@ pub struct Pop<'a> {
     pub invisible_ms: u64,
     /// How long the broker may wait for a message.
     pub poll_ms: u64,
+    /// The tag expression.
+    pub tags: &'a str,
     /// Whether the group consumes in order.
     pub is_ordered: bool,
     /// A repeated request with the same id gets the same messages.
@@ -352,7 +360,17 @@ pub struct Pop<'a> {
 impl<'a> Pop<'a> {
     /// For up to 32 messages of all queues, unordered and without waiting.
     pub fn new(group: &'a str, topic: &'a str, invisible_ms: u64) -> Self {
-        Pop { group, topic, queue: -1, most: 32, invisible_ms, poll_ms: 0, is_ordered: false, attempt_id: None }
+        Pop {
+            group,
+            topic,
+            queue: -1,
+            most: 32,
+            invisible_ms,
+            poll_ms: 0,
+            tags: "*",
+            is_ordered: false,
+            attempt_id: None,
+        }
     }
 
     /// The request.
@@ -361,6 +379,9 @@ impl<'a> Pop<'a> {
             .with("maxMsgNums", &self.most.to_string())
             .with("invisibleTime", &self.invisible_ms.to_string())
             .with("pollTime", &self.poll_ms.to_string())
+            .with("bornTime", "0")
+            .with("initMode", "0")
+            .with("exp", self.tags)
             .with("order", &self.is_ordered.to_string());
         self.attempt_id.into_iter().fold(command, |command, id| command.with("attemptId", id))
     }

@@ -4,12 +4,12 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::time::Duration;
 
-use metaq::proto::remoting::requests::GetMaxOffset;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::response;
 
 use super::slaves::{ask, begin_in_sync, replication_at, send_to};
 use crate::checkers::Violation;
 use crate::cluster::{Cluster, TOPIC};
+use crate::kit::requests;
 use crate::plan::Plan;
 use crate::scenarios::Verdict;
 use crate::world::{NodeId, World};
@@ -75,13 +75,12 @@ pub(crate) async fn send_some(cluster: &Cluster, count: u64) -> Verdict {
 
 /// How many messages of the first queue a broker shows to consumers.
 pub(crate) async fn visible(cluster: &Cluster, node: NodeId) -> Option<u64> {
-    let header = GetMaxOffset { topic: TOPIC.into(), queue_id: 0, committed: true };
-    ask(cluster, node, Command::request(request::GET_MAX_OFFSET).with_ext(&header)).await?.ext("offset")?.parse().ok()
+    ask(cluster, node, requests::max_offset(TOPIC, 0)).await?.ext("offset")?.parse().ok()
 }
 
 /// Changes settings of a running broker.
 pub(crate) async fn configure(cluster: &Cluster, node: NodeId, text: String) -> Verdict {
-    match ask(cluster, node, Command::request(request::UPDATE_BROKER_CONFIG).with_body(text.clone())).await {
+    match ask(cluster, node, requests::configure(text.clone())).await {
         Some(_) => Ok(()),
         None => {
             let finding = format!("{} does not take {text:?}", cluster.world.name(node));

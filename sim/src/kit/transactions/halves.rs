@@ -1,12 +1,13 @@
 //! The requests of a transactional producer, built by hand so that they can be wrong.
 
 use metaq::proto::message::{ids, properties, system};
-use metaq::proto::remoting::requests::{EndTransaction, PullHeader, SendHeader, SendNames, SendResponse};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::remoting::requests::SendResponse;
+use metaq::proto::remoting::{response, Command};
 
-use super::transaction_support::PRODUCERS;
+use super::sellers::PRODUCERS;
 use crate::client::body_of;
-use crate::cluster::{AUDITORS, QUEUES, TOPIC};
+use crate::cluster::{AUDITORS, TOPIC};
+use crate::kit::requests::{self, Pull, SendMessage};
 use crate::random::Stream;
 
 /// A half message that is stored.
@@ -29,17 +30,8 @@ impl Prepared {
     }
 
     pub fn end_as(&self, group: &str, decision: i32, from_transaction_check: bool) -> Command {
-        let header = EndTransaction {
-            topic: None,
-            producer_group: group.into(),
-            tran_state_table_offset: self.offset,
-            commit_log_offset: self.position,
-            commit_or_rollback: decision,
-            from_transaction_check,
-            msg_id: None,
-            transaction_id: Some(key(self.message).into()),
-        };
-        Command::request(request::END_TRANSACTION).with_ext(&header)
+        let id = key(self.message);
+        requests::end_transaction(group, &id, self.offset, self.position, decision, from_transaction_check)
     }
 }
 
@@ -62,19 +54,8 @@ pub(crate) fn half(message: u64, queue_id: i32, immunity_s: Option<u64>, random:
     if let Some(seconds) = immunity_s {
         properties::append(&mut text, properties::CHECK_IMMUNITY_TIME_IN_SECONDS, &seconds.to_string());
     }
-    let header = SendHeader {
-        producer_group: PRODUCERS.into(),
-        topic: TOPIC.into(),
-        default_topic: "TBW102".into(),
-        default_topic_queue_nums: QUEUES as i32,
-        queue_id,
-        sys_flag: 4,
-        properties: Text::plain(&text),
-        ..SendHeader::default()
-    };
-    let code = request::SEND_MESSAGE_V2;
     let body = body_of(message, random.below(300) as usize);
-    Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body(body)
+    SendMessage { group: PRODUCERS, properties: text, ..SendMessage::new(TOPIC, queue_id) }.command(body)
 }
 
 /// Where the response to a half message says that it is stored.
@@ -89,26 +70,27 @@ pub(crate) fn prepared(message: u64, answer: &Command) -> Option<Prepared> {
 }
 
 /// A pull of the transactions that were given up.
-pub(super) fn pull_given_up(queue_offset: i64) -> Command {
-    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-        consumer_group: AUDITORS.into(),
-        topic: system::TRANS_CHECK_MAX_TIME_TOPIC.into(),
-        queue_id: 0,
-        queue_offset,
-        max_msg_nums: 32,
-        sys_flag: 4,
-        commit_offset: 0,
-        suspend_timeout_millis: 0,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    })
+pub(crate) fn pull_given_up(queue_offset: i64) -> Command {
+    Pull::new(AUDITORS, system::TRANS_CHECK_MAX_TIME_TOPIC, 0, queue_offset as u64).command()
 }
 
 /// The id of a message's transaction.
-pub(super) fn key(message: u64) -> String {
+pub(crate) fn key(message: u64) -> String {
     format!("K{message:08}")
+}
+
+/// A half message that nobody decides about, or one whose time does not come.
+pub(crate) fn waiting(number: u64, is_half: bool, queue_id: i32) -> Command {
+    let mut text = String::new();
+    let key = format!("waiting-{number}");
+    properties::append(&mut text, properties::UNIQ_KEY, &key);
+    match is_half {
+        true => {
+            properties::append(&mut text, properties::TRANSACTION_PREPARED, "true");
+            properties::append(&mut text, properties::PRODUCER_GROUP, "sellers");
+        }
+        // From the arrival on: each attempt asks for another second.
+        false => properties::append(&mut text, properties::TIMER_DELAY_MS, "36000000"),
+    }
+    SendMessage { group: "sellers", properties: text, ..SendMessage::new(TOPIC, queue_id) }.command("waits")
 }

@@ -11,7 +11,7 @@ use crate::sometimes;
 const LAG: Duration = Duration::from_millis(500);
 
 /// Looks at the disks until a slave has lagged.
-pub(super) async fn mark_lag(cluster: Cluster) {
+pub(crate) async fn mark_lag(cluster: Cluster) {
     let world = &cluster.world;
     let mut logs: Vec<[LogIndex; 2]> = cluster.slaves.iter().map(|_| Default::default()).collect();
     loop {
@@ -26,7 +26,7 @@ pub(super) async fn mark_lag(cluster: Cluster) {
 }
 
 /// Looks at the disk of each slave that goes down.
-pub(super) fn mark_unsynced(cluster: &Cluster) {
+pub(crate) fn mark_unsynced(cluster: &Cluster) {
     let (world, slaves) = (cluster.world.clone(), cluster.slaves.clone());
     cluster.world.history().watch(move |event| {
         let Event::Down(name) = event else { return };

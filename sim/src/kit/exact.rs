@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use super::peer::Peer;
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT, START_LIMIT, STOP_LIMIT};
+use crate::cluster::{Cluster, START_LIMIT, STOP_LIMIT};
 use crate::draft::Draft;
 use crate::faults::{Fault, ProcessFault};
 use crate::plan::Plan;
 use crate::random::Stream;
-use crate::stage::begin_faults;
+use crate::stage::{begin_faults, Stage};
 use crate::triggers::{Moment, Trigger};
-use crate::world::World;
+use crate::world::{NodeId, World};
 
 /// What a disk without faults may add to anything that waits behind a save: a few slow fsyncs in a row.
 pub(crate) const DISK_SLACK: Duration = Duration::from_secs(3);
-pub(super) const CRASH_POINT: &str = "crash point";
+pub(crate) const CRASH_POINT: &str = "crash point";
 
 /// Fires at once when the story reaches `step` for the `nth` time.
 pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
@@ -26,7 +26,7 @@ pub(crate) fn at_step(step: &str, nth: u32) -> Option<Trigger> {
 }
 
 /// Plans a kill, a power cut or a clean stop at `per_mille` of the first `points` crash points.
-pub(super) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
+pub(crate) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     let mut random = draft.random("crashes");
     for nth in 1..=points {
         let (machine, down_us) = ("broker-0".to_owned(), random.between(20_000, 500_000));
@@ -41,6 +41,11 @@ pub(super) fn crashes(draft: &mut Draft, points: u32, per_mille: u64) {
     }
 }
 
+/// The random choices of a story. Kept plans depend on the name of the stream.
+pub(crate) fn choices(world: &World) -> Stream {
+    world.random("bench")
+}
+
 /// The broker went down and serves again.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Restart {
@@ -49,34 +54,34 @@ pub(crate) struct Restart {
     pub was_clean: bool,
 }
 
-/// See the module's text.
-pub(crate) struct Bench {
-    pub world: World,
-    pub cluster: Cluster,
-    pub random: Stream,
-}
-
-impl Bench {
-    pub async fn start(world: &World, plan: &Arc<Plan>) -> Bench {
-        let cluster = Cluster::start(world, plan).await;
+impl Stage {
+    /// Starts the servers and the plan's faults. The story brings its own clients.
+    pub async fn without_workload(world: &World, plan: &Arc<Plan>) -> Stage {
+        let stage = Stage::with_fixed_roles(Cluster::start(world, plan).await, plan);
         begin_faults(world, plan);
-        Bench { world: world.clone(), cluster, random: world.random("bench") }
+        stage
+    }
+
+    /// A client on `node` that sends each retry to the broker's master of that moment.
+    pub fn follower(&self, node: NodeId, broker: usize) -> Peer {
+        let stage = self.clone();
+        Peer::following(&self.world, node, move || stage.address(stage.cluster().brokers[broker]))
     }
 
     /// A new connection from the machine `name`, which is also the client id.
     pub fn peer(&self, name: &str) -> Peer {
         let node = self.world.find(name).unwrap_or_else(|| self.world.add_node(name));
-        Peer::new(&self.world, node, &format!("{}:{BROKER_PORT}", self.world.ip(self.cluster.brokers[0])))
+        self.follower(node, 0)
     }
 
     /// How long a change of offsets or locks may stay unsaved.
     pub fn saved_within(&self) -> Duration {
-        Duration::from_millis(self.cluster.config.flush_consumer_offset_interval) + DISK_SLACK
+        Duration::from_millis(self.clients.config.flush_consumer_offset_interval) + DISK_SLACK
     }
 
     /// Lets the plan take the broker down, and waits until it is back. All connections are dead after a restart.
     pub async fn crash_point(&self) -> Result<Option<Restart>, Violation> {
-        let (world, broker) = (&self.world, self.cluster.brokers[0]);
+        let (world, broker) = (&self.world, self.clients.brokers[0]);
         let (down_at, life) = (world.now(), world.incarnation(broker));
         world.step(CRASH_POINT);
         world.sleep(Duration::from_millis(2)).await;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use metaq::proto::message::record::{iterate, BodyCrc, RecordView};
-use metaq::proto::remoting::requests::{PullHeader, SendHeader, SendNames};
-use metaq::proto::remoting::{request, response, Command, Text};
+use metaq::proto::remoting::{request, response, Command};
 
+use super::requests::{Pull, SendMessage};
 use crate::checkers::Violation;
 use crate::client::{body_of, Remote};
 use crate::cluster::{Cluster, AUDITORS, BROKER_PORT, QUEUES, START_LIMIT, TOPIC};
@@ -51,21 +51,10 @@ impl Request {
     pub fn command(&self) -> Command {
         let properties: String =
             self.properties.iter().map(|(name, value)| format!("{name}\u{1}{value}\u{2}")).collect();
-        let (flag, born_timestamp, reconsume_times) = self.fields();
-        let header = SendHeader {
-            producer_group: "producers".into(),
-            topic: self.topic.into(),
-            default_topic: "TBW102".into(),
-            default_topic_queue_nums: QUEUES as i32,
-            queue_id: self.queue,
-            properties: Text::plain(&properties),
-            flag,
-            born_timestamp,
-            reconsume_times,
-            ..SendHeader::default()
-        };
+        let (flag, born_ms, reconsume_times) = self.fields();
         let body = if self.bytes == 0 { Vec::new() } else { body_of(self.message, self.bytes) };
-        Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body)
+        SendMessage { properties, flag, born_ms, reconsume_times, ..SendMessage::new(self.topic, self.queue) }
+            .command(body)
     }
 }
 
@@ -141,21 +130,5 @@ impl Operator {
 }
 
 fn pull(queue: u32, offset: u64) -> Command {
-    Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-        consumer_group: AUDITORS.into(),
-        topic: TOPIC.into(),
-        queue_id: queue as i32,
-        queue_offset: offset as i64,
-        max_msg_nums: 32,
-        // It brings its subscription.
-        sys_flag: 4,
-        commit_offset: 0,
-        suspend_timeout_millis: 0,
-        subscription: Some("*".into()),
-        sub_version: 0,
-        expression_type: None,
-        max_msg_bytes: None,
-        request_source: None,
-        proxy_forward_client_id: None,
-    })
+    Pull::new(AUDITORS, TOPIC, queue, offset).command()
 }

@@ -1,24 +1,23 @@
 //! Producers of transactions that speak in frames, so that they can also say what no good client says: nothing, everything
 //! twice, something late, the opposite. What they decided lies in a database that outlives them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::actors::net::{connect, ConnectionHandle, Output, Service};
-use metaq::proto::body::{to_vec, HeartbeatData, ProducerData};
 use metaq::proto::message::record::{iterate, BodyCrc};
 use metaq::proto::remoting::requests::CheckTransactionState;
 use metaq::proto::remoting::{request, response, Command, Head, RawFrame};
 
-use super::back_checks::Talk;
-use super::requests::{half, key, prepared, pull_given_up, Prepared};
+use super::halves::{half, key, prepared, pull_given_up, Prepared};
 use crate::checkers::Violation;
 use crate::client::message_of;
 use crate::cluster::{Cluster, QUEUES, TOPIC};
 use crate::history::Event;
+use crate::kit::requests;
 use crate::random::Stream;
 use crate::world::{NodeId, World};
 
@@ -57,7 +56,7 @@ pub struct Database {
 
 impl Database {
     /// What producers and broker said to each other about a transaction; `wall` converts a time to the broker's clock.
-    pub(super) fn talk(&self, message: u64, wall: impl Fn(Duration) -> i64) -> Talk {
+    pub(crate) fn talk(&self, message: u64, wall: impl Fn(Duration) -> i64) -> Talk {
         let (asked, told) = self.talks.lock().expect("no holder panics").get(&message).copied().unwrap_or_default();
         Talk { asked, told_at: told.map(wall) }
     }
@@ -128,7 +127,7 @@ pub struct Seller {
     database: Database,
     pub habits: Habits,
     /// Of 1,000 half messages, so many name their own time before the first back-check.
-    pub(super) immune_per_mille: u64,
+    pub(crate) immune_per_mille: u64,
     /// Messages that are still to be sent, by this process or the next.
     left: Arc<AtomicU64>,
 }
@@ -168,19 +167,19 @@ impl Seller {
     }
 
     /// Starts it as the machine's program, which the faults of a plan restart.
-    pub(super) fn install(&self) {
+    pub(crate) fn install(&self) {
         let seller = self.clone();
         self.world.set_program(self.node, move |_| seller.start());
         self.run(self.habits.count);
     }
 
     /// True once it has begun its last transaction.
-    pub(super) fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.left.load(Ordering::Relaxed) == 0
     }
 
     /// Pauses before the next transaction; false if there is none.
-    pub(super) async fn has_next(&self, random: &mut Stream) -> bool {
+    pub(crate) async fn has_next(&self, random: &mut Stream) -> bool {
         self.world.sleep(Duration::from_millis(random.below(self.habits.pace_ms.max(1)))).await;
         self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     }
@@ -206,12 +205,7 @@ impl Seller {
         loop {
             let address = self.address(broker);
             if let Ok(handle) = connect(&env, &address, Arc::clone(&service), LIMIT).await {
-                let heartbeat = HeartbeatData {
-                    client_id: self.world.name(self.node),
-                    producer_data_set: vec![ProducerData { group_name: PRODUCERS.to_owned() }],
-                    ..HeartbeatData::default()
-                };
-                let heartbeat = Command::request(request::HEART_BEAT).with_body(to_vec(&heartbeat));
+                let heartbeat = requests::producer_heartbeat(PRODUCERS, &self.world.name(self.node));
                 // One that is not answered is over: the next connection is a new one.
                 while handle.call(&*env.clock, heartbeat.clone(), LIMIT).await.is_ok() {
                     if self.address(broker) != address {
@@ -402,4 +396,24 @@ pub async fn find_given_up(cluster: &Cluster) -> Result<(), Violation> {
         }
     }
     Ok(())
+}
+
+/// What the history says of messages about which anybody decided: the others are no transactions.
+pub(crate) fn of_transactions(events: &[Event]) -> Vec<Event> {
+    let decided = |event: &Event| match event {
+        Event::Prepared(message) | Event::Deciding(message, _) => Some(*message),
+        _ => None,
+    };
+    let messages: BTreeSet<u64> = events.iter().filter_map(decided).collect();
+    let is_one = |event: &&Event| event.message().is_some_and(|message| messages.contains(&message));
+    events.iter().filter(is_one).cloned().collect()
+}
+
+/// What the producers know of one transaction.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Talk {
+    /// Back-checks that they received.
+    pub asked: usize,
+    /// When they first sent a decision that the broker has to take.
+    pub told_at: Option<i64>,
 }

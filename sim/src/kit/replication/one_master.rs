@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures::future::{join_all, FutureExt, RemoteHandle};
 use metaq::proto::remoting::response;
 
+use super::slaves::send_to;
 use crate::checkers::Violation;
 use crate::cluster::Cluster;
-use crate::scenarios::replication::slaves::send_to;
 use crate::sometimes;
 use crate::world::NodeId;
 

@@ -1,71 +1,33 @@
-//! A slave takes its master's place, and what all stories of slaves share.
+//! The steps of stories with slaves: waiting until they are in sync, promoting one, and asking a member directly.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures::FutureExt;
-use metaq::config::broker::FlushDiskType;
 use metaq::proto::body::json::from_slice;
 use metaq::proto::body::{
-    to_vec, ConsumerOffsetSerializeWrapper, HaRuntimeInfo, SubscriptionGroupConfig, SubscriptionGroupWrapper,
-    TopicConfigSerializeWrapper,
+    ConsumerOffsetSerializeWrapper, HaRuntimeInfo, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
-use metaq::proto::remoting::requests::{PromoteBroker, SendHeader, SendNames, Standing};
+use metaq::proto::remoting::requests::Standing;
 use metaq::proto::remoting::{own_request, request, response, Command};
 use metaq::store::epoch::Lineage;
 
 use super::ending::{deliveries, slaves_are_copies};
-use super::script::{at_step, master_is_lost, power_cut, Script, MASTER};
-use super::settings;
 use crate::checkers::{
-    acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_in_order, stored_once,
-    Violation,
+    acknowledged_kept, all_delivered, messages_intact, nothing_read_early, offsets_dense, stored_once, Violation,
 };
 use crate::client::{body_of, Remote};
 use crate::cluster::{Cluster, Slave, BROKER_PORT, GROUP, TOPIC};
-use crate::faults::{Draw, Fault, NetFault, ProcessFault};
 use crate::history::Event;
 use crate::inspect::{SlaveOffsets, Tables};
+use crate::kit::requests::{self, SendMessage};
 use crate::plan::Plan;
 use crate::random::Stream;
 use crate::routes::routes_are_true;
-use crate::scenarios::promotion::one_master::OneMaster;
-use crate::scenarios::{Scenario, Verdict};
+use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::Bounds;
-use crate::triggers::{Moment, Trigger};
-use crate::workload::{all_take_messages, Workload};
+use crate::workload::all_take_messages;
 use crate::world::{NodeId, World};
-
-/// A slave becomes the master by request while everything runs.
-pub const PROMOTION: Scenario = Scenario {
-    name: "promotion",
-    mark: "an old master came back after a promotion",
-    story:
-        "SYNC_MASTER: the master dies, hangs or is cut off, a slave is promoted while clients work, and the old master \
-            comes back, as a slave or by mistake as a master; nothing acknowledged is lost and no offset goes back",
-    draft: |d| {
-        d.slaves(2..=2).flush(&[FlushDiskType::SyncFlush]).consumer(GROUP, 0).producers(1..=2, 80..=140, &[200]);
-        settings::any_quorum(d);
-        master_is_lost(d, WORKING, d.plan().workload_us());
-        let mut random = d.random("promoted");
-        match random.below(3) {
-            // Whichever slave is chosen loses its power in one of the steps of its promotion.
-            0 => {
-                let (nth, delay_us) = (random.between(3, 10) as u32, random.below(3_000));
-                for slave in d.plan().roster().slaves {
-                    let on = Some(slave.clone());
-                    let trigger = Trigger { event: Moment::RoleChange, on, nth, delay_us, within_us: 0 };
-                    d.push(0, Some(trigger), power_cut(&slave, random.below(1_000_000)));
-                }
-            }
-            1 => at_step(d, PROMOTED, 1, random.below(20_000), power_cut(MASTER, random.below(1_000_000))),
-            _ => {}
-        }
-    },
-    play: |world, plan| promotion(world, plan).boxed_local(),
-};
 
 /// The step at which clients have begun to work.
 pub(crate) const WORKING: &str = "clients work";
@@ -79,44 +41,6 @@ const LIMIT: Duration = Duration::from_secs(2);
 /// A slave that hears its master has its tables within this time: it notices a dead connection, asks the NameServer, tries
 /// again.
 pub(crate) const COPIED: Duration = Duration::from_secs(60);
-
-/// One of the members dies, or master and slave do not hear each other.
-pub(crate) fn trouble(d: &mut Draw<'_>) -> Fault {
-    let (machine, for_us) = (d.member(), d.us_up_to(40_000));
-    match d.random.below(4) {
-        0 => Fault::Process(ProcessFault::Kill { machine, down_us: for_us }),
-        1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: for_us }),
-        2 => Fault::Process(ProcessFault::Pause { machine, for_us }),
-        _ => {
-            let (a, b) = (d.broker(), d.random.pick(&d.roster.slaves).clone());
-            Fault::Net(NetFault::Cut { a, b, for_us })
-        }
-    }
-}
-
-async fn promotion(world: World, plan: Arc<Plan>) -> Verdict {
-    let (mut cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("promotion"));
-    let workload = Workload::start(&cluster, &plan);
-    for slave in &cluster.slaves {
-        world.spawn_here(watch_offsets(cluster.clone(), slave.node));
-    }
-    let (mut script, master, watch) = (Script::begin(&world, &plan), cluster.brokers[0], OneMaster::watch(&cluster));
-    script.step(WORKING, &[(MASTER, master)]).await;
-    let trouble = Lost::of(&world, master);
-    world.sleep(Duration::from_millis(random.below(3_000))).await;
-    promote_newest(&mut cluster).await?;
-    script.disarm();
-    script.step(PROMOTED, &[(MASTER, cluster.brokers[0])]).await;
-    world.sleep(a_while(&mut random, 40_000)).await;
-    bring_back(&cluster, master, trouble, &mut random).await;
-    drop(watch);
-    workload.finished().await;
-    end_in_sync(&cluster, &plan).await?;
-    let events = world.history().events();
-    nothing_lost(&events)?;
-    stored_in_order(&events)?;
-    all_delivered(&events, &[GROUP])
-}
 
 /// A cluster whose slaves have their masters' tables.
 pub(crate) async fn begin_in_sync(world: &World, plan: &Plan) -> Result<Cluster, Violation> {
@@ -230,8 +154,7 @@ pub(crate) async fn promote(cluster: &mut Cluster, slave: Slave) -> Result<(), S
 /// The same, perhaps although other slaves are away or have more.
 pub(crate) async fn promote_despite(cluster: &mut Cluster, slave: Slave, despite_others: bool) -> Result<(), String> {
     let world = cluster.world.clone();
-    let promote =
-        Command::request(own_request::PROMOTE_BROKER).with_ext(&PromoteBroker { despite_master: true, despite_others });
+    let promote = requests::promote(true, despite_others);
     let address = format!("{}:{BROKER_PORT}", world.ip(slave.node));
     cluster.masters(slave.broker).promoting(slave.node);
     cluster.quorum().set_promoting(true);
@@ -275,9 +198,7 @@ pub(crate) async fn bring_back(cluster: &Cluster, master: NodeId, lost: Lost, ra
 }
 
 pub(crate) async fn make_group(cluster: &Cluster) -> Verdict {
-    let group = to_vec(&SubscriptionGroupConfig::new(GROUP));
-    let make = Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group);
-    cluster.ask(0, make).await.map(drop)
+    cluster.ask(0, requests::make_group(GROUP)).await.map(drop)
 }
 
 /// Waits until every slave's topics, groups and offsets are its master's.
@@ -324,9 +245,8 @@ pub(crate) async fn ask(cluster: &Cluster, node: NodeId, command: Command) -> Op
 
 /// Sends a message that no history knows to a broker, whatever routes say; the code of the answer, if one comes.
 pub(crate) async fn send_to(cluster: &Cluster, node: NodeId, topic: &str) -> Option<i32> {
-    let header = SendHeader { topic: topic.into(), ..SendHeader::default() };
-    let send = Command::request(request::SEND_MESSAGE_V2).with_ext(&(SendNames::V2, &header)).with_body(body_of(0, 8));
-    call(cluster, node, send).await.map(|answer| answer.code)
+    let send = SendMessage { group: "", template: "", template_queues: 0, ..SendMessage::new(topic, 0) };
+    call(cluster, node, send.command(body_of(0, 8))).await.map(|answer| answer.code)
 }
 
 /// The response of a broker, if one comes.
@@ -362,5 +282,13 @@ pub(crate) async fn watch_offsets(cluster: Cluster, node: NodeId) {
                 world.violated(Violation::new(NEVER_BACK, format!("{}: {finding}", world.name(node))));
             }
         }
+    }
+}
+
+/// Boots a broker, unless it runs, and waits until it answers: nobody promotes a slave while a member starts.
+pub(crate) async fn started(cluster: &Cluster, node: NodeId) {
+    cluster.world.boot(node);
+    while ask(cluster, node, Command::request(request::GET_BROKER_HA_STATUS)).await.is_none() {
+        cluster.world.sleep(Duration::from_millis(100)).await;
     }
 }

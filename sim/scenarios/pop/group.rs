@@ -1,4 +1,4 @@
-//! How every POP story begins and ends: one broker, perhaps with a slave, and one group.
+//! The consumer group with which every POP story begins and ends. Its stage has one broker, perhaps with a slave.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -8,25 +8,24 @@ use std::time::Duration;
 
 use madsim::task::JoinHandle;
 use metaq::config::broker::BrokerRole;
-use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
+use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::message::record::{self, BodyCrc};
-use metaq::proto::remoting::requests::PullHeader;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::Command;
 
-use super::consumer::{Ask, Consumer, Group, Handle};
+use super::consumer::{Ask, Consumer, Handle, Shared};
 use super::{habits, inside};
 use crate::checkers::Violation;
 use crate::client::{message_of, Producer};
-use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, STORE, TOPIC};
+use crate::cluster::{Cluster, AUDITORS, GROUP, QUEUES, TOPIC};
 use crate::history::{Event, Message, Queue};
+use crate::kit::replication::calm::all_caught_up;
+use crate::kit::replication::slaves::{in_sync, offsets, promote_newest, replication_at, started, COPIED};
+use crate::kit::requests::{self, Pull};
+use crate::kit::script::{restart, Script};
 use crate::plan::{broker_name, Manner, Plan, Send};
 use crate::routes::routes_are_true;
-use crate::scenarios::replication::calm::all_caught_up;
-use crate::scenarios::replication::lost_masters::started;
-use crate::scenarios::replication::script::{restart, Script};
-use crate::scenarios::replication::slaves::{in_sync, offsets, promote_newest, replication_at, COPIED};
 use crate::scenarios::Verdict;
-use crate::stage::Bounds;
+use crate::stage::{Bounds, Stage};
 use crate::workload::pop::checkers::{self, DOCUMENTED, DRAINED};
 use crate::workload::pop::seen::{Seen, Terms};
 use crate::world::{NodeId, World};
@@ -38,9 +37,11 @@ pub(super) const NO_POISON: u64 = u64::MAX;
 /// Longer than any lease of these stories, and than a promoted broker withholds FIFO queues.
 const DRAINED_WITHIN: Duration = Duration::from_secs(120);
 
-pub(super) struct Bench {
+/// A story's consumer group.
+pub(super) struct PopGroup {
+    /// The stage's servers, with the roles that the story's promotions have given them.
     pub cluster: Cluster,
-    pub group: Arc<Group>,
+    pub shared: Arc<Shared>,
     machines: [NodeId; 3],
     workers: Vec<JoinHandle<()>>,
     poison: u64,
@@ -66,28 +67,19 @@ pub(super) async fn gets(
     expect(what, got.as_deref(), Some(offsets)).map(|()| batch.unwrap_or_default())
 }
 
-impl Bench {
-    /// Starts the cluster and the plan's faults. The plan decides what `terms` promise.
-    pub async fn begin(world: &World, plan: &Plan, terms: Terms) -> Result<(Bench, Script), Violation> {
-        Bench::begin_with(world, plan, terms, "").await
+impl PopGroup {
+    /// Starts the plan's stage, and the group on it.
+    pub async fn begin(world: &World, plan: &Arc<Plan>, terms: Terms) -> Result<(PopGroup, Script), Violation> {
+        PopGroup::on(&Stage::start(world, plan).await?, terms).await
     }
 
-    /// The same with `settings` that a plan cannot hold, as the lines of a settings file.
-    pub async fn begin_with(
-        world: &World,
-        plan: &Plan,
-        terms: Terms,
-        settings: &str,
-    ) -> Result<(Bench, Script), Violation> {
-        let path = format!("{STORE}/config/broker.properties");
-        let file = (!settings.is_empty()).then_some((path.as_str(), settings.as_bytes()));
-        let cluster = Cluster::start_with(world, plan, file.as_slice()).await;
+    /// Creates the group and starts the plan's faults. The plan decides what `terms` promise.
+    pub async fn on(stage: &Stage, terms: Terms) -> Result<(PopGroup, Script), Violation> {
+        let (world, plan, cluster) = (&stage.world, &*stage.plan, stage.cluster());
         routes_are_true(&cluster, Bounds::of(plan).registered).await?;
-        let mut group = SubscriptionGroupConfig::new(GROUP);
-        group.retry_max_times = terms.attempts_max as i32 - 1;
-        cluster
-            .ask(0, Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&group)))
-            .await?;
+        let mut config = SubscriptionGroupConfig::new(GROUP);
+        config.retry_max_times = terms.attempts_max as i32 - 1;
+        cluster.ask(0, requests::put_group(&config)).await?;
         // Stories without producers count on their timing.
         if terms.is_calm || plan.operations() == 0 {
             cluster.members().into_iter().for_each(|node| world.disk(node).make_steady());
@@ -97,9 +89,9 @@ impl Bench {
         let is_sync_master = cluster.config.broker_role == BrokerRole::SyncMaster;
         let terms = Terms { keeps_journal: terms.keeps_journal && !plan.may_lose(), is_sync_master, ..terms };
         let (master, seen) = (Mutex::new(cluster.brokers[0]), Mutex::new(Seen { terms, ..Seen::default() }));
-        let group = Arc::new(Group { world: world.clone(), master, seen, is_stopping: false.into() });
+        let shared = Arc::new(Shared { world: world.clone(), master, seen, is_stopping: false.into() });
         let machines = CONSUMERS.map(|name| world.add_node(name));
-        Ok((Bench { cluster, group, machines, workers: Vec::new(), poison: NO_POISON }, Script::begin(world, plan)))
+        Ok((PopGroup { cluster, shared, machines, workers: Vec::new(), poison: NO_POISON }, Script::begin(world, plan)))
     }
 
     pub fn master(&self) -> NodeId {
@@ -108,7 +100,7 @@ impl Bench {
 
     /// A consumer on each machine, for the story to drive.
     pub fn consumers(&self) -> [Consumer; 3] {
-        self.machines.map(|node| Consumer::new(&self.group, node))
+        self.machines.map(|node| Consumer::new(&self.shared, node))
     }
 
     /// Starts a consumer with [habits](habits::work) on each machine.
@@ -122,7 +114,7 @@ impl Bench {
 
     /// Sends so many messages of this size to a queue.
     pub async fn send(&self, queue: u32, count: u64, bytes: u32) -> Verdict {
-        let Bench { cluster, .. } = self;
+        let cluster = &self.cluster;
         let world = &cluster.world;
         let send = |_| Send { message: world.next_message(), bytes, queue, manner: Manner::Batched, ..Send::default() };
         let sends: Vec<Send> = (0..count).map(send).collect();
@@ -144,9 +136,9 @@ impl Bench {
     /// Makes the slave the master, and returns the old one.
     pub async fn promote(&mut self) -> Result<NodeId, Violation> {
         let old = self.master();
-        self.group.seen().replaced = Some(old);
+        self.shared.seen().replaced = Some(old);
         promote_newest(&mut self.cluster).await?;
-        *self.group.master.lock().expect("no holder panics") = self.master();
+        *self.shared.master.lock().expect("no holder panics") = self.master();
         Ok(old)
     }
 
@@ -155,7 +147,7 @@ impl Bench {
         self.cluster.world.open_all_links();
         restart(&self.cluster.world, old);
         // An ASYNC_MASTER that is cut off takes messages until now.
-        if !self.group.seen().terms.is_sync_master {
+        if !self.shared.seen().terms.is_sync_master {
             self.cluster.world.history().add(NodeId::WORLD, Event::MayLose);
         }
         slaves_follow(&self.cluster).await
@@ -163,16 +155,16 @@ impl Bench {
 
     /// After a reset or a deletion, the checkers judge only what follows. The old `handles` belong to no delivery any more.
     pub fn begin_anew(&self, starts: BTreeMap<u32, u64>, handles: &mut [Handle]) {
-        let mut seen = self.group.seen();
+        let mut seen = self.shared.seen();
         *seen = Seen { terms: seen.terms, replaced: seen.replaced, starts, ..Seen::default() };
         handles.iter_mut().for_each(|handle| handle.delivery = None);
     }
 
     /// Ends the faults, compares a replay with memory, consumes what is left, and runs all checkers.
     pub async fn end(mut self) -> Verdict {
-        let (cluster, terms) = (&self.cluster, self.group.seen().terms);
+        let (cluster, terms) = (&self.cluster, self.shared.seen().terms);
         let world = &cluster.world;
-        self.group.is_stopping.store(true, Ordering::Relaxed);
+        self.shared.is_stopping.store(true, Ordering::Relaxed);
         for worker in std::mem::take(&mut self.workers) {
             worker.await.map_err(|_| Violation::new("clients live", "a consumer was killed"))?;
         }
@@ -200,7 +192,7 @@ impl Bench {
             _ => None,
         };
         let sent = world.history().timed().into_iter().filter_map(acknowledged).collect();
-        let seen = std::mem::take(&mut *self.group.seen());
+        let seen = std::mem::take(&mut *self.shared.seen());
         checkers::judge(&Seen { sent, stored, expired_below, dead_letters, ..seen })
     }
 
@@ -225,7 +217,7 @@ impl Bench {
             if is_idle && open == Some(0) {
                 let (published, mut ends) = (offsets(cluster, self.master()).await.unwrap_or_default(), Vec::new());
                 for queue in 0..QUEUES {
-                    ends.push(self.offset(request::GET_MAX_OFFSET, TOPIC, queue).await?);
+                    ends.push(self.offset(requests::max_offset(TOPIC, queue)).await?);
                 }
                 if (0..).zip(&ends).all(|(queue, end)| published.get(&queue) == Some(&(*end as i64))) {
                     return Ok(ends);
@@ -236,32 +228,16 @@ impl Bench {
         Err(Violation::new(DRAINED, format!("after {DRAINED_WITHIN:?}, {left}")))
     }
 
-    async fn offset(&self, code: i32, topic: &str, queue: u32) -> Result<u64, Violation> {
-        let command = Command::request(code).with("topic", topic).with("queueId", &queue.to_string());
+    async fn offset(&self, command: Command) -> Result<u64, Violation> {
         Ok(self.cluster.ask(0, command).await?.ext("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0))
     }
 
     /// A queue's first offset, and its messages.
     async fn read(&self, topic: &str, queue: u32) -> Result<(u64, BTreeMap<u64, Message>), Violation> {
-        const WITH_SUBSCRIPTION: i32 = 4;
-        let (min, mut messages) = (self.offset(request::GET_MIN_OFFSET, topic, queue).await?, BTreeMap::new());
+        let (min, mut messages) = (self.offset(requests::min_offset(topic, queue)).await?, BTreeMap::new());
         loop {
-            let pull = Command::request(request::PULL_MESSAGE).with_ext(&PullHeader {
-                consumer_group: AUDITORS.into(),
-                topic: topic.into(),
-                queue_id: queue as i32,
-                queue_offset: messages.last_key_value().map_or(min, |(last, _)| last + 1) as i64,
-                max_msg_nums: 32,
-                sys_flag: WITH_SUBSCRIPTION,
-                commit_offset: 0,
-                suspend_timeout_millis: 0,
-                subscription: Some("*".into()),
-                sub_version: 0,
-                expression_type: None,
-                max_msg_bytes: None,
-                request_source: None,
-                proxy_forward_client_id: None,
-            });
+            let from = messages.last_key_value().map_or(min, |(last, _)| last + 1);
+            let pull = Pull::new(AUDITORS, topic, queue, from).command();
             let Some(answer) = self.cluster.read(0, pull).await? else { return Ok((min, messages)) };
             for view in record::iterate(&answer.body, BodyCrc::Verify).flatten() {
                 let message = message_of(&view).map_err(|why| Violation::new("consumers get whole messages", why))?;

@@ -7,11 +7,11 @@ use std::time::Duration;
 use metaq::proto::body::{from_slice, GetConsumerStatusBody};
 use metaq::proto::remoting::{request, Command};
 
-use super::client_support::{judge_group, queue_of, SETTLE};
+use super::members::{judge_group, queue_of, SETTLE};
 use crate::checkers::{everything_consumed, Violation};
 use crate::cluster::{Cluster, BROKER_PORT, GROUP, QUEUES, TOPIC};
 use crate::history::{Event, Queue};
-use crate::scenarios::groups::peer::Peer;
+use crate::kit::peer::Peer;
 use crate::scenarios::Verdict;
 use crate::world::World;
 

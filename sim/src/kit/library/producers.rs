@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use metaq::client::{AutoBatch, Client, Durability, Message, SendError, Sent};
 
-use super::client_support::queue_of;
+use super::members::queue_of;
 use crate::checkers::Violation;
 use crate::client::body_of;
 use crate::cluster::{Cluster, TOPIC};

@@ -1,0 +1,36 @@
+//! Faults that drafts of several subjects draw.
+
+use crate::draft::Draft;
+use crate::faults::{Draw, Fault, NetFault, ProcessFault};
+
+/// Spreads the faults drawn so far evenly over this time.
+pub fn spread(d: &mut Draft, seconds: u64) {
+    let mut random = d.random("spread");
+    d.each_fault(|timed| timed.at_us = random.below(seconds * 1_000_000));
+}
+
+pub(crate) fn power_cut(d: &mut Draw<'_>) -> Fault {
+    Fault::Process(ProcessFault::PowerCut { machine: d.broker(), down_us: d.us_up_to(1_000) })
+}
+
+/// A broker is killed or loses its power.
+pub(crate) fn crash(d: &mut Draw<'_>) -> Fault {
+    match d.random.below(3) {
+        0 => Fault::Process(ProcessFault::Kill { machine: d.broker(), down_us: d.us_up_to(3_000) }),
+        _ => power_cut(d),
+    }
+}
+
+/// One of the members dies, or master and slave do not hear each other.
+pub(crate) fn trouble(d: &mut Draw<'_>) -> Fault {
+    let (machine, for_us) = (d.member(), d.us_up_to(40_000));
+    match d.random.below(4) {
+        0 => Fault::Process(ProcessFault::Kill { machine, down_us: for_us }),
+        1 => Fault::Process(ProcessFault::PowerCut { machine, down_us: for_us }),
+        2 => Fault::Process(ProcessFault::Pause { machine, for_us }),
+        _ => {
+            let (a, b) = (d.broker(), d.random.pick(&d.roster.slaves).clone());
+            Fault::Net(NetFault::Cut { a, b, for_us })
+        }
+    }
+}
