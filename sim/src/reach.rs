@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::faults::Fault;
-use crate::sometimes;
 use crate::trace::{Noted, Recording};
 use crate::world::NodeId;
+use crate::{marks, sometimes};
 
 /// What is known while the events go by.
 #[derive(Default)]
@@ -16,10 +16,14 @@ struct Reader<'a> {
     /// Servers that were started and do not serve yet.
     starting: BTreeSet<NodeId>,
     served: BTreeSet<NodeId>,
+    /// Producers and consumers that have opened a connection.
+    connected: BTreeSet<NodeId>,
+    /// The faults are over. A story may still restart brokers to look at their stores.
+    is_healed: bool,
     /// When the last of the faults so far ends.
     faults_until: Duration,
     /// Messages under way, acknowledged, of unclear fate, and handed back, with the number of restarts before.
-    sending: BTreeMap<u64, usize>,
+    sending: BTreeMap<u64, (usize, Duration)>,
     stored: BTreeMap<u64, usize>,
     scheduled: BTreeMap<u64, usize>,
     unclear: BTreeSet<u64>,
@@ -41,6 +45,7 @@ pub fn reach(recording: &Recording) {
         reader.world(event);
         reader.client(event);
     }
+    sometimes!(marks::all_mattered().contains_key("clog"), "a clogged link held bytes back");
     let lost = reader.unclear.len();
     sometimes!(
         lost > 0 && recording.events.iter().any(|event| event.what == "found"),
@@ -64,13 +69,19 @@ impl Reader<'_> {
     /// Deaths and lives of machines.
     fn machine(&mut self, event: &Noted) {
         let (node, is_broker) = (event.node, self.is(event.node, "broker-"));
+        sometimes!(
+            matches!(event.what, "killed" | "power cut" | "paused") && self.connected.contains(&node),
+            "a connected client died or stood still"
+        );
         match event.what {
+            "healing" => self.is_healed = true,
+            "net connect" if self.is(node, "producer") || self.is(node, "consumer") => _ = self.connected.insert(node),
             "killed" | "power cut" | "os crash" => {
                 sometimes!(is_broker && self.starting.contains(&node), "a broker died before it served");
                 self.down.insert(node);
                 self.starting.remove(&node);
                 self.deaths += usize::from(is_broker);
-                sometimes!(self.count(&self.down, "broker-") > 1, "two brokers were down at once");
+                sometimes!(!self.is_healed && self.count(&self.down, "broker-") > 1, "two brokers were down at once");
                 let nameservers = self.all("ns-");
                 sometimes!(
                     nameservers > 0 && self.count(&self.down, "ns-") == nameservers,
@@ -120,12 +131,12 @@ impl Reader<'_> {
         let Some(message) = event.numbers.first().copied() else { return };
         match event.what {
             "sending" => {
-                self.sending.insert(message, self.deaths);
+                self.sending.insert(message, (self.deaths, event.at));
             }
             "acknowledged" | "scheduled" | "unknown" | "refused" => {
                 let began = self.sending.remove(&message);
                 sometimes!(
-                    began.is_some_and(|deaths| deaths < self.deaths),
+                    began.is_some_and(|(deaths, _)| deaths < self.deaths),
                     "a broker died while a send was under way"
                 );
                 match event.what {
@@ -136,7 +147,12 @@ impl Reader<'_> {
                         self.stored.insert(message, self.restarts);
                     }
                     "scheduled" => drop(self.scheduled.insert(message, self.restarts)),
-                    "unknown" => drop(self.unclear.insert(message)),
+                    "unknown" => {
+                        // A one-way send is unclear at once.
+                        let has_waited = began.is_some_and(|(_, at)| event.at >= at + Duration::from_secs(1));
+                        sometimes!(has_waited && event.at < self.faults_until, "a send timed out while a fault was on");
+                        self.unclear.insert(message);
+                    }
                     _ => {}
                 }
             }
@@ -161,7 +177,6 @@ impl Reader<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::marks;
 
     fn reached(events: &[(u64, u32, &'static str, &[u64], &str)]) -> BTreeSet<&'static str> {
         let noted = |(at, node, what, numbers, words): &(u64, u32, &'static str, &[u64], &str)| Noted {

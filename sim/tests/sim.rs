@@ -78,6 +78,29 @@ fn a_plan_and_its_seed_are_the_same_run() {
     }
 }
 
+#[test]
+fn sim_3_a_plan_without_its_faults_misses_their_marks() {
+    const OF_FAILOVER: [&str; 3] =
+        ["another master was elected", "a doubted member was elected", "the in-sync set shrank"];
+    for name in ["failover_kill", "replication_all_cut", "half_open"] {
+        let scenario = scenarios::find(name).expect("a scenario");
+        let mut plan = scenario.plan(0);
+        plan.faults.clear();
+        let run = child_of_plan(binary(), &plan, None);
+        assert!(run.passed, "{run:?}");
+        for mark in OF_FAILOVER.into_iter().chain([scenario.mark]) {
+            assert!(!run.report.marks.contains_key(mark), "{name} reaches `{mark}` without a fault");
+        }
+    }
+}
+
+#[test]
+fn sim_3_sends_go_on_at_the_successor_of_a_stuck_master() {
+    let scenario = scenarios::find("failover_stuck").expect("a scenario");
+    let run = child(binary(), scenario.name, 0, &BTreeSet::new());
+    assert!(run.passed && run.report.marks.contains_key(scenario.mark), "{run:?}");
+}
+
 /// The events of a replay.
 fn events(plan: &Plan) -> Vec<String> {
     let file = std::env::temp_dir().join(format!("sim-test-{}-{}.json", plan.scenario, std::process::id()));

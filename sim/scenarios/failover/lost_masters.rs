@@ -1,14 +1,25 @@
 //! The master dies, hangs or is cut off.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
 use metaq::proto::remoting::request;
 
 use super::drafts::{after, at, cluster, cut, frames, isolate, kill, load, pause, power_cut, shorten};
 use super::steps;
+use crate::checkers::Violation;
+use crate::client::Producer;
+use crate::cluster::TOPIC;
 use crate::draft::Draft;
 use crate::faults::role::{FOLLOWER, HERE, LAST_SLAVE, LEADER, MASTER, SLAVE};
 use crate::faults::{Calls, DiskFault, Fault, NetFault, WireFault};
-use crate::scenarios::Scenario;
+use crate::plan::{Plan, Send};
+use crate::scenarios::{Scenario, Verdict};
+use crate::sometimes;
+use crate::stage::Stage;
 use crate::triggers::Moment;
+use crate::world::World;
 
 const ELECTED: &str = "another master was elected";
 
@@ -77,22 +88,58 @@ fn split(draft: &mut Draft) {
     at(draft, when, Fault::Net(NetFault::Partition { part, for_us: lasts * 1_000 }));
 }
 
-pub const STUCK: Scenario =
-    Scenario::new("failover_stuck", "the master reaches the controllers, but no slave or not its disk", stuck)
-        .reaches(ELECTED);
+pub const STUCK: Scenario = Scenario {
+    name: "failover_stuck",
+    mark: "sends went on at the successor of a stuck master",
+    story: "the master reaches the controllers, but no slave or not its disk; sends go on while that lasts",
+    draft: stuck,
+    play: |world, plan| outlast(world, plan).boxed_local(),
+};
+
+const GOES_ON: &str = "sends go on while a master is stuck";
+/// The controllers leave a stuck master in place for up to 10 s. The rest is for the promotion and the routes.
+const REPLACED_WITHIN: Duration = Duration::from_secs(15);
 
 fn stuck(draft: &mut Draft) {
     let mut random = load(cluster(draft), 7).random("story");
     draft.failover().apart = true;
-    let (when, lasts) = (random.between(200, 1_000), random.between(5_000, 8_000));
+    let (when, lasts) = (random.between(200, 1_000), random.between(17_000, 19_000));
     match random.below(3) {
         0 => [SLAVE, LAST_SLAVE].into_iter().for_each(|slave| at(draft, when, cut(MASTER, slave, lasts))),
-        1 => at(draft, when, WireFault::ha_port_refuses(MASTER.to_owned(), lasts * 1_000)),
+        1 => {
+            at(draft, when, WireFault::ha_port_refuses(MASTER.to_owned(), lasts * 1_000));
+            for slave in [SLAVE, LAST_SLAVE] {
+                at(draft, when + 1, WireFault::reset_connections(MASTER.to_owned(), slave.to_owned()));
+            }
+        }
         _ => {
             draft.set("flushDiskType", "SYNC_FLUSH");
             at(draft, when, Fault::Disk(DiskFault::Stall { machine: MASTER.to_owned(), for_us: lasts * 1_000 }));
         }
     }
+}
+
+/// From [`REPLACED_WITHIN`] after the start of the longest fault until shortly before its end, every send must succeed.
+async fn outlast(world: World, plan: Arc<Plan>) -> Verdict {
+    const PACE: Duration = Duration::from_millis(500);
+    let stage = Stage::start(&world, &plan).await?;
+    let (first, workload) = (stage.master(0), stage.begin());
+    if let Some(timed) = plan.faults.iter().max_by_key(|timed| timed.fault.lasts()) {
+        let from = Duration::from_micros(timed.at_us);
+        let until = world.began() + from + timed.fault.lasts();
+        world.sleep(from + REPLACED_WITHIN).await;
+        let mut producer = Producer::new(world.clone(), stage.clients.admin, &stage.nameservers(), TOPIC);
+        while world.now() + PACE * 2 < until {
+            let message = world.next_message();
+            if !producer.send(&Send { message, bytes: 20, ..Send::default() }).await || world.now() >= until {
+                return Err(Violation::new(GOES_ON, format!("#{message} was not acknowledged while the fault lasted")));
+            }
+            sometimes!(stage.master(0) != first, "sends went on at the successor of a stuck master");
+            world.sleep(PACE).await;
+        }
+    }
+    stage.heal(&workload).await?;
+    stage.judge(&workload).await
 }
 
 pub const CHAIN: Scenario =

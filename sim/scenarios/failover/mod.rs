@@ -81,6 +81,7 @@ pub const SUBJECT: Subject = Subject {
 /// The marks that only these scenarios reach.
 pub const MARKS: &[&str] = &[
     "another master was elected",
+    "sends went on at the successor of a stuck master",
     "a doubted member was elected",
     "the in-sync set shrank",
     "a member returned to the in-sync set",

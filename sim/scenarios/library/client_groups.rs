@@ -92,7 +92,7 @@ pub const POLLING: Scenario = Scenario {
 /// Answers that come late.
 pub const LATE_ANSWERS: Scenario = Scenario {
     name: "client_late_answers",
-    mark: "a queue was consumed by several members in turn",
+    mark: "a clogged link held bytes back",
     story: "pulls, commits and locks are held up for seconds and minutes on their way, and then all come at once",
     draft: |d| {
         d.brokers(2..=2).own_clients(&MEMBERS, SECONDS).fault(4..=8, "clogs", |d| {

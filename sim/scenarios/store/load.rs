@@ -64,4 +64,4 @@ pub const HALF_OPEN: Scenario = Scenario::new(
         d.faults(0..=1, &["kill"]);
     },
 )
-.reaches("a consumer got a message twice");
+.reaches("a connected client died or stood still");

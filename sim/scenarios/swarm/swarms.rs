@@ -20,7 +20,7 @@ pub const NETWORK: Scenario = Scenario::new(
         });
     },
 )
-.reaches("a send ended without a clear answer");
+.reaches("a send timed out while a fault was on");
 
 /// Every fault that SYNC_FLUSH promises to survive.
 pub const SYNC: Scenario = Scenario::new(

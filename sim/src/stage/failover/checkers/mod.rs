@@ -202,11 +202,16 @@ impl Stage {
             violation
         })?;
         if let Some(id) = elected.filter(|id| !before.trusts(*id)) {
-            sometimes!(!is_forced, "a doubted member was elected");
+            sometimes!(!is_forced && self.has_begun(), "a doubted member was elected");
             self.watch().groups[broker].forced.remove(&id);
             self.excuse_losses(broker, before, id, is_forced);
         }
         Ok(())
+    }
+
+    /// Forming a group takes an election and changes of the set. Those reach no marks.
+    fn has_begun(&self) -> bool {
+        self.world.began() > Duration::ZERO
     }
 
     fn has_run_since(&self, node: NodeId, since: Duration) -> bool {
@@ -217,13 +222,13 @@ impl Stage {
     fn note_steps(&self, before: &Group, group: &Group) {
         let is_new = |id: &u64| before.members.get(id).map(|it| it.start) != group.members.get(id).map(|it| it.start);
         if group.epoch != before.epoch {
-            sometimes!("another master was elected");
+            sometimes!(self.has_begun() && group.elected != before.elected, "another master was elected");
             self.world.step(steps::ELECTED);
         } else if !before.set.is_subset(&group.set) {
-            sometimes!("the in-sync set shrank");
+            sometimes!(self.has_begun(), "the in-sync set shrank");
             self.world.step(steps::SHRUNK);
         } else if group.trusted().any(|id| !before.trusts(id)) {
-            sometimes!(self.world.began() > Duration::ZERO, "a member returned to the in-sync set");
+            sometimes!(self.has_begun(), "a member returned to the in-sync set");
             self.world.step(steps::EXPANDED);
         } else if group.members.keys().any(is_new) {
             self.world.step(steps::STARTED);
