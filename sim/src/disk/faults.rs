@@ -254,6 +254,7 @@ impl Drive {
     /// A file is gone, for good. Nothing may run on the machine.
     pub fn lose_file(&self, path: &Path) -> io::Result<()> {
         self.trace.note(self.node, "disk lost a file", &[], &path.display().to_string());
+        self.ledger().on_file_lost(path);
         let mut state = self.lock();
         state.tree.remove(path)?;
         state.tree.settle_all();

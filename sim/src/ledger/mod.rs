@@ -6,6 +6,8 @@
 
 mod activity;
 mod tap;
+#[cfg(test)]
+mod tests;
 mod vouched;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +58,8 @@ pub(crate) struct Record {
     /// One of the records that deliver or move this one is durable.
     is_delivered: bool,
     is_entry_checked: bool,
+    /// A fault has removed its file.
+    has_lost_segment: bool,
     /// The file and its first position.
     segment: Option<(Arc<Path>, u64)>,
     bytes: Vec<u8>,
@@ -86,6 +90,11 @@ impl Record {
     pub fn is_cached(&self, drive: &Drive) -> bool {
         let read = |(path, base): &(Arc<Path>, u64)| drive.peek_cached(path, self.position - base, self.bytes.len());
         self.segment.as_ref().and_then(read).is_some_and(|bytes| bytes == self.bytes)
+    }
+
+    /// True if a fault has removed its segment, and no repair has brought it back. Then it needs no queue entry.
+    fn is_lost_with_segment(&self, drive: &Drive) -> bool {
+        self.has_lost_segment && !self.is_cached(drive)
     }
 
     pub fn is_on_device(&self, drive: &Drive) -> bool {
@@ -136,6 +145,18 @@ impl Ledger {
     pub fn last_up_to(&self, position: u64) -> Option<&Record> {
         let before = self.present.range(..position).rev().map(|(_, index)| &self.records[*index]);
         before.take(2).find(|record| record.end() <= position)
+    }
+
+    /// True if a record before `position` has never reached the device. Recovery ends the log there.
+    pub fn has_hole_before(&self, position: u64, drive: &Drive) -> bool {
+        self.unsynced().any(|record| record.position < position && !record.is_on_device(drive))
+    }
+
+    /// A fault has removed this file.
+    pub fn on_file_lost(&mut self, path: &Path) {
+        for record in &mut self.records {
+            record.has_lost_segment |= record.segment.as_ref().is_some_and(|(segment, _)| **segment == *path);
+        }
     }
 
     fn unsynced(&self) -> impl Iterator<Item = &Record> {

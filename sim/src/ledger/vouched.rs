@@ -106,8 +106,8 @@ impl Ledger {
             let extent = queues.get(&(record.topic.clone(), record.queue_id));
             let is_listed = extent.is_some_and(|[min, next, _]| (*min..*next).contains(&record.offset));
             let has_files = || !tap.drive.peek_names(&queue_directory(tap, record)).is_empty();
-            // The disk may have lost the record's segment.
-            let must_exist = is_listed && !has_deleted_topics && has_files() && record.is_cached(&tap.drive);
+            let must_exist =
+                is_listed && !has_deleted_topics && has_files() && !record.is_lost_with_segment(&tap.drive);
             entry_is_durable(tap, record, must_exist, &claim)?;
         }
         Ok(())

@@ -178,7 +178,11 @@ impl Stage {
                 continue;
             }
             // After a power cut, the next start drops what lies behind a hole in the log.
-            let may_drop = |node: NodeId| !self.world.is_alive(node) && self.has_lost_data(node, record.written_at);
+            let may_drop = |node: NodeId| {
+                let disk = self.world.disk(node);
+                let is_behind_hole = disk.ledger().has_hole_before(record.position, &disk);
+                is_behind_hole && !self.world.is_alive(node) && self.has_lost_data(node, record.written_at)
+            };
             let holders = self.members[broker].iter();
             let holders = holders.filter(|node| record.is_on_device(&self.world.disk(**node)) && !may_drop(**node));
             let cut: Vec<_> = holders.map(|node| (*node, record.message, self.world.now())).collect();

@@ -1,0 +1,46 @@
+//! What the exemptions of the checkers cover, and what they do not.
+
+use metaq::env::OpenMode;
+
+use super::*;
+use crate::testing::simulate;
+
+const SEGMENT: &str = "/segment";
+
+/// A machine that wrote the records `a`, `b` and `c`, and whose device holds `content`.
+async fn machine(world: &World, name: &str, content: &[u8]) -> NodeId {
+    let (node, path) = (world.add_node(name), Path::new(SEGMENT));
+    let (disk, drive) = (world.env(node).disk, world.disk(node));
+    let file = disk.open(path, OpenMode::CreateOrOpen).unwrap();
+    file.write_at(0, content).unwrap();
+    file.sync().await.unwrap();
+    disk.sync_dir(Path::new("/")).await.unwrap();
+    for (position, byte) in (0..).zip(*b"abc") {
+        let record = Record { position, bytes: vec![byte], segment: Some((path.into(), 0)), ..Record::default() };
+        drive.ledger().enter(record, None);
+    }
+    drive.ledger().synced(&drive, world.now());
+    node
+}
+
+#[test]
+fn sim_5_only_records_behind_a_hole_may_miss_the_quarantine() {
+    simulate(0, |world| async move {
+        for (content, excused) in [("abc", [false; 3]), ("ab-", [false; 3]), ("a-c", [false, false, true])] {
+            let drive = world.disk(machine(&world, content, content.as_bytes()).await);
+            assert_eq!([0, 1, 2].map(|at| drive.ledger().has_hole_before(at, &drive)), excused, "{content}");
+        }
+    });
+}
+
+#[test]
+fn sim_5_a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_not() {
+    simulate(0, |world| async move {
+        let drive = world.disk(machine(&world, "broker", b"a-c").await);
+        let excused = || [0, 1, 2].map(|index| drive.ledger().records[index].is_lost_with_segment(&drive));
+        drive.ledger().on_file_lost(Path::new("/another"));
+        assert_eq!(excused(), [false; 3]);
+        drive.lose_file(Path::new(SEGMENT)).unwrap();
+        assert_eq!(excused(), [true; 3]);
+    });
+}
