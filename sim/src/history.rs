@@ -96,7 +96,7 @@ fn words(event: &Event) -> String {
     let value = |value: &Option<u64>| value.map_or("none".to_owned(), |value| value.to_string());
     let list = |names: &[Arc<str>]| if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     match event {
-        Event::TimedFor(message, due) => format!("timed #{message}, due at {:.3} s", due.as_secs_f64()),
+        Event::TimedFor(message, delay) => format!("timed #{message}, due in {:.3} s", delay.as_secs_f64()),
         Event::Recalling(message) => format!("recalling #{message}"),
         Event::Recalled(message) => format!("recalled #{message}"),
         Event::Tried(group, message, times) => format!("tried #{message} group={group} reconsumeTimes={times}"),

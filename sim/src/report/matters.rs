@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::history::Message;
 use crate::report::numbers;
+use crate::stage::failover::steps::ELECTED;
 use crate::trace::transcript::{messages_of, strikes, Strike, Transcript};
 use crate::trace::Recording;
 
@@ -13,6 +14,7 @@ const MESSAGES_MAX: usize = 2;
 /// Events of each message's life.
 const LIFE_MAX: usize = 7;
 const FAULTS_MAX: usize = 7;
+const ELECTIONS_MAX: usize = 4;
 
 /// What a report shows of a run.
 #[derive(Debug, Default)]
@@ -36,6 +38,7 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
         }
     }
     let mut chosen: BTreeSet<usize> = life.iter().chain(&faults).copied().collect();
+    chosen.extend(elections(recording, life.iter().min().copied()));
     chosen.extend(events.iter().rposition(|event| event.what == "healing"));
     chosen.extend(events.iter().position(|event| event.what == "violated"));
     let mut transcript = Transcript::new(&recording.names);
@@ -57,6 +60,18 @@ pub(crate) fn matters(recording: &Recording, finding: &str) -> Matters {
         ));
     }
     Matters { lines, messages: lives.into_keys().collect() }
+}
+
+/// The outcomes of the last election before the event `from` and of the next ones. Without `from`, of the latest ones.
+fn elections(recording: &Recording, from: Option<usize>) -> Vec<usize> {
+    let events = &recording.events;
+    let steps = (0..events.len()).filter(|index| events[*index].what == "step" && *events[*index].words == *ELECTED);
+    let all = Vec::from_iter(steps.filter_map(|step| events[..step].iter().rposition(|event| event.what == "group:")));
+    let first = match from {
+        Some(from) => all.partition_point(|index| *index < from).saturating_sub(1),
+        None => all.len().saturating_sub(ELECTIONS_MAX),
+    };
+    all.into_iter().skip(first).take(ELECTIONS_MAX).collect()
 }
 
 /// The events of the first messages that the finding names. An offset in it is no message: it has no events.
@@ -118,7 +133,8 @@ fn ranked<'a>(recording: &Recording, strikes: &'a [Strike], life: &[usize], find
     let mut moments: Vec<Duration> = times_in(finding).collect();
     for event in life.clone() {
         moments.push(event.at);
-        moments.extend(times_in(&event.words));
+        let base = if event.words.contains("due in") { event.at } else { Duration::ZERO };
+        moments.extend(times_in(&event.words).map(|time| base + time));
         if let ("scheduled", Some(delay_ms)) = (event.what, event.numbers.get(1)) {
             moments.push(event.at + Duration::from_millis(*delay_ms));
         }
@@ -242,8 +258,8 @@ mod tests {
     }
 
     #[test]
-    fn the_power_cut_after_a_timed_message_was_due_matters() {
-        let mut events = vec![noted(100, PRODUCER, "history", &[], "timed #10001, due at 12.300 s")];
+    fn sim_6_a_timed_message_is_due_after_its_delay() {
+        let mut events = vec![noted(10_000, PRODUCER, "history", &[], "timed #10001, due in 2.300 s")];
         events.extend(power_cuts(BROKER));
         assert_has(
             &among_noise(events, "10001 was accepted and is lost"),
@@ -257,6 +273,17 @@ mod tests {
         events.extend(power_cuts(BROKER));
         let matters = among_noise(events, "made-1 was made and is not there");
         assert_has(&matters, &["created topic made-1", "3.500000 broker-0 power cut"]);
+    }
+
+    #[test]
+    fn sim_6_a_report_shows_the_elections_around_the_message() {
+        let mut events = vec![noted(5_100, PRODUCER, "sending", &[10_001], "")];
+        for epoch in 1..20 {
+            events.push(noted(epoch * 1_000, BROKER, "group:", &[], &format!("epoch {epoch},")));
+            events.push(noted(epoch * 1_000, WORLD, "step", &[], ELECTED));
+        }
+        assert_has(&among_noise(events.clone(), "10001 is lost"), &["epoch 5,", "epoch 6,"]);
+        assert_has(&among_noise(events, "no master"), &["epoch 19,"]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Follows the bytes of each connection and cuts them into frames of remoting or replication.
+//! Follows the bytes of each connection and cuts them into frames of remoting, replication, HTTP/2 or TLS.
 
 use std::collections::BTreeMap;
 
@@ -6,22 +6,38 @@ use metaq::proto::ha::switch::{self, DataHeader, MasterHandshake, SlaveHandshake
 use metaq::proto::ha::Decoded;
 use metaq::proto::remoting::frame;
 
+use super::grpc::MessageIds;
+use super::http2::Http2;
 use super::remoting::Exchange;
 use super::storage::Storage;
 use super::Phrase;
 use crate::world::NodeId;
 
-/// All connections of a run, by number.
+/// All connections of a run.
 #[derive(Default)]
-pub(super) struct Connections(BTreeMap<u64, Connection>);
+pub(super) struct Connections {
+    by_id: BTreeMap<u64, Connection>,
+    message_ids: MessageIds,
+}
+
+#[derive(Clone, Copy)]
+enum Protocol {
+    Remoting,
+    Replication,
+    Http2,
+    Tls,
+}
 
 #[derive(Default)]
 struct Connection {
     /// Client and server. Way `n` leads from end `n` to the other.
     ends: Option<[NodeId; 2]>,
     ways: [Way; 2],
-    /// Known from the client's first four bytes.
-    is_replication: Option<bool>,
+    /// Known from the first four bytes that arrive.
+    protocol: Option<Protocol>,
+    http2: Http2,
+    /// The master has asked for a proof of the inner secret, and its verdict is due.
+    is_challenged: bool,
     exchange: Exchange,
     /// Where the slave last said that its log ends.
     reported: Option<u64>,
@@ -31,7 +47,8 @@ struct Connection {
 struct Way {
     /// The beginning of a frame.
     pending: Vec<u8>,
-    frames: u64,
+    /// The handshake of replication has passed.
+    has_handshake: bool,
     /// Some bytes were no frame, so the start of the next one is unknown.
     is_garbled: bool,
 }
@@ -41,26 +58,22 @@ type Cut = Result<Option<(Phrase, usize)>, String>;
 
 impl Connections {
     pub(super) fn open(&mut self, id: u64, ends: [NodeId; 2]) {
-        self.0.insert(id, Connection { ends: Some(ends), ..Connection::default() });
+        self.by_id.insert(id, Connection { ends: Some(ends), ..Connection::default() });
     }
 
     pub(super) fn end(&self, id: u64, end: u64) -> Option<NodeId> {
-        self.0.get(&id)?.ends?.get(end as usize).copied()
+        self.by_id.get(&id)?.ends?.get(end as usize).copied()
     }
 
     /// The machine at the other end from `node`.
     pub(super) fn peer(&self, id: u64, node: NodeId) -> Option<NodeId> {
-        let [client, server] = self.0.get(&id)?.ends?;
+        let [client, server] = self.by_id.get(&id)?.ends?;
         Some(if client == node { server } else { client })
     }
 
     /// The frames that these bytes complete.
     pub(super) fn arrived(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Vec<Phrase> {
-        let (connection, way) = (self.0.entry(id).or_default(), way as usize % 2);
-        // Only the client's preface tells HTTP/2 from remoting, and its frames are not decoded.
-        if connection.is_replication.is_none() && bytes.starts_with(b"PRI ") {
-            connection.ways.iter_mut().for_each(|way| way.is_garbled = true);
-        }
+        let (connection, way) = (self.by_id.entry(id).or_default(), way as usize % 2);
         if connection.ways[way].is_garbled {
             return vec![Phrase::of(format!("data bytes={}", bytes.len()))];
         }
@@ -68,10 +81,9 @@ impl Connections {
         pending.extend_from_slice(bytes);
         let (mut phrases, mut done) = (Vec::new(), 0);
         while done < pending.len() {
-            match connection.cut(way, &pending[done..], storage) {
+            match connection.cut(way, &pending[done..], storage, &mut self.message_ids) {
                 Ok(Some((phrase, len))) => {
                     phrases.push(phrase);
-                    connection.ways[way].frames += 1;
                     done += len;
                 }
                 Ok(None) => break,
@@ -89,22 +101,66 @@ impl Connections {
 
     /// A whole frame that a fault has hit before it was sent.
     pub(super) fn struck(&mut self, id: u64, way: u64, bytes: &[u8], storage: &Storage) -> Phrase {
-        match self.0.entry(id).or_default().remoting(way as usize % 2, bytes, storage) {
+        match self.by_id.entry(id).or_default().remoting(way as usize % 2, bytes, storage) {
             Ok(Some((phrase, _))) => phrase,
             _ => Phrase::of(format!("data bytes={}", bytes.len())),
         }
     }
 }
 
-impl Connection {
-    fn cut(&mut self, way: usize, bytes: &[u8], storage: &Storage) -> Cut {
-        let Some(first) = bytes.first_chunk() else { return Ok(None) };
-        // As the length of a remoting frame, a handshake's first number is too small.
-        if *self.is_replication.get_or_insert(i32::from_be_bytes(*first) == switch::HANDSHAKE) {
-            self.replication(way, bytes, storage).map_err(|error| error.to_string())
-        } else {
-            self.remoting(way, bytes, storage)
+impl Protocol {
+    /// No remoting frame has a length that begins like another protocol, and no remoting server speaks first.
+    fn of(way: usize, first: [u8; 4]) -> Protocol {
+        match &first {
+            [0x16, 3, ..] => Protocol::Tls,
+            b"PRI " => Protocol::Http2,
+            // The server's SETTINGS may arrive before the client's preface.
+            [0, 0, _, 4] if way == 1 => Protocol::Http2,
+            b"META" | b"\xffMQ\x01" => Protocol::Replication,
+            _ if i32::from_be_bytes(first) == switch::HANDSHAKE => Protocol::Replication,
+            _ => Protocol::Remoting,
         }
+    }
+}
+
+impl Connection {
+    fn cut(&mut self, way: usize, bytes: &[u8], storage: &Storage, ids: &mut MessageIds) -> Cut {
+        self.protocol = self.protocol.or_else(|| Some(Protocol::of(way, *bytes.first_chunk()?)));
+        match self.protocol {
+            None => Ok(None),
+            Some(Protocol::Remoting) => self.remoting(way, bytes, storage),
+            Some(Protocol::Http2) => Ok(self.http2.cut(way, bytes, ids)),
+            Some(Protocol::Tls) => tls_record(bytes),
+            // The frames of AutoSwitchHA begin with 0.
+            Some(Protocol::Replication) if matches!(bytes[0], b'M' | 0xff) || (way == 1 && self.is_challenged) => {
+                Ok(self.admission(way, bytes))
+            }
+            Some(Protocol::Replication) => {
+                let frame = self.replication(way, bytes, storage).map_err(|error| error.to_string())?;
+                self.ways[way].has_handshake |= frame.is_some();
+                Ok(frame)
+            }
+        }
+    }
+
+    /// What metaq adds to the handshake of replication: a member's greeting, and the proof of the inner secret.
+    fn admission(&mut self, way: usize, bytes: &[u8]) -> Option<(Phrase, usize)> {
+        let number =
+            |range| bytes.get(range).map(|it: &[u8]| it.iter().fold(0, |sum, byte| (sum << 8) | u64::from(*byte)));
+        let (text, len) = match (way, bytes[0]) {
+            (0, b'M') => ("HA_PROOF".to_owned(), 44),
+            (0, _) => {
+                let (epoch, id, lost_before) = (number(4..8)?, number(8..16)?, number(24..32)?);
+                (format!("HA_HELLO epoch={epoch} id={id} lostBefore={lost_before}"), 32)
+            }
+            (_, b'M') => ("HA_CHALLENGE".to_owned(), 28),
+            (_, 1) => ("HA_PROOF response accepted".to_owned(), 1),
+            _ => ("HA_PROOF response refused".to_owned(), 1),
+        };
+        if way == 1 {
+            self.is_challenged = bytes[0] == b'M';
+        }
+        (bytes.len() >= len).then(|| (Phrase::of(text), len))
     }
 
     fn remoting(&mut self, way: usize, bytes: &[u8], storage: &Storage) -> Cut {
@@ -124,8 +180,8 @@ impl Connection {
     ) -> Result<Option<(Phrase, usize)>, metaq::proto::ha::FrameError> {
         let master = self.ends.map_or(NodeId::WORLD, |ends| ends[1]);
         let phrase = |head: &str, messages, tail| Phrase { head: head.to_owned(), messages, tail };
-        Ok(match (way, self.ways[way].frames) {
-            (0, 0) => whole(SlaveHandshake::decode(bytes)?).map(|(hello, len)| {
+        Ok(match (way, self.ways[way].has_handshake) {
+            (0, false) => whole(SlaveHandshake::decode(bytes)?).map(|(hello, len)| {
                 let learner = if hello.async_learner { " asyncLearner=true" } else { "" };
                 (Phrase::of(format!("HA_HANDSHAKE brokerId={}{learner}", hello.broker_id)), len)
             }),
@@ -133,7 +189,7 @@ impl Connection {
                 let before = self.reported.replace(end.0).unwrap_or(end.0);
                 (phrase("HA_ACK", storage.carried(master, before..end.0), format!("slaveMaxOffset={}", end.0)), len)
             }),
-            (_, 0) => whole(MasterHandshake::decode(bytes)?).map(|(hello, len)| {
+            (_, false) => whole(MasterHandshake::decode(bytes)?).map(|(hello, len)| {
                 let epochs: Vec<_> =
                     hello.epochs.iter().map(|epoch| format!("{}@{}", epoch.number, epoch.start.0)).collect();
                 (
@@ -155,6 +211,21 @@ impl Connection {
             }),
         })
     }
+}
+
+fn tls_record(bytes: &[u8]) -> Cut {
+    let Some((&[kind, _, _, high, low], rest)) = bytes.split_first_chunk() else { return Ok(None) };
+    let len = usize::from(u16::from_be_bytes([high, low]));
+    let name = match (kind, rest.first()) {
+        (20, _) => "ChangeCipherSpec",
+        (21, _) => "alert",
+        (22, Some(1)) => "ClientHello",
+        (22, Some(2)) => "ServerHello",
+        (22, _) => "handshake",
+        (23, _) => "encrypted",
+        _ => return Err(format!("{kind} is no type of TLS record")),
+    };
+    Ok((rest.len() >= len).then(|| (Phrase::of(format!("TLS {name} bytes={len}")), 5 + len)))
 }
 
 fn whole<T>(decoded: Decoded<T>) -> Option<(T, usize)> {

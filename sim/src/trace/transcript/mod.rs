@@ -3,10 +3,14 @@
 //! A run notes its events as numbers, which is cheap. Only a shown run also passes on the bytes of its frames and
 //! writes, and they are decoded here, outside the simulation.
 
+mod controllers;
 mod events;
 mod faults;
 mod filter;
 mod frames;
+mod grpc;
+mod hpack;
+mod http2;
 mod remoting;
 mod storage;
 #[cfg(test)]

@@ -6,7 +6,7 @@ use metaq::proto::message::record::{self, BodyCrc};
 use metaq::proto::message::{batch, properties, sys_flag};
 use metaq::proto::remoting::{own_request, request, response, Head, RawFrame};
 
-use super::{excerpt, message_in, Phrase};
+use super::{controllers, excerpt, message_in, Phrase};
 use crate::history::Message;
 
 /// Fields that rarely explain anything. All others are shown, so a new request needs nothing here.
@@ -105,7 +105,7 @@ impl Exchange {
             request::RECALL_MESSAGE => {
                 head.ext.str("recallHandle").and_then(|handle| self.handles.get(&*handle).cloned()).unwrap_or_default()
             }
-            _ => content(body, &mut fields),
+            code => content(Some(code), body, &mut fields),
         };
         if head.is_oneway() {
             fields.push("(one-way)".to_owned());
@@ -121,6 +121,7 @@ impl Exchange {
         let status = response::name(head.code).map_or_else(|| format!("code {}", head.code), str::to_owned);
         // The request stays: a fault may show its response twice.
         let request = self.requests.get(&(1 - way, head.opaque)).cloned();
+        let code = request.as_ref().map(|request| request.code);
         let (name, mut messages, mut fields) = match request {
             Some(request) => {
                 (format!("{} response {status}", request_name(request.code)), request.messages, request.queue)
@@ -132,7 +133,7 @@ impl Exchange {
         }
         let own: Vec<String> = self::fields(head).into_iter().filter(|field| !fields.contains(field)).collect();
         fields.extend(own);
-        messages.extend(content(body, &mut fields));
+        messages.extend(content(code, body, &mut fields));
         let remark =
             head.remark.filter(|_| head.code != response::SUCCESS).and_then(|text| excerpt(text.str().as_bytes()));
         fields.extend(remark.filter(|remark| !remark.is_empty()).map(|remark| format!("\"{remark}\"")));
@@ -174,11 +175,12 @@ fn sent(head: &Head<'_>, body: &[u8]) -> Vec<Message> {
 }
 
 /// The messages of a body that holds records. Any other body is added to `fields`.
-fn content(body: &[u8], fields: &mut Vec<String>) -> Vec<Message> {
+fn content(request: Option<i32>, body: &[u8], fields: &mut Vec<String>) -> Vec<Message> {
     let records = record::iterate(body, BodyCrc::Trust).map_while(Result::ok);
     let messages: Vec<Message> = records.filter_map(|record| message_in(record.body())).collect();
     if messages.is_empty() && !body.is_empty() {
-        fields.push(excerpt(body).unwrap_or_else(|| format!("bodyBytes={}", body.len())));
+        let text = request.and_then(|code| controllers::describe(code, body)).or_else(|| excerpt(body));
+        fields.push(text.unwrap_or_else(|| format!("bodyBytes={}", body.len())));
     }
     messages
 }

@@ -6,6 +6,7 @@ use std::ops::Range;
 use metaq::broker::transaction::named_by_op;
 use metaq::proto::message::record::{self, BodyCrc, RecordView};
 use metaq::proto::message::system::{TRANS_HALF_TOPIC, TRANS_OP_HALF_TOPIC};
+use metaq::store::timer::{Unit, UNIT_SIZE};
 
 use super::{excerpt, message_in, Phrase};
 use crate::history::Message;
@@ -14,6 +15,7 @@ use crate::world::NodeId;
 
 /// A consume queue entry begins with its record's position.
 const QUEUE_ENTRY_BYTES: usize = 20;
+const TIMER_LOG: &str = "/timer/";
 
 /// The disks of a run.
 #[derive(Default)]
@@ -27,6 +29,10 @@ struct Disk {
     records: BTreeMap<u64, Record>,
     /// Half messages by queue offset, which is how an op record names them.
     halves: BTreeMap<u64, Message>,
+    /// The messages of the entries of consume queues and of the timer log, by path and offset.
+    entries: BTreeMap<String, BTreeMap<u64, Vec<Message>>>,
+    /// The messages that wait in the timer log, by their second.
+    timers: BTreeMap<i64, Vec<Message>>,
 }
 
 #[derive(Default)]
@@ -59,6 +65,13 @@ fn numbered(name: &str) -> Option<u64> {
 /// The position of a commit log segment's first byte.
 fn segment_of(path: &str) -> Option<u64> {
     numbered(path.split_once("/commitlog/")?.1)
+}
+
+/// The size of a file's entries, if they refer to records of the commit log.
+fn entry_size(path: &str) -> Option<usize> {
+    numbered(path.rsplit('/').next()?)?;
+    let sizes = [("/consumequeue/", QUEUE_ENTRY_BYTES), (TIMER_LOG, UNIT_SIZE)];
+    sizes.into_iter().find(|(directory, _)| path.contains(directory)).map(|(_, size)| size)
 }
 
 impl Storage {
@@ -129,13 +142,14 @@ impl Storage {
                 return Phrase { head, messages: erased, tail };
             }
             messages
-        } else if path.contains("/consumequeue/") {
-            let entries = bytes.chunks_exact(QUEUE_ENTRY_BYTES).filter(|entry| entry.iter().any(|byte| *byte != 0));
-            let positions = entries.filter_map(|entry| entry.first_chunk().copied().map(u64::from_be_bytes));
-            positions
-                .filter_map(|position| disk.records.get(&position))
-                .flat_map(|record| record.messages.clone())
-                .collect()
+        } else if let Some(size) = entry_size(&path) {
+            let mut all = Vec::new();
+            for (at, entry) in (offset..).step_by(size).zip(bytes.chunks_exact(size)) {
+                let messages = if path.contains(TIMER_LOG) { disk.timer_unit(entry) } else { disk.queue_entry(entry) };
+                all.extend(&messages);
+                disk.entries.entry(path.clone()).or_default().insert(at, messages);
+            }
+            all
         } else {
             tail.extend(excerpt(bytes).map(|text| format!(" {text}")));
             Vec::new()
@@ -151,11 +165,14 @@ impl Storage {
         let disk = self.0.entry(node).or_default();
         let (Some(first), Some(last)) = (ranges.first(), ranges.last()) else {
             let head = format!("LOST file {}", short(path));
-            return Phrase { head, messages: disk.remove_segment(path), tail: "(directory entry not synced)".into() };
+            let messages = [disk.remove_segment(path), disk.erase_entries(path, &(0..u64::MAX))].concat();
+            return Phrase { head, messages, tail: "(directory entry not synced)".into() };
         };
-        let erase =
-            |base: u64| ranges.iter().flat_map(|range| disk.erase(base + range.start..base + range.end)).collect();
-        let messages = segment_of(path).map_or(Vec::new(), erase);
+        let erase = |range: &Range<u64>| match segment_of(path) {
+            Some(base) => disk.erase(base + range.start..base + range.end),
+            None => disk.erase_entries(path, range),
+        };
+        let messages = ranges.iter().flat_map(erase).collect();
         let tail = format!("(not synced: offsets {}..{})", first.start, last.end);
         Phrase { head: format!("LOST writes to {}", short(path)), messages, tail }
     }
@@ -176,6 +193,30 @@ impl Disk {
     fn erase(&mut self, positions: Range<u64>) -> Vec<Message> {
         let starts = self.overlapping(positions);
         starts.iter().filter_map(|start| self.records.remove(start)).flat_map(|record| record.messages).collect()
+    }
+
+    fn erase_entries(&mut self, path: &str, range: &Range<u64>) -> Vec<Message> {
+        let (Some(size), Some(entries)) = (entry_size(path), self.entries.get_mut(path)) else { return Vec::new() };
+        let overlapping = entries.range_mut(range.start.saturating_sub(size as u64 - 1)..range.end);
+        overlapping.flat_map(|(_, messages)| std::mem::take(messages)).collect()
+    }
+
+    fn queue_entry(&self, entry: &[u8]) -> Vec<Message> {
+        let position = entry.first_chunk().filter(|_| entry.iter().any(|byte| *byte != 0));
+        let record = position.and_then(|position| self.records.get(&u64::from_be_bytes(*position)));
+        record.map_or(Vec::new(), |record| record.messages.clone())
+    }
+
+    fn timer_unit(&mut self, unit: &[u8]) -> Vec<Message> {
+        match unit.first_chunk().and_then(Unit::decode) {
+            Some(Unit::Pending(pending)) => {
+                let messages = self.carried(pending.record.0..pending.record.0 + 1);
+                self.timers.entry(pending.second).or_default().extend(&messages);
+                messages
+            }
+            Some(Unit::Done { second, .. }) => self.timers.get(&second).cloned().unwrap_or_default(),
+            _ => Vec::new(),
+        }
     }
 
     fn remove_segment(&mut self, path: &str) -> Vec<Message> {

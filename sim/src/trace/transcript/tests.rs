@@ -1,7 +1,9 @@
+use metaq::proto::grpc;
 use metaq::proto::ha::switch::{self, DataHeader, Epoch, MasterHandshake, SlaveHandshake};
 use metaq::proto::message::record::MAGIC_V1;
-use metaq::proto::remoting::{request, response};
-use metaq::proto::PhysicalOffset;
+use metaq::proto::remoting::{own_request, request, response};
+use metaq::proto::{PhysicalOffset, QueueOffset};
+use metaq::store::timer::{Pending, PendingKind, Unit};
 
 use super::*;
 use crate::client::body_of;
@@ -218,4 +220,86 @@ fn filters_choose_by_node_message_and_time() {
     assert_eq!(passing(Filter { faults: true, ..all() }), [4, 5]);
     assert_eq!(passing(Filter { from: ms(2), to: ms(3), ..all() }), [2, 3]);
     assert!(Filter { nodes: vec!["broker-9".into()], ..all() }.check_nodes(&names()).is_err());
+}
+
+#[test]
+fn sim_6_tls_records_are_named() {
+    let mut run = Run::new();
+    assert_eq!(run.arrives(BROKER, 1, &[22, 3, 1, 0, 2, 1]), "");
+    assert_eq!(run.arrives(BROKER, 1, &[0]), "producer-1 -> broker-0 TLS ClientHello bytes=2");
+    assert_eq!(run.arrives(PRODUCER, 1, &[23, 3, 3, 0, 1, 9]), "broker-0 -> producer-1 TLS encrypted bytes=1");
+}
+
+#[test]
+fn sim_6_a_raft_frame_shows_what_follows_the_ids() {
+    let body = br#"{"version":1,"call":{"to":{"cluster":3070394799570955,"voter":4106664093781586,
+        "message":{"vote":{"ballot":{"candidate":792464249065416,"term":7},"last":null}}}}}"#;
+    assert_eq!(
+        Run::new().arrives(BROKER, 2, &frame(own_request::CONTROLLER_RAFT, 0, "", body)),
+        "slave -> broker-0 CONTROLLER_RAFT {vote={ballot={candidate=…5416 term=7}}}"
+    );
+}
+
+#[test]
+fn sim_6_replication_is_decoded_after_a_greeting_and_a_proof() {
+    let marked = |len| [b"METAQ-PROOF1".to_vec(), vec![7; len]].concat();
+    let greeting = [b"\xffMQ\x01\0\0\0\x03".to_vec(), [2, 9, 0].map(u64::to_be_bytes).concat()].concat();
+    let hello = SlaveHandshake { sync_from_last_file: false, async_learner: false, broker_id: 2 };
+    let epochs = vec![Epoch { number: 3, start: PhysicalOffset(0) }];
+    let answer = MasterHandshake { end: PhysicalOffset(5), epochs };
+    let mut run = Run::new();
+    for (node, bytes, expected) in [
+        (SLAVE, marked(16), "broker-0 -> slave HA_CHALLENGE"),
+        (BROKER, greeting, "slave -> broker-0 HA_HELLO epoch=3 id=2 lostBefore=0"),
+        (BROKER, hello.encode().to_vec(), "slave -> broker-0 HA_HANDSHAKE brokerId=2"),
+        (BROKER, marked(32), "slave -> broker-0 HA_PROOF"),
+        (SLAVE, vec![1], "broker-0 -> slave HA_PROOF response accepted"),
+        (SLAVE, answer.encode(), "broker-0 -> slave HA_HANDSHAKE response maxOffset=5 epochs=3@0"),
+    ] {
+        assert_eq!(String::from_iter(bytes.chunks(1).map(|byte| run.arrives(node, 2, byte))), expected);
+    }
+}
+
+#[test]
+fn sim_6_a_grpc_call_shows_its_method_status_and_messages() {
+    let frame =
+        |kind: u8, flags: u8, payload: &[u8]| [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, 1], payload].concat();
+    let path = format!("{}SendMessage", grpc::PATH_PREFIX);
+    let headers = [&[0x44, path.len() as u8], path.as_bytes()].concat();
+    let message = grpc::Message { body: body_of(10_017, 8).into(), ..Default::default() };
+    let send = grpc::frame::encode(&grpc::SendMessageRequest { messages: vec![message] });
+    let status = Some(grpc::Status { code: 50_001, message: "full".to_owned() });
+    let refusal = grpc::frame::encode(&grpc::StatusResponse { status });
+    let mut run = Run::new();
+    for (node, bytes, expected) in [
+        (PRODUCER, vec![0, 0, 0, 4, 0, 0, 0, 0, 0], "HTTP/2 SETTINGS bytes=0"),
+        (BROKER, http2::PREFACE.to_vec(), "HTTP/2 preface"),
+        (BROKER, frame(1, 4, &headers), "gRPC SendMessage begins stream=1"),
+        (BROKER, frame(0, 0, &send[..7]), "HTTP/2 DATA bytes=7 stream=1"),
+        (BROKER, frame(0, 1, &send[7..]), "gRPC SendMessage #10017 stream=1"),
+        // A status in Huffman code, and then from the dynamic table.
+        (PRODUCER, frame(1, 4, &[0x48, 0x82, 0x64, 0x02, 0xbe]), "#10017 :status=302 :status=302 stream=1"),
+        (PRODUCER, frame(0, 0, &refusal), "gRPC SendMessage response #10017 status=50001 \"full\" stream=1"),
+        (BROKER, frame(3, 0, &[0, 0, 0, 8]), "gRPC SendMessage reset #10017 CANCEL stream=1"),
+    ] {
+        let line = String::from_iter(bytes.chunks(1).map(|byte| run.arrives(node, 1, byte)));
+        assert!(line.ends_with(expected), "{line}");
+    }
+}
+
+#[test]
+fn sim_6_lost_writes_of_the_timer_log_name_their_messages() {
+    const PATH: &str = "/data/store/timer/00000000000000000000";
+    let mut run = Run::new();
+    run.write(0, &record("rmq_sys_wheel_timer", &body_of(10_017, 8)), 1);
+    run.event("disk create", &[9], PATH);
+    let (record, number) = (PhysicalOffset(32_768), QueueOffset(0));
+    let pending = Pending { kind: PendingKind::Deliver, second: 5, previous: None, record, size: 118, number };
+    let written = run.write(0, &Unit::Pending(pending).encode(), 2);
+    assert!(written.starts_with("broker-0 write timer/000…0 #10017"), "{written}");
+    let ranges = vec![4..8, 12..16];
+    assert_eq!(
+        run.see(Observed::Lost { at: Duration::ZERO, node: NodeId(BROKER), path: PATH.into(), ranges }),
+        "broker-0 LOST writes to timer/000…0 #10017 (not synced: offsets 4..16)"
+    );
 }
