@@ -22,6 +22,7 @@ use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::workload::pop::checkers as pop;
+use crate::workload::rights::{GRANTED, RIGHTS};
 
 /// Seeds within which a planted bug has to be found.
 pub const SEEDS_MAX: u64 = 50;
@@ -58,8 +59,6 @@ const ROUTES_MATCH: &str = "routes match the brokers' topics";
 const MATCHES: &str = "a filtered group gets exactly what matches";
 const STAYS: &str = "a route stays while its broker registers";
 
-const RIGHTS: &str = "nothing is stored or read without the right";
-const GRANTED: &str = "a granted right holds";
 const SOUND: &str = "a stopped broker's store is sound";
 const SKIPPED: &str = "consumers skip nothing";
 const SHOWN: &str = "slaves show what their master shows";

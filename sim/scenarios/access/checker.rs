@@ -8,10 +8,8 @@ use metaq::proto::remoting::response;
 
 use crate::checkers::Violation;
 use crate::scenarios::Verdict;
+use crate::workload::rights::{GRANTED, RIGHTS};
 use crate::world::{NodeId, World};
-
-pub(super) const RIGHTS: &str = "nothing is stored or read without the right";
-pub(super) const GRANTED: &str = "a granted right holds";
 
 /// From the acknowledgement of a change to the start of the next one. In between, either outcome is right.
 pub(super) struct Window {

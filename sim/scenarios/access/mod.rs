@@ -2,7 +2,7 @@
 
 mod checker;
 mod revocation;
-mod servers;
+mod stranger;
 mod user;
 
 use super::Subject;

@@ -6,21 +6,23 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::config::broker::FlushDiskType;
-use metaq::env::Credentials;
-use metaq::proto::remoting::{own_request, request, response, Command};
+use metaq::proto::remoting::{request, response, Command};
 use serde_json::json;
 
-use super::checker::{Journal, Window, CONFIDENTIAL, GRANTED};
-use super::servers;
+use super::checker::{Journal, Window, CONFIDENTIAL};
+use super::stranger;
 use super::user::{self, Habit, NAME, SECRET};
 use crate::checkers::Violation;
 use crate::client::Remote;
 use crate::cluster::{BROKER_PORT, GROUP, TOPIC};
 use crate::faults::{Fault, NetFault, ProcessFault};
+use crate::kit::{requests, users};
 use crate::plan::Plan;
 use crate::scenarios::{Scenario, Verdict};
+use crate::security::Security;
 use crate::sometimes;
-use crate::stage::begin_faults;
+use crate::stage::{begin_faults, Stage};
+use crate::workload::rights::GRANTED;
 use crate::world::{NodeId, World};
 
 pub const REVOCATION: Scenario = Scenario {
@@ -29,6 +31,8 @@ pub const REVOCATION: Scenario = Scenario {
     story: "rights are granted and revoked in five ways while brokers crash; then the slave is promoted and must still refuse",
     draft: |d| {
         d.lan().nameservers(1..=1).brokers(1..=1).slaves(1..=1).flush(&[FlushDiskType::SyncFlush]).own_clients(&["user"], FAULTS_END - 4);
+        let security = *d.random("tls").pick(&[Security::Users, Security::Tls]);
+        d.security(security).set("slaveReadEnable", true);
         d.fault(2..=5, "faults", |d| {
             let (master, slave) = (d.roster.brokers[0].clone(), d.roster.slaves[0].clone());
             let (machine, us) = (d.broker(), d.random.between(1_000, 3_500_000));
@@ -49,15 +53,12 @@ const FAULTS_END: u64 = 20;
 const PATIENCE: Duration = Duration::from_secs(90);
 
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
-    let [master, slave] = servers::start(&world, &plan);
+    let stage = Stage::start(&world, &plan).await?;
+    let (master, slave) = (stage.members[0][0], stage.members[0][1]);
+    stranger::start(&stage);
     let (machine, journal) = (world.add_node("user"), Arc::<Mutex<Journal>>::default());
-    let mut admin = Administrator {
-        node: world.add_node("admin"),
-        world: world.clone(),
-        master,
-        slave,
-        journal: Arc::clone(&journal),
-    };
+    let mut admin =
+        Administrator { node: stage.clients.admin, world: world.clone(), master, slave, journal: Arc::clone(&journal) };
     admin.ask(user::send("salaries", CONFIDENTIAL), |_| true).await?;
     admin.publish().await?;
     admin.grant(true).await?;
@@ -81,9 +82,7 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     admin.change(false, vec![revocation(random.below(5))], true).await?;
     world.power_cut(master);
     admin.master = slave;
-    let promote =
-        Command::request(own_request::PROMOTE_BROKER).with("despiteMaster", "true").with("despiteOthers", "true");
-    admin.ask(promote, |_| true).await?;
+    admin.ask(requests::promote(true, true), |_| true).await?;
     let promoted = world.now();
     admin.stay(1_500).await?;
     let got = |code, since| {
@@ -109,13 +108,11 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 fn user_request(code: i32, body: serde_json::Value) -> Command {
-    Command::request(code).with("username", NAME).with("subject", &format!("User:{NAME}")).with_body(body.to_string())
+    users::about(NAME, code, &body)
 }
 
 fn policy(decision: &str) -> Command {
-    let entry = |resource: String| json!({ "resource": resource, "actions": ["Pub", "Sub"], "decision": decision });
-    let entries = [format!("Topic:{TOPIC}"), format!("Group:{GROUP}")].map(entry);
-    user_request(request::AUTH_UPDATE_ACL, json!({ "policies": [{ "entries": entries }] }))
+    users::decide(NAME, decision, &["Pub", "Sub"], &[format!("Topic:{TOPIC}"), format!("Group:{GROUP}")])
 }
 
 fn revocation(way: u64) -> Command {
@@ -139,7 +136,7 @@ struct Administrator {
 impl Administrator {
     /// Repeats a request until it succeeds with a response that is `enough`. That a user exists already is a success too.
     async fn ask(&self, command: Command, enough: impl Fn(&Command) -> bool) -> Result<Command, Violation> {
-        let (world, command) = (&self.world, command.signed(&Credentials::new("admin", "of the admin")));
+        let world = &self.world;
         let mut remote = Remote::new(world.env(self.node), format!("{}:{BROKER_PORT}", world.ip(self.master)));
         let (end, mut last) = (world.now() + PATIENCE, None);
         while world.now() < end {

@@ -34,7 +34,8 @@ pub(super) async fn keep_trying(
     journal: Arc<Mutex<Journal>>,
 ) {
     let mut remote = Remote::new(world.env(node), format!("{}:{BROKER_PORT}", world.ip(broker)));
-    let (credentials, mut offset) = (Credentials::new(NAME, SECRET), 0);
+    remote.user = Some(Credentials::new(NAME, SECRET));
+    let mut offset = 0;
     loop {
         let sent = format!("user {}", world.next_message());
         let (command, pause_ms) = match habit {
@@ -45,7 +46,7 @@ pub(super) async fn keep_trying(
             }
         };
         let (request, began) = (command.code, world.now());
-        if let Ok(answer) = remote.call(command.signed(&credentials), Duration::from_secs(5)).await {
+        if let Ok(answer) = remote.call(command, Duration::from_secs(5)).await {
             offset = answer.ext("nextBeginOffset").and_then(|next| next.parse().ok()).unwrap_or(offset);
             let (during, received) = (began..world.now(), bodies(&answer.body));
             journal.lock().unwrap().attempts.push(Attempt {

@@ -11,9 +11,10 @@ use futures::FutureExt;
 
 use super::caller::{make_topic, Caller, TOPIC};
 use super::drafts::cluster;
-use super::sticky::{Producer, Sdk, GRPC_PORT, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
+use super::sticky::{Producer, Sdk, POLL_EVERY, RECEIVE_LIMIT, SEND_LIMIT};
 use crate::checkers::Violation;
 use crate::client::body_of;
+use crate::cluster::GRPC_PORT;
 use crate::draft::Draft;
 use crate::net::LinkState;
 use crate::plan::{Layout, Plan};
@@ -203,8 +204,11 @@ async fn all_are_served(world: &World, producers: &mut [Producer], sdks: &mut [S
     }
     for (index, sdk) in sdks.iter_mut().enumerate() {
         let is_served = sdk.send(world.next_message(), SEND_LIMIT).await && sdk.receive(Duration::ZERO).await.is_some();
-        if !is_served || sdk.attempts > 1 {
-            return Err(Violation::new(SERVES, format!("gRPC client {index} failed, at connection {}", sdk.attempts)));
+        if !is_served || sdk.0.attempts > 1 {
+            return Err(Violation::new(
+                SERVES,
+                format!("gRPC client {index} failed, at connection {}", sdk.0.attempts),
+            ));
         }
     }
     Ok(())

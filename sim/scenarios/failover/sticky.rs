@@ -1,22 +1,18 @@
-//! Clients that stay with one NameServer or endpoint until that connection fails, as RocketMQ's own do.
+//! The clients of the stories that go step by step. Each stays with one NameServer or endpoint until that connection fails.
 
 use std::time::Duration;
 
-use metaq::client::grpc::{Channel, GrpcError};
-use metaq::env::Env;
 use metaq::proto::body::TopicRouteData;
-use metaq::proto::grpc::{
-    code, Broker, Message, MessageQueue, ReceiveMessageRequest, Resource, SendMessageRequest, SystemProperties, Time,
-};
+use metaq::proto::grpc::code;
 use metaq::proto::remoting::response;
 
 use super::caller::{send, TOPIC};
-use crate::client::{body_of, Routes};
+use crate::client::{sdk, Routes};
+use crate::kit::calls;
 use crate::plan::broker_name;
 use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
-pub const GRPC_PORT: u16 = 8081;
 /// Java's time-out of a send.
 pub const SEND_LIMIT: Duration = Duration::from_secs(3);
 /// The longest poll, and its margin.
@@ -53,62 +49,24 @@ impl Producer {
 }
 
 /// A gRPC client of [`TOPIC`], with a group of its own.
-pub struct Sdk {
-    env: Env,
-    name: String,
-    endpoints: Vec<String>,
-    channel: Option<Channel>,
-    /// How many connections it has tried.
-    pub attempts: usize,
-}
+pub struct Sdk(pub sdk::Sdk);
 
 impl Sdk {
     /// It takes the ports of these members in turn.
     pub fn new(stage: &Stage, name: &str, members: &[NodeId]) -> Sdk {
-        let endpoints = members.iter().map(|node| format!("{}:{GRPC_PORT}", stage.world.ip(*node))).collect();
-        Sdk { env: stage.world.env(stage.clients.admin), name: name.to_owned(), endpoints, channel: None, attempts: 0 }
+        Sdk(sdk::Sdk::new(&stage.world, stage.clients.admin, name, members))
     }
 
     /// Whether the message was acknowledged.
     pub async fn send(&mut self, message: u64, limit: Duration) -> bool {
-        let message = Message {
-            topic: Resource::named(TOPIC),
-            system_properties: Some(SystemProperties { message_id: format!("M{message}"), ..Default::default() }),
-            body: body_of(message, 20).into(),
-            ..Message::default()
-        };
-        let request = SendMessageRequest { messages: vec![message] };
-        let response = self.call(async |channel| channel.call(&request, limit).await).await;
-        response.and_then(|response| response.status).is_some_and(|status| status.code == code::OK)
+        let request = calls::send([calls::message(TOPIC, message, |_| {})]);
+        let response = self.0.with_channel(async |channel| channel.call(&request, limit).await).await;
+        response.ok().and_then(|response| response.status).is_some_and(|status| status.code == code::OK)
     }
 
     /// The bodies that one receive brings; `None` after an error.
     pub async fn receive(&mut self, wait: Duration) -> Option<Vec<Vec<u8>>> {
-        let broker = Some(Broker { name: broker_name(0), ..Broker::default() });
-        let request = ReceiveMessageRequest {
-            group: Resource::named(&self.name),
-            message_queue: Some(MessageQueue { topic: Resource::named(TOPIC), id: -1, broker, ..Default::default() }),
-            batch_size: 32,
-            invisible_duration: Some(Time::of_ms(600_000)),
-            long_polling_timeout: Some(Time::of_ms(wait.as_millis() as i64)),
-            ..ReceiveMessageRequest::default()
-        };
-        let (status, messages) = self.call(async |channel| channel.receive(&request, RECEIVE_LIMIT).await).await?;
-        let bodies = messages.into_iter().map(|message| message.body.to_vec()).collect();
-        [code::OK, code::MESSAGE_NOT_FOUND].contains(&status.code).then_some(bodies)
-    }
-
-    /// Neither a refusal nor a time-out makes it give up its connection.
-    async fn call<T>(&mut self, call: impl AsyncFnOnce(&Channel) -> Result<T, GrpcError>) -> Option<T> {
-        if self.channel.is_none() {
-            let endpoint = &self.endpoints[self.attempts % self.endpoints.len()];
-            self.attempts += 1;
-            self.channel = Channel::connect(&self.env, endpoint, &self.name).await.ok();
-        }
-        let outcome = call(self.channel.as_ref()?).await;
-        if let Err(GrpcError::Broken(_)) = outcome {
-            self.channel = None;
-        }
-        outcome.ok()
+        let request = calls::receive(&self.0.name, TOPIC, &broker_name(0), Some(600_000), wait.as_millis() as u64);
+        Some(self.0.receive(&request).await?.into_iter().map(|message| message.body.to_vec()).collect())
     }
 }

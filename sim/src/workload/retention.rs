@@ -52,7 +52,8 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     let deadline = world.now() + WITHIN;
     loop {
         // A member that has copied the log anew has young files.
-        let is_young = stage.watch().damaged == Some(stage.present_master(0));
+        let master = stage.present_master(0);
+        let is_young = stage.watch().damaged == Some(master);
         let is_deleted = offset(requests::min_offset(TOPIC, 0)).await? > 0;
         sometimes!(is_deleted, "segments expired under other workloads");
         let (checker, finding) = match offset(requests::max_offset(TOPIC, 1)).await? {

@@ -147,8 +147,15 @@ impl Leases<'_> {
         match &mut self.link {
             Link::Remoting(client) => {
                 let (most, is_ordered) = (self.batch_size, flow.consumes == Consumes::Fifo);
-                let pop = Pop { most, poll_ms, is_ordered, attempt_id, ..Pop::new(topic, topic, self.invisible_ms?) };
-                let request = pop.command().with("expType", kind).with("exp", text);
+                let pop = Pop {
+                    tags: text,
+                    most,
+                    poll_ms,
+                    is_ordered,
+                    attempt_id,
+                    ..Pop::new(topic, topic, self.invisible_ms?)
+                };
+                let request = pop.command().with("expType", kind);
                 let answer = client.call(&broker, request, Duration::from_millis(poll_ms)).await?;
                 let terms =
                     ["popTime", "invisibleTime", "reviveQid"].map(|name| answer.ext(name).unwrap_or("0")).join(" ");

@@ -40,7 +40,7 @@ pub(super) fn edit(user: &mut User, client: Ipv4Addr, random: &mut Stream) -> Co
             )
         }
         _ if user.entries.is_empty() => about(request::AUTH_UPDATE_ACL, put_entries(user, client, random)),
-        1..=4 if user.secrets.len() == 2 => {
+        1..=3 if user.secrets.len() == 2 => {
             user.wrong_secret = user.secrets.remove(1);
             about(own_request::ROTATE_SECRET, json!({}))
         }
