@@ -211,7 +211,8 @@ impl Policy {
     /// The entry that decides for a client at `ip`; without one, the right is denied.
     ///
     /// For each action the most specific entry decides, and Deny wins a tie. Where one of several actions is enough, the most
-    /// specific of those decisions counts, and of equals one that allows.
+    /// specific of those decisions counts, and of equals one that allows. But who may publish or consume may make the
+    /// requests that this takes, such as for a route, whatever else is denied.
     pub(crate) fn decide(&self, right: &Right<'_>, ip: Option<IpAddr>) -> Option<&Entry> {
         let name = right.name.as_deref();
         let group = name.filter(|_| right.kind == Kind::Topic).and_then(names::group_of_dlq_topic);
@@ -224,7 +225,11 @@ impl Policy {
             let action = if action == Actions::PUB { Actions::SUB } else { action };
             for_dead_letters(own, self.most_specific(Kind::Group, group, action, ip))
         };
-        right.actions.each().filter_map(decision).max_by_key(|entry| (entry.rank(), entry.allows))
+        let decisions = right.actions.each().filter_map(|action| Some((action, decision(action)?)));
+        let weight = |(action, entry): &(Actions, &Entry)| {
+            (entry.allows && action.overlaps(Actions::PUB | Actions::SUB), entry.rank(), entry.allows)
+        };
+        decisions.max_by_key(weight).map(|(_, entry)| entry)
     }
 
     fn most_specific(&self, kind: Kind, name: Option<&str>, action: Actions, ip: Option<IpAddr>) -> Option<&Entry> {
@@ -320,6 +325,10 @@ mod tests {
             (&["Allow Pub Topic:Orders 10.1.0.0/16"], Actions::PUB, false),
             (&["Allow Get Topic:*", "Deny Sub Topic:Orders"], read, false),
             (&["Allow Get Topic:Orders", "Deny Sub Topic:Orders"], read, true),
+            (&["Allow Pub Topic:*", "Deny Sub Topic:Orders"], read, false),
+            (&["Allow Pub Topic:*", "Deny Sub Topic:Orders"], read | Actions::PUB, true),
+            (&["Allow Sub Topic:*", "Deny Pub,Update Topic:Orders"], read | Actions::PUB, true),
+            (&["Allow Sub Topic:*", "Deny Pub,Update Topic:Orders"], Actions::SUB | Actions::UPDATE, true),
         ] {
             assert_eq!(
                 allows(lines.iter().map(|line| entry(line)).collect(), actions, Some("Orders")),

@@ -135,6 +135,8 @@ pub enum BrokerError {
     // POP.
     #[error("this broker is not the master: only the master serves POP consumers")]
     PopOnSlave,
+    #[error("another broker may be the master now, and only that one knows this receipt handle: try again")]
+    PopMasterInDoubt,
     #[error("{what} is {value}, it must be {min} to {max}")]
     PopParameter { what: &'static str, value: i64, min: i64, max: i64 },
     #[error("too many requests are waiting for messages: parkedPullsMax is {limit}")]
@@ -339,6 +341,7 @@ impl BrokerError {
             | GroupConfig { .. }
             | Setting { .. }
             | NotApplied { .. }
+            | PopMasterInDoubt
             | NoQueue { .. }
             | NoQueueEntry { .. }
             | NoMessageAtOffset { .. } => code::SYSTEM_ERROR,

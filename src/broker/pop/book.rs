@@ -52,6 +52,11 @@ impl Book {
         Book { epoch, canaries, ..Book::default() }
     }
 
+    /// The epoch in the tokens that it gives out.
+    pub(crate) fn epoch(&self) -> i32 {
+        self.epoch
+    }
+
     /// With small segments, States are written again sooner: after a quarter of a segment.
     pub(crate) fn fit_to_segments(&mut self, segment_bytes: u64) {
         self.checkpoints.segment_bytes =
@@ -76,6 +81,11 @@ impl Book {
     pub(crate) fn consumes(&self, group: &str, topic: &str, queues: i32) -> bool {
         let is_meant = |queue: &QueueKey| *queue.topic == *topic && queue.queue_id < queues;
         self.groups.get(group).is_some_and(|group| group.queues.keys().any(is_meant))
+    }
+
+    /// Those in which a group has ledgers, each once for each queue.
+    pub(crate) fn topics_of(&self, group: &str) -> impl Iterator<Item = &Arc<str>> {
+        self.groups.get(group).into_iter().flat_map(|group| group.queues.keys()).map(|queue| &queue.topic)
     }
 
     pub(crate) fn numbered(&self, number: Number) -> Option<&Ledger> {

@@ -217,6 +217,19 @@ impl Ledger {
         self.forget_finished_batches();
     }
 
+    /// It does nothing if the delivery belongs to a batch, or the attempt has got another one since.
+    pub(super) fn add_to_batch(&mut self, attempt: u64, token: Token, offset: u64) {
+        let has_it = |batch: &Batch| batch.token == token && batch.offsets.contains(&offset);
+        if self.batches.get(&attempt).is_some_and(has_it) || self.batches.values().any(has_it) {
+            return;
+        }
+        let batch = self.batches.entry(attempt).or_insert(Batch { token, offsets: Vec::new(), repeats: 0 });
+        if batch.token == token {
+            batch.offsets.insert(batch.offsets.partition_point(|other| *other < offset), offset);
+        }
+        self.forget_finished_batches();
+    }
+
     fn forget_finished_batches(&mut self) {
         if self.batches.len() > 2 * self.open.len() + SPARE_BATCHES {
             let is_out = |offset, token| self.open.get(&offset).is_some_and(|open| open.token == token);

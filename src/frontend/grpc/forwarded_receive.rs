@@ -65,7 +65,7 @@ pub(super) async fn receive(
     drop((response, permit));
     if let Hide::WhileAlive(_) = wanted.hide {
         // From now on, so that an ack which overtakes the proof of arrival ends them.
-        receipts.iter().for_each(|receipt| client.renewals.begin(client, of, master, receipt));
+        receipts.iter().for_each(|receipt| client.renewals.begin(client, of, master, receipt, wanted.attempt_id));
         let confirm = || receipts.iter().for_each(|receipt| client.renewals.confirm(of, receipt));
         arrival::once_read(call, written, responder, confirm).await;
     }

@@ -96,6 +96,9 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         is_ordered,
         attempt_id: request.attempt_id.as_deref(),
     };
+    if let Some(attempt_id) = wanted.attempt_id {
+        call.client.renewals.end_attempt(attempt_id);
+    }
     match place {
         Place::Here => here(call, of, &wanted, broker_name, responder).await,
         Place::There(master) => Box::pin(forwarded_receive::receive(call, of, &wanted, &master, responder)).await,
@@ -123,7 +126,7 @@ async fn here(
     delivery.sent();
     if let Hide::WhileAlive(holder) = wanted.hide {
         // A lease that cannot be renewed has ended, or runs out.
-        let renew = || handles.iter().for_each(|handle| drop(pop::renew(popper, of.group, handle, holder)));
+        let renew = || handles.iter().for_each(|handle| drop(pop::renew(popper, of.group, handle, holder, None)));
         arrival::once_read(call, written, responder, renew).await;
     }
     Ok(())

@@ -20,7 +20,7 @@ use crate::env::Millis;
 use crate::net::Charge;
 use crate::proto::grpc::code;
 use crate::proto::message::receipt::{epoch_of, Origin, Receipt};
-use crate::proto::remoting::requests::LEASE_HOLDER;
+use crate::proto::remoting::requests::{ATTEMPT_ID, LEASE_HOLDER};
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// Most messages are acknowledged before. From then on the lease outlives this broker.
@@ -44,6 +44,7 @@ struct Held {
     receipt: Receipt,
     master: Master,
     received: Millis,
+    attempt_id: Option<String>,
     /// `None` until the client is known to have the message.
     due: Option<Millis>,
     _charge: Charge,
@@ -67,11 +68,19 @@ fn key(of: Consuming<'_>, receipt: &Receipt) -> Key {
 }
 
 impl Renewals {
-    pub(super) fn begin(&self, client: &Client, of: Consuming<'_>, master: &Master, receipt: &Receipt) {
-        let (now, _charge) =
-            (client.backend.node.now(), client.backend.grpc.kept.charge(ENTRY_BYTES + of.group.len() + of.topic.len()));
+    pub(super) fn begin(
+        &self,
+        client: &Client,
+        of: Consuming<'_>,
+        master: &Master,
+        receipt: &Receipt,
+        attempt_id: Option<&str>,
+    ) {
+        let attempt_id = attempt_id.filter(|id| !id.is_empty()).map(str::to_owned);
+        let bytes = ENTRY_BYTES + of.group.len() + of.topic.len() + attempt_id.as_ref().map_or(0, String::len);
+        let (now, _charge) = (client.backend.node.now(), client.backend.grpc.kept.charge(bytes));
         let (pop_time, master) = (receipt.pop_time, master.clone());
-        let held = Held { pop_time, receipt: receipt.clone(), master, received: now, due: None, _charge };
+        let held = Held { pop_time, receipt: receipt.clone(), master, received: now, attempt_id, due: None, _charge };
         lock(&self.held).insert(key(of, receipt), held);
         self.added.notify_one();
     }
@@ -84,6 +93,12 @@ impl Renewals {
             let is_apaches = epoch_of(receipt.revive_queue) < 0;
             held.due = Some(held.received.plus(if is_apaches { RENEW_AFTER_MS } else { FIRST_AFTER_MS }));
         }
+    }
+
+    /// A client that repeats an attempt id lacks what it got for that id. A new master does not know the id, so those
+    /// leases have to run out. If the master does repeat them, their renewal begins anew.
+    pub(super) fn end_attempt(&self, attempt_id: &str) {
+        lock(&self.held).retain(|_, held| held.attempt_id.as_deref() != Some(attempt_id));
     }
 
     /// Stops renewing a delivery, and returns its newest receipt.
@@ -115,7 +130,8 @@ pub(super) async fn renew(client: &Arc<Client>) {
 
 async fn renew_one(client: &Arc<Client>, key: Key) {
     let (held, of) = (&client.renewals.held, Consuming { group: &key.0, topic: &key.1 });
-    let Some((master, receipt)) = lock(held).get(&key).map(|held| (held.master.clone(), held.receipt.clone())) else {
+    let terms = |held: &Held| (held.master.clone(), held.receipt.clone(), held.attempt_id.clone());
+    let Some((master, receipt, attempt_id)) = lock(held).get(&key).map(terms) else {
         return;
     };
     // A promotion moves the lease to another address.
@@ -130,6 +146,7 @@ async fn renew_one(client: &Arc<Client>, key: Key) {
         return;
     }
     let command = of.command(&receipt, Some(HELD_AFTER_LOSS_MS as i64)).with(LEASE_HOLDER, &client.name);
+    let command = attempt_id.iter().fold(command, |command, id| command.with(ATTEMPT_ID, id));
     let renewed =
         client.forwarder().ask(&master, command, WRITE_LIMIT_MS).await.and_then(|it| new_receipt(&receipt, &it));
     let mut all = lock(held);

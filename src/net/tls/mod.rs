@@ -52,8 +52,11 @@ pub(super) fn is_about_version(error: &std::io::Error) -> bool {
 }
 
 #[allow(deprecated, reason = "ring has no post-quantum key exchange, but it builds with only a C compiler")]
+/// A client offers X25519 first: a handshake with P-384, the provider's own first choice, takes several times the CPU.
 fn provider() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
+    let mut provider = rustls::crypto::ring::default_provider();
+    provider.kx_groups.sort_by_key(|group| group.name() != rustls::NamedGroup::X25519);
+    provider
 }
 
 /// The time by which certificates expire.

@@ -1,6 +1,6 @@
 //! How far groups are.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::broker::clients::Clients;
@@ -153,10 +153,18 @@ pub fn progress(
 
 /// [`progress`] by a broker's tables, with what the group is owed in removed queues and in any of its retry topics.
 pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: Wanted<'_>) -> Vec<Progress> {
+    let has_ledgers = tables.ledgers.has_any() && tables.is_master();
+    let popped: Option<BTreeSet<_>> =
+        has_ledgers.then(|| tables.ledgers.read(|book| book.topics_of(group).cloned().collect())).flatten();
     let (clients, offsets) = (tables.clients(), tables.offsets());
     let mut all = progress(group, wanted, &tables.topic_directory, &clients, &offsets);
     drop(clients);
     if wanted == Wanted::All {
+        // A ledger reaches the offset table only once its records are safe, and again after a crash.
+        let mut unpublished = popped.unwrap_or_default();
+        offsets.topics_of(group).for_each(|topic| _ = unpublished.remove(topic));
+        let topics = unpublished.iter().filter_map(|topic| tables.topic_directory.get(topic));
+        all.extend(topics.map(|topic| Progress::of(topic, group, &offsets)));
         let received = offsets.topics_of(group).flat_map(|topic| received_topics(tables, group, topic));
         for name in received.map(|(_, name)| name).chain([names::retry_topic(group)]) {
             let is_owed = store.queues_of(&name).iter().any(|queue| !owed(&offsets, group, queue).is_empty());
@@ -167,7 +175,7 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
     }
     all.iter_mut().for_each(|one| one.removed = owed_in_removed_queues(store, &offsets, group, &one.topic));
     drop(offsets);
-    if tables.ledgers.has_any() && tables.is_master() {
+    if has_ledgers {
         tables.ledgers.read(|book| all.iter_mut().for_each(|one| one.follow(book)));
     }
     all

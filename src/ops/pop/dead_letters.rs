@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
+use super::handles::confirm_stale;
 use super::read::Candidate;
 use super::Popper;
 use crate::actors::address::Stopping;
@@ -36,7 +37,7 @@ pub(crate) async fn give_up(
             done.await.map_err(|_| Stopping)?.map(|()| Validity::Valid)
         }
         Ok(None) => Err(BrokerError::Overload),
-        Err(Validity::Stale) => Ok(Validity::Stale),
+        Err(Validity::Stale) => confirm_stale(popper, handle).await.map(|()| Validity::Stale),
         Err(validity) => ledgers.saved().await.map(|()| validity),
     }
 }

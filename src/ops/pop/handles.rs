@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{in_range, Popper};
+use crate::actors::broker::role::lease::is_still_master;
 use crate::broker::pop::{Handle, Holder, Token, Validity, INVISIBLE_MS_MAX};
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Canary;
@@ -27,6 +28,25 @@ pub(crate) fn handle_of(group: &str, topic: &str, receipt: &Receipt) -> Handle {
     }
 }
 
+/// Fails for a handle that a later master gave out. Consumers repeat a call after an error, but not for a stale handle.
+pub(crate) fn check_epoch(Popper { node, tables, .. }: Popper<'_>, epoch: i32) -> Result<(), BrokerError> {
+    match node.member().is_some() && tables.ledgers.read(|book| book.epoch() < epoch) == Some(true) {
+        true => Err(BrokerError::PopMasterInDoubt),
+        false => Ok(()),
+    }
+}
+
+/// Fails unless this broker can tell that a handle is stale. A successor may have given it out, or extended its lease.
+pub(super) async fn confirm_stale(popper: Popper<'_>, handle: &Handle) -> Result<(), BrokerError> {
+    let Popper { node, tables, replication, .. } = popper;
+    check_epoch(popper, handle.token.epoch)?;
+    // Boxed, so that the future of every ack stays small.
+    match node.member().is_none() || Box::pin(is_still_master(node, tables, replication)).await {
+        true => Ok(()),
+        false => Err(BrokerError::PopMasterInDoubt),
+    }
+}
+
 /// Acknowledges messages, each for the group that is named with it.
 pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Result<Vec<Validity>, BrokerError> {
     let Popper { node, tables, .. } = popper;
@@ -38,6 +58,11 @@ pub(crate) async fn ack(popper: Popper<'_>, handles: &[(&str, Handle)]) -> Resul
     let early = if results.contains(&Validity::Valid) { Canary::PopAckEarly } else { Canary::PopRepeatedAckEarly };
     if results.iter().any(|result| *result != Validity::Stale) && !node.env.canary(early) {
         tables.ledgers.saved().await?;
+    }
+    let stale = handles.iter().zip(&results).filter(|(_, result)| **result == Validity::Stale);
+    let newest = stale.map(|((_, handle), _)| handle).max_by_key(|handle| handle.token.epoch);
+    if let Some(handle) = newest {
+        confirm_stale(popper, handle).await?;
     }
     Ok(results)
 }
@@ -55,16 +80,31 @@ pub(crate) async fn change(
     popper.check_journal()?;
     let validity = tables.ledgers.change(|book| book.change(group, handle, hidden, node.now()))?;
     let invisible_ms = node.wall().0.saturating_sub(handle.token.pop_time).max(0).saturating_add(hidden_ms);
-    if validity != Validity::Stale {
-        tables.ledgers.saved().await?;
+    match validity {
+        Validity::Stale => confirm_stale(popper, handle).await?,
+        Validity::Valid | Validity::Done => tables.ledgers.saved().await?,
     }
     Ok((validity, invisible_ms))
 }
 
-/// `holder` has got a message that it asked to have renewed. Nothing is stored.
-pub(crate) fn renew(popper: Popper<'_>, group: &str, handle: &Handle, holder: Holder) -> Result<Validity, BrokerError> {
+/// `holder` has got a message that it asked to have renewed. Nothing is stored. From `attempt_id`, a new master learns which
+/// receive brought it.
+pub(crate) fn renew(
+    popper: Popper<'_>,
+    group: &str,
+    handle: &Handle,
+    holder: Holder,
+    attempt_id: Option<&str>,
+) -> Result<Validity, BrokerError> {
     popper.check_journal()?;
-    popper.tables.ledgers.change(|book| book.renew(group, handle, holder, popper.node.now()))
+    check_epoch(popper, handle.token.epoch)?;
+    popper.tables.ledgers.change(|book| {
+        let validity = book.renew(group, handle, holder, popper.node.now());
+        if let (Validity::Valid, Some(attempt)) = (validity, attempt_of(attempt_id)) {
+            book.learn_attempt(group, handle, attempt);
+        }
+        validity
+    })
 }
 
 /// The broker that forwarded a receive could not pass this message on, so its delivery does not count.

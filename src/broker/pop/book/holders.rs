@@ -65,6 +65,13 @@ impl Book {
         Validity::Valid
     }
 
+    /// A delivery was part of the response to this attempt. Only the process that made it knows that by itself.
+    pub(crate) fn learn_attempt(&mut self, group: &str, handle: &Handle, attempt: u64) {
+        if let Some(number) = self.get(group, &handle.queue).map(|ledger| ledger.number) {
+            self.with(number, |ledger| ledger.add_to_batch(attempt, handle.token, handle.offset));
+        }
+    }
+
     pub(crate) fn on_holder_seen(&mut self, holder: Holder, now: Millis) {
         self.holders.entry(holder).and_modify(|holdings| holdings.seen = now);
     }

@@ -20,7 +20,7 @@ use crate::proto::body::from_slice;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::receipt::{epoch_of, revive_queue_of, Origin, Receipt};
 use crate::proto::remoting::requests::{
-    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, DEAD_LETTER, LEASE_HOLDER,
+    AckMessage, ChangeInvisibleTimeResponse, PopMessage, PopQueue, PopResponse, ATTEMPT_ID, DEAD_LETTER, LEASE_HOLDER,
     STALE_HANDLE, UNDELIVERED,
 };
 use crate::proto::remoting::{response, Response, ResponseFrame};
@@ -152,7 +152,7 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let handle = handle(call, &header)?;
     let (popper, group) = (call.backend.popper(), &*header.consumer_group);
     let (validity, invisible_time) = if let Some(holder) = named_holder(call) {
-        (pop::renew(popper, group, &handle, holder)?, hidden_ms)
+        (pop::renew(popper, group, &handle, holder, call.command.ext(ATTEMPT_ID))?, hidden_ms)
     } else if let attempt_id @ Some(_) = call.command.ext(UNDELIVERED) {
         (pop::take_back(popper, group, &handle, attempt_id)?, 0)
     } else if call.command.ext(DEAD_LETTER).is_some() {
@@ -199,6 +199,9 @@ fn handle(
     }
     let range = offsets::min(log, topic, queue_id).0..log.store.stored_end(topic, queue_id) as u64;
     let Some(offset) = u64::try_from(*offset).ok().filter(|offset| range.contains(offset)) else {
+        if let Some(receipt) = Receipt::parse(extra_info) {
+            pop::check_epoch(call.backend.popper(), epoch_of(receipt.revive_queue))?;
+        }
         return Err(Refused(Response::error(response::NO_MESSAGE, format!("offset {offset} is not in the queue"))));
     };
     let receipt = Receipt::parse(extra_info).ok_or_else(|| illegal("extraInfo is no receipt handle"))?;

@@ -12,6 +12,8 @@ pub(crate) const STALE_HANDLE: &str = "staleHandle";
 pub(crate) const LEASE_HOLDER: &str = "leaseHolder";
 /// 200053: the message did not reach its consumer. The value is the receive's attempt id, or `-`.
 pub(crate) const UNDELIVERED: &str = "undelivered";
+/// In a renewal: the attempt id of the receive that brought the message.
+pub(crate) const ATTEMPT_ID: &str = "attemptId";
 /// 200053: the message becomes a dead letter. The response repeats the field if that was done.
 pub(crate) const DEAD_LETTER: &str = "deadLetter";
 
