@@ -2,7 +2,6 @@
 //!
 //! `METAQ_SIM_SEED=7` or `METAQ_SIM_SEED=0..500` chooses the seeds. `METAQ_SIM_CANARY=NoDirectorySync` switches a
 //! planted bug on, to see what a failure looks like. With `METAQ_SIM_FULL=1`, each scenario runs all seeds that its subject lists.
-//! Kept plans run with that variable, or when a filter names them.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -20,19 +19,8 @@ use sim::sweep::{child, child_of_plan};
 /// While fewer than half of a scenario's runs have reached its mark, it gets more seeds, up to this many.
 const SEEDS_FOR_THE_MARK: u64 = 40;
 
-/// Without `METAQ_SIM_FULL`, a scenario begins with at most this many seeds.
-const QUICK_SEEDS: u64 = 1;
-
-/// Of the scenarios with controllers, only these run without `METAQ_SIM_FULL` or a filter: each takes seconds in a debug build.
-const QUICK_FAILOVER: &[&str] = &[
-    "failover_kill",
-    "failover_split",
-    "failover_last",
-    "failover_rolling",
-    "failover_adopt",
-    "failover_tables",
-    "failover_full_master",
-];
+/// Without `METAQ_SIM_FULL`, a scenario begins with one in so many of its listed seeds, and one at least.
+const QUICK_SHARE: u64 = 10;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
@@ -40,7 +28,7 @@ fn main() -> ExitCode {
     if let Some(scenario) = arguments.filter.as_deref().and_then(scenarios::find) {
         arguments.filter = Some(scenario.name.to_owned());
     }
-    match trials(arguments.filter.is_some()) {
+    match trials() {
         Ok(trials) => libtest_mimic::run(&arguments, trials).exit_code(),
         Err(error) => {
             eprintln!("error: {error:#}");
@@ -49,14 +37,14 @@ fn main() -> ExitCode {
     }
 }
 
-fn trials(has_filter: bool) -> anyhow::Result<Vec<Trial>> {
+fn trials() -> anyhow::Result<Vec<Trial>> {
     let chosen = variable("METAQ_SIM_SEED", seeds)?;
     let canary = variable("METAQ_SIM_CANARY", |name| {
         serde_json::from_value::<Canary>(name.into()).ok().context("no planted bug has this name; see sim/canaries.txt")
     })?;
-    let seeds_max = variable("METAQ_SIM_FULL", |_| Ok(u64::MAX))?.unwrap_or(QUICK_SEEDS);
+    let share = variable("METAQ_SIM_FULL", |_| Ok(1))?.unwrap_or(QUICK_SHARE);
     let trial = |(scenario, count): &'static (Scenario, u64)| {
-        let (seeds, is_chosen) = (chosen.clone().unwrap_or(0..seeds_max.min(*count)), chosen.is_some());
+        let (seeds, is_chosen) = (chosen.clone().unwrap_or(0..(count / share).max(1)), chosen.is_some());
         let label = match seeds.end - seeds.start {
             1 => format!("seed {}", seeds.start),
             _ => format!("seeds {seeds:?}"),
@@ -73,11 +61,8 @@ fn trials(has_filter: bool) -> anyhow::Result<Vec<Trial>> {
         Trial::test(scenario.name, test).with_kind(label)
     };
     let mut trials: Vec<Trial> = SUBJECTS.iter().flat_map(|subject| subject.scenarios).map(trial).collect();
-    if !has_filter && seeds_max == QUICK_SEEDS {
-        trials.retain(|trial| !trial.name().starts_with("failover_") || QUICK_FAILOVER.contains(&trial.name()));
-    }
     // A plan has its own seed and planted bugs.
-    if chosen.is_none() && canary.is_none() && (has_filter || seeds_max > QUICK_SEEDS) {
+    if chosen.is_none() && canary.is_none() {
         let plans = files::kept_plans()?;
         ensure!(!plans.is_empty(), "there are no plans in {}", files::plans().display());
         trials.extend(plans.into_iter().map(kept_plan));

@@ -2,6 +2,7 @@
 
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 
+use super::JUDGED;
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
@@ -17,13 +18,23 @@ pub const PRODUCTION: Scenario =
         let random = &mut d.random("combination");
         layout(d, random);
         d.security(*random.pick(&[Security::Open, Security::Users, Security::Users, Security::Tls]));
-        workloads(d, random);
+        flows(d, random);
+        other_workloads(d, random);
         faults(d, random);
         if let Some(fault) = survivable(d, random).filter(|_| random.chance(700)) {
             d.never_heals(fault);
         }
     })
-    .reaches("all workloads were judged");
+    .reaches(JUDGED);
+
+/// Runs without controllers are cheap, so more kinds of flows get their turn.
+pub const FLOWS: Scenario =
+    Scenario::new("flows", "any producers, consumers and faults on one or two single brokers", |d| {
+        let random = &mut d.random("combination");
+        flows(d.lan().brokers(1..=2), random);
+        faults(d, random);
+    })
+    .reaches(JUDGED);
 
 fn layout(d: &mut Draft, random: &mut Stream) {
     let groups = *random.pick(&[1, 1, 2]);
@@ -35,7 +46,7 @@ fn layout(d: &mut Draft, random: &mut Stream) {
     }
 }
 
-fn workloads(d: &mut Draft, random: &mut Stream) {
+fn flows(d: &mut Draft, random: &mut Stream) {
     use Consumes::{Fifo, Orderly, Pop, Pull, PullThenPop, Push, SlowPush};
     for _ in 0..random.between(2, 3) {
         let sends = *random.pick(&[Sends::Plain, Sends::Ordered, Sends::Transactional, Sends::Timed]);
@@ -48,6 +59,9 @@ fn workloads(d: &mut Draft, random: &mut Stream) {
         };
         d.flow((sends, sends_via), (consumes, *random.pick(consumes.vias())));
     }
+}
+
+fn other_workloads(d: &mut Draft, random: &mut Stream) {
     let rights = if d.plan().security == Security::Open { 0 } else { 600 };
     for (work, per_mille) in [(Work::Changes, 400), (Work::Rights, rights), (Work::Rules, 400), (Work::Retention, 250)]
     {

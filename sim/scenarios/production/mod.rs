@@ -6,17 +6,17 @@ use super::{Scenario, Subject};
 use crate::faults::role::MASTER;
 use crate::faults::{Fault, SiteFault};
 use crate::security::Security;
-use crate::workload::{Consumes, Sends, Via};
+use crate::workload::{Consumes, Sends, Via, Work};
 
 pub const SUBJECT: Subject = Subject {
     name: "production",
     about: "All features together",
-    scenarios: &[(drawn::PRODUCTION, 150), (FIFO_CUT_OFF, 2)],
+    scenarios: &[(drawn::PRODUCTION, 150), (drawn::FLOWS, 40), (RIGHTS, 40), (GRPC_RULES, 20), (FIFO_CUT_OFF, 2)],
 };
 
 /// The marks that only plans with workloads reach.
 pub const MARKS: &[&str] = &[
-    "all workloads were judged",
+    JUDGED,
     "workloads finished while a fault lasted",
     "faults beyond the promise left workloads unjudged",
     "a back-check came over gRPC",
@@ -25,6 +25,21 @@ pub const MARKS: &[&str] = &[
     "all steps of the gRPC rules were taken",
     "segments expired under other workloads",
 ];
+
+const JUDGED: &str = "all workloads were judged";
+
+const RIGHTS: Scenario =
+    Scenario::new("rights", "users with random policies try every request, while brokers crash", |d| {
+        d.lan().brokers(1..=2).slaves(0..=1).security(Security::Users).work(Work::Rights);
+        d.faults(1..=2, &["kill", "power_cut"]);
+    })
+    .reaches(JUDGED);
+
+const GRPC_RULES: Scenario =
+    Scenario::new("grpc_rules", "gRPC calls get their documented responses, also when forwarded", |d| {
+        d.lan().brokers(2..=2).slaves(0..=1).security(Security::Users).work(Work::Rules).rest(0);
+    })
+    .reaches("all steps of the gRPC rules were taken");
 
 /// The example of sim/README.md.
 const FIFO_CUT_OFF: Scenario = Scenario::new("fifo_cut_off", "FIFO over gRPC and TLS; the master stays cut off", |d| {

@@ -59,9 +59,11 @@ impl Draft {
         if has_failover {
             self.lan();
         }
+        let is_encrypted = self.plan.security == Security::Tls;
         self.retain_faults(|fault| match (fault.kind().name, fault.kind().harm) {
             // The protocol has no checksum, and the checkers of leases and timers count on the clocks.
             ("damage_frames", _) | (_, Harm::Time | Harm::Data) => false,
+            (name, _) if name.ends_with("_requests") || name.ends_with("_responses") => !is_encrypted,
             // `restart` takes its place there, without a wait of a minute.
             ("clean_stop", _) => !has_failover,
             (_, Harm::Group) => has_failover,

@@ -83,6 +83,11 @@ impl Record {
         self.topic == SCHEDULE_TOPIC || self.topic == TIMER_TOPIC
     }
 
+    /// Whether retention may have deleted it, by a clock that shows `now`.
+    pub fn has_expired(&self, now: Millis, config: &BrokerConfig) -> bool {
+        now.since(self.wall) > config.file_reserved_time * 3_600_000
+    }
+
     pub fn end(&self) -> u64 {
         self.position + self.bytes.len() as u64
     }

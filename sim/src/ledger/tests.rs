@@ -44,3 +44,10 @@ fn sim_5_a_corrupt_record_needs_its_queue_entry_and_one_of_a_lost_segment_does_n
         assert_eq!(excused(), [true; 3]);
     });
 }
+
+#[test]
+fn only_a_record_beyond_the_reserved_time_may_be_missing() {
+    let record = Record { wall: Millis(1_000), ..Record::default() };
+    let has_expired = |now| record.has_expired(Millis(now), &BrokerConfig::default());
+    assert_eq!([0, 1_000, 259_201_000, 259_201_001].map(has_expired), [false, false, false, true]);
+}

@@ -98,7 +98,7 @@ impl Network {
 
     /// Keeps rules from holding up connections to this port, whose bytes are no remoting frames.
     pub(crate) fn exempt_from_frame_rules(&self, port: u16) {
-        self.lock().unframed_port = Some(port);
+        self.lock().unframed_ports.push(port);
     }
 
     /// Takes back what [`Network::add_frame_rule`] added.
@@ -218,7 +218,7 @@ impl Network {
     pub(super) fn written(&self, inner: &mut Inner, id: WayId, bytes: &[u8]) {
         let hold = !inner.rules.is_empty();
         let Some(connection) = inner.connections.get_mut(id.0) else { return };
-        let is_unframed = connection.ends.iter().any(|end| Some(end.address.port()) == inner.unframed_port);
+        let is_unframed = connection.ends.iter().any(|end| inner.unframed_ports.contains(&end.address.port()));
         if is_unframed || !hold && connection.ways[id.1].cutter.passes(bytes) {
             return self.send(inner, id, bytes);
         }

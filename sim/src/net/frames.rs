@@ -2,7 +2,7 @@
 //! damages them.
 //!
 //! The bytes of a way are cut at frame boundaries all the time, so that a rule may begin in the middle of a frame;
-//! frames are held together only while rules exist. TLS and HTTP/2 have no such frames, so scenarios with them use no rules.
+//! frames are held together only while rules exist. TLS and HTTP/2 have no such frames, so they are kept from rules.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -43,8 +43,8 @@ pub(super) struct Inner {
     pub(super) connections: Connections,
     pub(super) rules: Rules,
     pub(super) names: NameFaults,
-    /// Connections to this port carry no remoting frames, so rules leave them alone.
-    pub(super) unframed_port: Option<u16>,
+    /// Connections to these ports carry no remoting frames, so rules leave them alone.
+    pub(super) unframed_ports: Vec<u16>,
 }
 
 /// The network of one simulation.
@@ -66,7 +66,7 @@ impl Network {
             connections: Connections::default(),
             rules: Rules::new(Stream::new(seed, "frame rules")),
             names: NameFaults::default(),
-            unframed_port: None,
+            unframed_ports: Vec::new(),
         };
         Arc::new_cyclic(|me| Network { agenda, trace, me: me.clone(), seed, settings, inner: Mutex::new(inner) })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Stage;
 use crate::checkers::{delayed_soon, Violation};
-use crate::cluster::{Cluster, HA_PORT, START_LIMIT};
+use crate::cluster::{Cluster, START_LIMIT};
 use crate::faults::{self, ClockFault, Fault};
 use crate::history::Event;
 use crate::judge::{judge, promised};
@@ -59,7 +59,6 @@ impl Stage {
         let stage = Stage::around(cluster, plan, members);
         if !plan.workloads.is_empty() {
             stage.world.set_operator(Arc::new(stage.clone()));
-            stage.world.network().exempt_from_frame_rules(HA_PORT);
         }
         stage
     }
@@ -85,7 +84,10 @@ impl Stage {
 
     pub(super) async fn judge_with_fixed_roles(&self, workload: &Workload) -> Verdict {
         let (world, plan) = (&self.world, &self.plan);
-        world.sleep(Bounds::of(plan).delivered).await;
+        // Workloads have waited for their own messages.
+        if plan.workloads.is_empty() || !plan.clients.is_empty() {
+            world.sleep(Bounds::of(plan).delivered).await;
+        }
         self.clients.find_all().await;
         judge(plan, world, workload.acknowledged())?;
         if plan.moves_clocks() {

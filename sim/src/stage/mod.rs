@@ -12,7 +12,7 @@ use std::time::Duration;
 use self::failover::LOOK_EVERY;
 pub use self::fixed::{Bounds, GIVING_UP};
 use crate::checkers::Violation;
-use crate::cluster::{Cluster, BROKER_PORT};
+use crate::cluster::{Cluster, BROKER_PORT, GRPC_PORT, HA_PORT};
 use crate::faults::{self, Fault};
 use crate::plan::Plan;
 use crate::routes::{routes_are_true, watch_routes};
@@ -58,6 +58,9 @@ impl std::ops::Deref for Stage {
 impl Stage {
     /// Starts all servers, and makes the topics, groups and users.
     pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
+        if !plan.workloads.is_empty() {
+            [HA_PORT, GRPC_PORT].into_iter().for_each(|port| world.network().exempt_from_frame_rules(port));
+        }
         let stage = match plan.failover {
             Some(_) => Stage::start_with_failover(world, plan).await?,
             None => Stage::with_fixed_roles(Cluster::start(world, plan).await, plan),

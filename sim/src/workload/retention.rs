@@ -1,6 +1,7 @@
 //! The log's first segments have expired when the run begins. They hold the first state of each POP group, and a timed
 //! message that is due during the run.
 
+use std::path::Path;
 use std::time::Duration;
 
 use metaq::proto::message::properties::TIMER_DELAY_MS;
@@ -10,6 +11,7 @@ use crate::checkers::Violation;
 use crate::client::body_of;
 use crate::kit::requests::{self, SendMessage};
 use crate::replicas::log_index::segments;
+use crate::replicas::LOG;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::lasting::Phase;
@@ -51,9 +53,10 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     };
     let deadline = world.now() + WITHIN;
     loop {
-        // A member that has copied the log anew has young files.
-        let master = stage.present_master(0);
-        let is_young = stage.watch().damaged == Some(master);
+        // Recovery writes the end of a log again, and a member may have copied it anew.
+        let master = world.env(stage.present_master(0));
+        let oldest = master.disk.metadata(&Path::new(LOG).join(format!("{:020}", 0)));
+        let is_young = oldest.is_ok_and(|file| master.clock.now().since(file.modified) < AGE_MS as u64 / 2);
         let is_deleted = offset(requests::min_offset(TOPIC, 0)).await? > 0;
         sometimes!(is_deleted, "segments expired under other workloads");
         let (checker, finding) = match offset(requests::max_offset(TOPIC, 1)).await? {

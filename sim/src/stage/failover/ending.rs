@@ -15,6 +15,7 @@ use crate::inspect::same_log;
 use crate::judge::judge_promised;
 use crate::plan::{broker_name, Expect, Send};
 use crate::replicas::files;
+use crate::replicas::log_index::segments;
 use crate::scenarios::Verdict;
 use crate::stage::Stage;
 use crate::workload::Workload;
@@ -172,11 +173,20 @@ impl Stage {
         for node in self.members[broker].iter().copied().filter(|node| *node != master) {
             let (own, name) = (files(world, node)?, world.name(node));
             same_log(&theirs, &own, world.disk(node).has_lied()).map_err(|at| format!("{name} differs at {at}"))?;
-            if own.keys().next() > theirs.keys().next() {
+            if own.keys().next() > theirs.keys().next() && !self.has_expired_before(broker, node) {
                 return Err(format!("{name} lacks its master's oldest segment"));
             }
         }
         Ok(())
+    }
+
+    /// Whether the record before a member's oldest segment has expired. A later master may still have it.
+    fn has_expired_before(&self, broker: usize, node: NodeId) -> bool {
+        let (world, begin) = (&self.world, segments(&self.world.disk(node)).first().copied().unwrap_or(0));
+        let now = world.env(node).clock.now();
+        let last_at =
+            |member: &NodeId| world.disk(*member).ledger().records.iter().rfind(|it| it.position < begin).cloned();
+        self.members[broker].iter().filter_map(last_at).any(|record| record.has_expired(now, &self.clients.config))
     }
 
     /// Every NameServer comes to name each broker's master, and no other member in its place.

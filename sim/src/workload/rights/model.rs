@@ -73,6 +73,9 @@ impl User {
     }
 
     fn has(&self, (actions, resource): Need) -> Option<bool> {
+        if actions.iter().any(|action| ["Pub", "Sub"].contains(action) && self.decide(action, resource) == Some(true)) {
+            return Some(true);
+        }
         let each: Vec<bool> = actions.iter().filter_map(|action| self.decide(action, resource)).collect();
         let (is_allowed, is_denied) = (each.contains(&true), each.contains(&false));
         (!(is_allowed && is_denied)).then_some(is_allowed)

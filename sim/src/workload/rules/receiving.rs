@@ -54,6 +54,8 @@ impl Client<'_> {
     }
 
     async fn has_dead_letters(&self, count: &str) -> Verdict {
+        // A receive does not wait for the dead letters that it makes.
+        self.sleep(500).await;
         self.has_offset("the dead letters", requests::max_offset(&format!("%DLQ%{}", self.topic), 0), count).await
     }
 }

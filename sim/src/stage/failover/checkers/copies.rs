@@ -146,8 +146,7 @@ impl Stage {
     pub(in crate::stage) fn holds(&self, node: NodeId, record: &Record) -> bool {
         let disk = self.world.disk(node);
         let has = if self.plan.is_sync_flush() { record.is_on_device(&disk) } else { record.is_cached(&disk) };
-        let age_ms = || self.world.env(node).clock.now().since(record.wall);
-        has || disk.is_spoiled() || age_ms() > self.clients.config.file_reserved_time * 3_600_000
+        has || disk.is_spoiled() || record.has_expired(self.world.env(node).clock.now(), &self.clients.config)
     }
 
     /// Whether a fault has destroyed data that counts as held.
