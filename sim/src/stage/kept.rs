@@ -23,7 +23,7 @@ impl Stage {
             Some(_) => 2,
             // POP consumers go on while a SYNC_MASTER lacks slaves.
             None if topic == Some(POP_JOURNAL) => 1,
-            None => self.clients.config.replicas_needed() as usize,
+            None => self.clients.config.replicas_needed(),
         };
         for (broker, members) in self.members.iter().enumerate() {
             let Some(record) = self.first_record(broker, asked, message, topic) else { continue };
