@@ -211,8 +211,8 @@ impl Policy {
     /// The entry that decides for a client at `ip`; without one, the right is denied.
     ///
     /// For each action the most specific entry decides, and Deny wins a tie. Where one of several actions is enough, the most
-    /// specific of those decisions counts, and of equals one that allows. But who may publish or consume may make the
-    /// requests that this takes, such as for a route, whatever else is denied.
+    /// specific of those decisions counts, and of equals one that allows. But who may publish or consume gets the
+    /// route and the configuration of that topic or group, whatever else is denied.
     pub(crate) fn decide(&self, right: &Right<'_>, ip: Option<IpAddr>) -> Option<&Entry> {
         let name = right.name.as_deref();
         let group = name.filter(|_| right.kind == Kind::Topic).and_then(names::group_of_dlq_topic);
@@ -226,8 +226,10 @@ impl Policy {
             for_dead_letters(own, self.most_specific(Kind::Group, group, action, ip))
         };
         let decisions = right.actions.each().filter_map(|action| Some((action, decision(action)?)));
+        // Only those rights join Sub with Pub or Create.
+        let is_look_up = right.actions.overlaps(Actions::PUB | Actions::CREATE);
         let weight = |(action, entry): &(Actions, &Entry)| {
-            (entry.allows && action.overlaps(Actions::PUB | Actions::SUB), entry.rank(), entry.allows)
+            (is_look_up && entry.allows && action.overlaps(Actions::PUB | Actions::SUB), entry.rank(), entry.allows)
         };
         decisions.max_by_key(weight).map(|(_, entry)| entry)
     }
@@ -328,7 +330,9 @@ mod tests {
             (&["Allow Pub Topic:*", "Deny Sub Topic:Orders"], read, false),
             (&["Allow Pub Topic:*", "Deny Sub Topic:Orders"], read | Actions::PUB, true),
             (&["Allow Sub Topic:*", "Deny Pub,Update Topic:Orders"], read | Actions::PUB, true),
-            (&["Allow Sub Topic:*", "Deny Pub,Update Topic:Orders"], Actions::SUB | Actions::UPDATE, true),
+            (&["Allow Sub Topic:*", "Deny Pub,Update Topic:Orders"], Actions::SUB | Actions::UPDATE, false),
+            (&["Allow All *", "Deny Get Topic:Orders"], read, false),
+            (&["Allow Sub *", "Deny Get Topic:Orders"], read | Actions::CREATE | Actions::UPDATE, true),
         ] {
             assert_eq!(
                 allows(lines.iter().map(|line| entry(line)).collect(), actions, Some("Orders")),

@@ -84,7 +84,7 @@ pub struct Registered {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RegisterError {
-    /// A broker that is not known sent a single topic: an update that overtook the full table.
+    /// A broker that is not known sent an update, such as a single topic, that overtook the full table.
     #[error("register broker failed")]
     SingleTopicFirst,
     /// A name or address is empty or too long.
@@ -123,7 +123,7 @@ impl RouteTable {
         Traits { has_failover, service_address }: Traits<'_>,
         effects: &mut Vec<Effect>,
     ) -> Result<Registered, RegisterError> {
-        if let Err(refusal) = self.admit(new, service_address) {
+        if let Err(refusal) = self.admit(new, Traits { has_failover, service_address }) {
             // One topic too many must not cost a living broker all the others.
             self.heard(now, connection, new.broker, new.address);
             return Err(refusal);
@@ -212,13 +212,15 @@ impl RouteTable {
     }
 
     /// Refuses what is illegal or too much, before anything is changed.
-    fn admit(&self, new: &Registration<'_>, service_address: Option<&str>) -> Result<(), RegisterError> {
+    fn admit(&self, new: &Registration<'_>, traits: Traits<'_>) -> Result<(), RegisterError> {
         check_names(new)?;
-        if service_address.is_some_and(|address| !legal_name(address)) {
+        if traits.service_address.is_some_and(|address| !legal_name(address)) {
             return Err(RegisterError::IllegalName("serviceAddress"));
         }
         let known = self.brokers.get(new.broker).is_some_and(|group| group.members.contains_key(&new.broker_id));
-        if !known && new.topics.len() == 1 {
+        // An elected master says whether its table is whole. With a part, the route would show it with read-only queues.
+        let is_update = new.topics.len() == 1 || traits.has_failover && new.broker_id == MASTER_ID && !new.complete;
+        if !known && is_update {
             return Err(RegisterError::SingleTopicFirst);
         }
         if !known && self.member_count() >= self.settings.max_brokers {

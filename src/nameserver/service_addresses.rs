@@ -81,6 +81,16 @@ mod tests {
 
     /// Process `n` has the address `hN` and the connection `n`.
     fn register(table: &mut RouteTable, n: u64, place: (&str, i64), traits: Traits<'_>) -> Result<(), RegisterError> {
+        register_part(table, n, place, traits, true)
+    }
+
+    fn register_part(
+        table: &mut RouteTable,
+        n: u64,
+        place: (&str, i64),
+        traits: Traits<'_>,
+        complete: bool,
+    ) -> Result<(), RegisterError> {
         let queues = Queues { read: 4, write: 4, perm: 6, system_flag: 0 };
         let new = Registration {
             cluster: "c",
@@ -93,7 +103,7 @@ mod tests {
             acting_master: Some(false),
             version: Default::default(),
             topics: &[("T", queues), ("U", queues)],
-            complete: true,
+            complete,
             filter_servers: &[],
         };
         table.register_member(Millis(0), ConnectionId(n), &new, traits, &mut Vec::new()).map(drop)
@@ -120,6 +130,15 @@ mod tests {
         let groups = route.broker_datas.iter().zip(&route.queue_datas);
         let groups = groups.map(|(it, queues)| format!("{} {} {:?}", it.broker_name, queues.perm, it.broker_addrs));
         groups.collect::<Vec<_>>().join(", ").replace('"', "")
+    }
+
+    #[test]
+    fn a_forgotten_master_has_to_bring_its_whole_table() {
+        let mut table = group(&[UNSET; 2]);
+        assert_eq!(register_part(&mut table, 0, ("a", 0), UNSET, false), Ok(()));
+        lose(&mut table, 0);
+        assert_eq!(register_part(&mut table, 0, ("a", 0), UNSET, false), Err(RegisterError::SingleTopicFirst));
+        assert_eq!(register(&mut table, 0, ("a", 0), UNSET), Ok(()));
     }
 
     #[test]

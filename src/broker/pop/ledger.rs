@@ -223,8 +223,14 @@ impl Ledger {
         if self.batches.get(&attempt).is_some_and(has_it) || self.batches.values().any(has_it) {
             return;
         }
-        let batch = self.batches.entry(attempt).or_insert(Batch { token, offsets: Vec::new(), repeats: 0 });
-        if batch.token == token {
+        // A FIFO queue has one batch out, and a part of it must not come alone (INV-POP-6).
+        let whole = self.open.iter().take_while(|_| self.is_ordered).filter(|(_, open)| open.token == token);
+        let batch = self.batches.entry(attempt).or_insert_with(|| Batch {
+            token,
+            offsets: whole.map(|(offset, _)| *offset).collect(),
+            repeats: 0,
+        });
+        if batch.token == token && !batch.offsets.contains(&offset) {
             batch.offsets.insert(batch.offsets.partition_point(|other| *other < offset), offset);
         }
         self.forget_finished_batches();

@@ -103,6 +103,16 @@ fn inv_pop_4_a_handle_acts_only_on_its_own_delivery() {
 }
 
 #[test]
+fn inv_pop_6_a_new_master_learns_a_fifo_batch_as_a_whole() {
+    for (terms, repeated) in [(FIFO, vec![0, 1, 2]), (PLAIN, vec![1, 2])] {
+        let mut world = World::new();
+        let batch = world.receive(terms, 3);
+        [2, 1].into_iter().for_each(|at| world.book.learn_attempt(GROUP, &batch[at], 7));
+        assert_eq!(world.ledger().batch_of(7, world.now).unwrap().offsets, repeated);
+    }
+}
+
+#[test]
 fn inv_pop_6_fifo_acks_count_as_a_prefix() {
     let mut world = World::new();
     let batch = world.receive(FIFO, 3);

@@ -97,7 +97,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         attempt_id: request.attempt_id.as_deref(),
     };
     if let Some(attempt_id) = wanted.attempt_id {
-        call.client.renewals.end_attempt(attempt_id);
+        call.client.renewals.end_attempt(of, broker_name, attempt_id);
     }
     match place {
         Place::Here => here(call, of, &wanted, broker_name, responder).await,

@@ -97,8 +97,10 @@ impl Renewals {
 
     /// A client that repeats an attempt id lacks what it got for that id. A new master does not know the id, so those
     /// leases have to run out. If the master does repeat them, their renewal begins anew.
-    pub(super) fn end_attempt(&self, attempt_id: &str) {
-        lock(&self.held).retain(|_, held| held.attempt_id.as_deref() != Some(attempt_id));
+    pub(super) fn end_attempt(&self, of: Consuming<'_>, broker_name: &str, attempt_id: &str) {
+        let is_source =
+            |(group, topic, broker, ..): &Key| group == of.group && topic == of.topic && broker == broker_name;
+        lock(&self.held).retain(|key, held| !(is_source(key) && held.attempt_id.as_deref() == Some(attempt_id)));
     }
 
     /// Stops renewing a delivery, and returns its newest receipt.

@@ -51,12 +51,9 @@ pub(super) fn is_about_version(error: &std::io::Error) -> bool {
     error.to_string().contains("UnsupportedCertVersion")
 }
 
-/// A client offers X25519 first: a handshake with P-384, the provider's own first choice, takes several times the CPU.
 #[allow(deprecated, reason = "ring has no post-quantum key exchange, but it builds with only a C compiler")]
 fn provider() -> CryptoProvider {
-    let mut provider = rustls::crypto::ring::default_provider();
-    provider.kx_groups.sort_by_key(|group| group.name() != rustls::NamedGroup::X25519);
-    provider
+    rustls::crypto::ring::default_provider()
 }
 
 /// The time by which certificates expire.

@@ -8,6 +8,7 @@ use crate::broker::pop::{Handle, Holder, Token, Validity, INVISIBLE_MS_MAX};
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Canary;
 use crate::proto::message::receipt::{epoch_of, Receipt};
+use crate::store::epoch::Epochs;
 
 /// How soon the messages of a consumer that terminates become visible.
 pub(crate) const HIDDEN_AFTER_TERMINATION_MS: u64 = 1_000;
@@ -30,14 +31,15 @@ pub(crate) fn handle_of(group: &str, topic: &str, receipt: &Receipt) -> Handle {
 
 /// Fails for a handle that a later master gave out. Consumers repeat a call after an error, but not for a stale handle.
 pub(crate) fn check_epoch(Popper { node, tables, .. }: Popper<'_>, epoch: i32) -> Result<(), BrokerError> {
-    match node.member().is_some() && tables.ledgers.read(|book| book.epoch() < epoch) == Some(true) {
+    let is_later = |own| own < epoch && Epochs::are_related(own, epoch);
+    match node.member().is_some() && tables.ledgers.read(|book| is_later(book.epoch())) == Some(true) {
         true => Err(BrokerError::PopMasterInDoubt),
         false => Ok(()),
     }
 }
 
 /// Fails unless this broker can tell that a handle is stale. A successor may have given it out, or extended its lease.
-pub(super) async fn confirm_stale(popper: Popper<'_>, handle: &Handle) -> Result<(), BrokerError> {
+pub(crate) async fn confirm_stale(popper: Popper<'_>, handle: &Handle) -> Result<(), BrokerError> {
     let Popper { node, tables, replication, .. } = popper;
     check_epoch(popper, handle.token.epoch)?;
     // Boxed, so that the future of every ack stays small.
@@ -97,7 +99,6 @@ pub(crate) fn renew(
     attempt_id: Option<&str>,
 ) -> Result<Validity, BrokerError> {
     popper.check_journal()?;
-    check_epoch(popper, handle.token.epoch)?;
     popper.tables.ledgers.change(|book| {
         let validity = book.renew(group, handle, holder, popper.node.now());
         if let (Validity::Valid, Some(attempt)) = (validity, attempt_of(attempt_id)) {

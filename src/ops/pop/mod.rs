@@ -17,7 +17,8 @@ use std::sync::Arc;
 pub(crate) use dead_letters::give_up;
 pub(crate) use delivery::{Delivery, QueueBatch};
 pub(crate) use handles::{
-    ack, change, check_epoch, handle_of, holder_gone, holder_seen, renew, take_back, HIDDEN_AFTER_TERMINATION_MS,
+    ack, change, check_epoch, confirm_stale, handle_of, holder_gone, holder_seen, renew, take_back,
+    HIDDEN_AFTER_TERMINATION_MS,
 };
 pub(crate) use receive::{has_messages, peek, receive, Wanted};
 

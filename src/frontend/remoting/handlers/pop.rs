@@ -152,7 +152,11 @@ pub(super) async fn change(call: &Call) -> Result<Response, Refused> {
     let handle = handle(call, &header)?;
     let (popper, group) = (call.backend.popper(), &*header.consumer_group);
     let (validity, invisible_time) = if let Some(holder) = named_holder(call) {
-        (pop::renew(popper, group, &handle, holder, call.command.ext(ATTEMPT_ID))?, hidden_ms)
+        let validity = pop::renew(popper, group, &handle, holder, call.command.ext(ATTEMPT_ID))?;
+        if validity == Validity::Stale {
+            pop::confirm_stale(popper, &handle).await?;
+        }
+        (validity, hidden_ms)
     } else if let attempt_id @ Some(_) = call.command.ext(UNDELIVERED) {
         (pop::take_back(popper, group, &handle, attempt_id)?, 0)
     } else if call.command.ext(DEAD_LETTER).is_some() {
