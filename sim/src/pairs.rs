@@ -69,7 +69,10 @@ fn features(plan: &Plan) -> Vec<String> {
 fn can_meet(one: &str, other: &str) -> bool {
     let is_exclusive =
         ["layout", "groups", "security", "lasting"].iter().any(|it| one.starts_with(it) && other.starts_with(it));
-    let needs_failover = one.strip_prefix("fault ").and_then(faults::kind).is_some_and(|kind| kind.harm == Harm::Group);
+    let is_of_groups = one.strip_prefix("fault ").and_then(faults::kind).is_some_and(|kind| kind.harm == Harm::Group);
+    // Without an election, the loss of a master's disk or peers leaves no healthy majority.
+    let needs_failover =
+        is_of_groups || matches!(one, "lasting cut_from_servers" | "lasting disk_fills" | "lasting stall");
     let lacks_failover = matches!(other, "layout single" | "layout slaves");
     !(is_exclusive || needs_failover && lacks_failover || (one, other) == ("security Open", "work Rights"))
 }

@@ -35,6 +35,7 @@ use crate::checkers::follow;
 use crate::history::Event;
 use crate::plan::Plan;
 use crate::scenarios::Verdict;
+use crate::workload::Work;
 use crate::world::{NodeId, World};
 
 /// What holds in every run, whatever its story: the reference model explains its history, no server went round in circles or
@@ -50,7 +51,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
         ledgers_agree(world, plan, &brokers)?;
     }
     for server in brokers.iter().chain(&nameservers) {
-        reconnects::have_pauses(world, *server)?;
+        reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
     }
     let stopped = stores::stop(world, &brokers).await?;

@@ -11,25 +11,29 @@ const WINDOW: Duration = Duration::from_secs(10);
 /// To one port within the window. The most eager, a master that looks for its group, asks twice a second, and up to three
 /// machines listen at a port.
 const ATTEMPTS_MAX: usize = 60;
+/// For each client whose requests a member passes on. It has a connection of its own, and its pauses double from 20 ms.
+const ATTEMPTS_PER_CLIENT: usize = 10;
 
 /// Judges each life of a server's process by itself: a start may ask around at once.
-pub(super) fn have_pauses(world: &World, server: NodeId) -> Verdict {
+pub(super) fn have_pauses(world: &World, server: NodeId, clients: usize) -> Verdict {
     let attempts = world.noted(server, |noted| match noted.what {
         "net connect" | "net refused" | "net no answer" => Some(Some((noted.at, *noted.numbers.last()?))),
         "restarted" => Some(None),
         _ => None,
     });
     let mut lives = attempts.split(Option::is_none);
-    lives.try_for_each(|life| are_bounded(&world.name(server), &life.iter().flatten().copied().collect::<Vec<_>>()))
+    let name = world.name(server);
+    lives.try_for_each(|life| are_bounded(&name, &life.iter().flatten().copied().collect::<Vec<_>>(), clients))
 }
 
 /// `attempts` are a process's tries to connect, in their order: when, and to which port.
-fn are_bounded(machine: &str, attempts: &[(Duration, u64)]) -> Verdict {
+fn are_bounded(machine: &str, attempts: &[(Duration, u64)], clients: usize) -> Verdict {
+    let most = ATTEMPTS_MAX + clients * ATTEMPTS_PER_CLIENT;
     let mut by_port: BTreeMap<u64, Vec<Duration>> = BTreeMap::new();
     attempts.iter().for_each(|(at, port)| by_port.entry(*port).or_default().push(*at));
     for (port, times) in by_port {
-        if let Some(burst) = times.windows(ATTEMPTS_MAX + 1).find(|burst| burst[ATTEMPTS_MAX] - burst[0] < WINDOW) {
-            let (from, to) = (burst[0].as_secs_f64(), burst[ATTEMPTS_MAX].as_secs_f64());
+        if let Some(burst) = times.windows(most + 1).find(|burst| burst[most] - burst[0] < WINDOW) {
+            let (from, to) = (burst[0].as_secs_f64(), burst[most].as_secs_f64());
             let finding =
                 format!("{machine} connects to port {port} {} times from {from:.3} to {to:.3} s", burst.len());
             return Err(Violation::new("nobody connects without a pause", finding));
@@ -44,18 +48,18 @@ mod tests {
     use super::*;
 
     /// Series of attempts: to which port, from which millisecond on, how many, how many milliseconds apart.
-    fn check(series: &&[(u64, u64, u64, u64)]) -> Verdict {
+    fn check<const CLIENTS: usize>(series: &&[(u64, u64, u64, u64)]) -> Verdict {
         let each =
             |&(port, from, count, gap)| (0..count).map(move |n: u64| (Duration::from_millis(from + n * gap), port));
         let mut attempts: Vec<(Duration, u64)> = series.iter().flat_map(each).collect();
         attempts.sort();
-        are_bounded("b", &attempts)
+        are_bounded("b", &attempts, CLIENTS)
     }
 
     #[test]
     fn nobody_connects_without_a_pause() {
         judges(
-            check,
+            check::<0>,
             &[
                 (&[(1, 0, 1_000, 0)], "no time passes"),
                 (&[(1, 0, 1_000, 100)], "the pause is too short"),
@@ -70,6 +74,15 @@ mod tests {
                 (&[(1, 0, 50, 1), (2, 0, 50, 1)], "the ports differ"),
                 (&[(1, 0, 60, 1), (1, 20_000, 60, 1)], "there is a rest between two bursts"),
             ],
+        );
+    }
+
+    #[test]
+    fn relayed_clients_need_pauses_too() {
+        judges(
+            check::<3>,
+            &[(&[(1, 0, 1_000, 0)], "no time passes"), (&[(1, 0, 1_000, 100)], "the pause does not grow")],
+            &[(&[(1, 0, 50, 200), (1, 0, 30, 5)], "three clients wait for a master that is not ready")],
         );
     }
 }

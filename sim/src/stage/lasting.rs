@@ -42,6 +42,8 @@ pub(crate) struct Course {
     pub phase: Phase,
     /// When [`Phase::Struck`] began.
     pub struck_at: Duration,
+    /// When [`Phase::Settled`] began.
+    pub settled_at: Duration,
     victims: Vec<NodeId>,
     /// Workloads that have no verdict yet.
     running: usize,
@@ -151,7 +153,7 @@ impl Stage {
         let victims = lasting.iter().filter_map(victim).collect();
         let stalled: Vec<NodeId> = lasting.iter().filter(|it| it.kind().name == "stall").filter_map(victim).collect();
         let running = self.course().running;
-        *self.course() = Course { phase: Phase::Struck, struck_at: world.now(), victims, running };
+        *self.course() = Course { phase: Phase::Struck, struck_at: world.now(), victims, running, ..Course::default() };
         if !lasting.is_empty() {
             world.sleep(LOOK_EVERY * 4).await;
             lasting.iter().for_each(|fault| fault.apply(world));
@@ -160,6 +162,7 @@ impl Stage {
             self.insist_everywhere(probe).await.map_err(|refused| Violation::new(GOES_ON, refused.finding))?;
         }
         world.step("the servers have settled");
+        self.course().settled_at = world.now();
         self.course().phase = Phase::Settled;
         while self.course().running > 0 {
             world.sleep(LOOK_EVERY).await;

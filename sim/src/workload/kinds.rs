@@ -117,6 +117,16 @@ pub enum Filter {
     Sql,
 }
 
+impl Work {
+    /// How many of its clients are connected at one time, at most.
+    pub(crate) fn clients(&self) -> usize {
+        match self {
+            Work::Flow(_) | Work::Rights | Work::Rules => 3,
+            Work::Changes | Work::Retention => 1,
+        }
+    }
+}
+
 impl Consumes {
     /// The ways in which such a consumer can connect.
     pub fn vias(self) -> &'static [Via] {

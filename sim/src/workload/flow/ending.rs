@@ -16,6 +16,7 @@ use crate::client::stubborn::POLL_EVERY;
 use crate::cluster::AUDITORS;
 use crate::history::Message;
 use crate::kit::requests::{self, Pull};
+use crate::plan::Plan;
 use crate::scenarios::Verdict;
 use crate::stage::failover::RECOVERY;
 use crate::stage::lasting::Phase;
@@ -33,17 +34,22 @@ const MARGIN: Duration = Duration::from_secs(10);
 const LEASE: Duration = Duration::from_secs(60);
 
 /// How long after a fault a client may need to reach the master again (docs/replication.md, "What clients see").
-fn finds_master_within(via: Via) -> Duration {
-    RECOVERY + if via == Via::Remoting { 2 * POLL_EVERY } else { KEEP_ALIVE }
+fn finds_master_within(via: Via, plan: &Plan) -> Duration {
+    // A connection from the time of wrong names can lead to the silent NameServer a second time.
+    let polls = 2 + u32::from(plan.faults.iter().any(|timed| timed.fault.kind().name == "stale_names"));
+    RECOVERY + if via == Via::Remoting { polls * POLL_EVERY } else { KEEP_ALIVE }
 }
 
 pub(super) async fn judge(app: &App) -> Verdict {
     let (stage, flow) = (&app.stage, &*app.flow);
     stage.reach(Phase::Settled).await;
-    let (struck_at, settled_at) = (stage.course().struck_at, app.now());
-    let sends_limit = finds_master_within(flow.sends_via) + MARGIN;
+    let (struck_at, settled_at) = {
+        let course = stage.course();
+        (course.struck_at, course.settled_at)
+    };
+    let sends_limit = finds_master_within(flow.sends_via, &stage.plan) + MARGIN;
     let waits = if matches!(flow.consumes, Consumes::Orderly | Consumes::Fifo) { LEASE } else { Duration::ZERO };
-    let deliveries_limit = sends_limit.max(finds_master_within(flow.consumes_via)) + MARGIN + waits;
+    let deliveries_limit = sends_limit.max(finds_master_within(flow.consumes_via, &stage.plan)) + MARGIN + waits;
     let is_late = |life: &Life| life.sent_at >= settled_at && life.delivered_at.is_some();
 
     while !stage.may_have_lost() {

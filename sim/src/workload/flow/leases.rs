@@ -24,6 +24,8 @@ use crate::workload::{Consumes, Filter};
 
 /// The lease of a push consumer that nobody renews.
 const UNRENEWED: Duration = Duration::from_secs(60);
+/// An empty receive that the master has ended misses its poll time by less.
+const POLL_SLACK: Duration = Duration::from_millis(50);
 /// [`Consumes::Push`] cannot read a response with the flow's message of this rank.
 const UNREADABLE: usize = 2;
 
@@ -79,8 +81,10 @@ impl Leases<'_> {
         }
         self.failed_attempt = None;
         let call = self.answered(call, process);
-        // A broker ends a forwarded receive without messages when its master is replaced, whatever that one has leased.
-        if !batch.is_empty() || call.life.is_some() {
+        // A broker ends a forwarded receive without messages when its master is replaced or out of reach, whatever that one
+        // has leased.
+        let is_on_time = (app.now() - call.asked).abs_diff(Duration::from_millis(poll_ms)) < POLL_SLACK;
+        if !batch.is_empty() || call.life.is_some() && is_on_time {
             app.shared().seen[broker].receives[receive] = call;
         }
         for (lease, content) in &mut batch {

@@ -73,7 +73,8 @@ impl User {
     }
 
     fn has(&self, (actions, resource): Need) -> Option<bool> {
-        if actions.iter().any(|action| ["Pub", "Sub"].contains(action) && self.decide(action, resource) == Some(true)) {
+        let is_client = || ["Pub", "Sub"].iter().any(|action| self.decide(action, resource) == Some(true));
+        if actions.contains(&"Pub") && actions.contains(&"Sub") && is_client() {
             return Some(true);
         }
         let each: Vec<bool> = actions.iter().filter_map(|action| self.decide(action, resource)).collect();

@@ -136,7 +136,18 @@ pub(super) async fn grpc(sdk: &mut Sdk, number: u64, stored: Stored) -> (&'stati
 
 /// Whether a gRPC call was served; `None` if its code does not tell.
 pub(super) fn is_served(code: i32) -> Option<bool> {
-    let is_clear =
-        code < code::INTERNAL_SERVER_ERROR && ![code::TOPIC_NOT_FOUND, code::TOO_MANY_REQUESTS].contains(&code);
-    is_clear.then_some(![code::UNAUTHORIZED, code::FORBIDDEN].contains(&code))
+    // FORBIDDEN also says that the route has no master.
+    let unclear = [code::TOPIC_NOT_FOUND, code::TOO_MANY_REQUESTS, code::FORBIDDEN];
+    (code < code::INTERNAL_SERVER_ERROR && !unclear.contains(&code)).then_some(code != code::UNAUTHORIZED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_of_rights_and_a_served_call_are_told_apart() {
+        let codes = [code::UNAUTHORIZED, code::OK, code::INVALID_RECEIPT_HANDLE, code::FORBIDDEN];
+        assert_eq!(codes.map(is_served), [Some(false), Some(true), Some(true), None]);
+    }
 }

@@ -6,6 +6,7 @@ use metaq::proto::grpc::{code, Bytes, Message, Resource, Time};
 use super::Client;
 use crate::kit::{calls, requests};
 use crate::scenarios::Verdict;
+use crate::workload::changes::is_routed;
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -39,6 +40,7 @@ pub(super) async fn sends(c: &mut Client<'_>) -> Verdict {
     let mut header = requests::topic_header("read-only", 2);
     header.perm = READ_ONLY;
     c.stage.insist(0, requests::put_topic(&header)).await?;
+    is_routed(c.stage, "read-only", 2).await?;
     c.sleep(1_000).await;
     for (topic, expected) in [(topic, vec![permission::READ_WRITE]), ("read-only", vec![permission::READ; 2])] {
         let queues = c.sdk.call(&calls::route(topic)).await.unwrap_or_default().message_queues;
