@@ -90,9 +90,14 @@ impl RouteLookup {
             _ => Told::Nothing,
         };
         let may_have_started = env.clock.monotonic_ms().since(link.opened) < WARM_UP_MS;
-        match may_have_started && last.is_some_and(|last| !told.covers(last)) {
-            true => Told::Nothing,
-            false => told,
+        match told {
+            _ if !may_have_started => told,
+            _ if last.is_some_and(|last| !told.covers(last)) => Told::Nothing,
+            // A slave may have registered before its master.
+            Told::Route(route) if route.broker_datas.iter().any(|it| !it.broker_addrs.contains_key(&0)) => {
+                Told::MayBeStale(route)
+            }
+            _ => told,
         }
     }
 
