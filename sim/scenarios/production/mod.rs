@@ -11,7 +11,7 @@ use crate::workload::{Consumes, Sends, Via, Work};
 pub const SUBJECT: Subject = Subject {
     name: "production",
     about: "All features together",
-    scenarios: &[(drawn::PRODUCTION, 150), (drawn::FLOWS, 40), (RIGHTS, 40), (GRPC_RULES, 20), (FIFO_CUT_OFF, 2)],
+    scenarios: &[(drawn::PRODUCTION, 400), (drawn::FLOWS, 150), (RIGHTS, 100), (GRPC_RULES, 40), (FIFO_CUT_OFF, 2)],
 };
 
 /// The marks that only plans with workloads reach.

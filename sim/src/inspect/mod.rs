@@ -38,6 +38,9 @@ use crate::scenarios::Verdict;
 use crate::workload::Work;
 use crate::world::{NodeId, World};
 
+/// The event before the brokers are stopped for the checks of their stores.
+pub(crate) const LAST_STOP: &str = "the run ends";
+
 /// What holds in every run, whatever its story: the reference model explains its history, no server went round in circles or
 /// hoards anything, and brokers that still run stop in order and leave sound stores.
 pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
@@ -54,6 +57,7 @@ pub async fn last_look(world: &World, plan: &Plan) -> Verdict {
         reconnects::have_pauses(world, *server, plan.workloads.iter().map(Work::clients).sum())?;
         world.holdings(*server).are_bounded(&world.name(*server), brokers.len() + nameservers.len())?;
     }
+    world.note(NodeId::WORLD, LAST_STOP, &[], "");
     let stopped = stores::stop(world, &brokers).await?;
     world.lesser_violation().map_or(Ok(()), Err)?;
     // What a disk has spoiled may stay damaged, also where it was copied to.

@@ -79,10 +79,9 @@ mod tests {
 
     #[test]
     fn relayed_clients_need_pauses_too() {
-        judges(
-            check::<3>,
-            &[(&[(1, 0, 1_000, 0)], "no time passes"), (&[(1, 0, 1_000, 100)], "the pause does not grow")],
-            &[(&[(1, 0, 50, 200), (1, 0, 30, 5)], "three clients wait for a master that is not ready")],
-        );
+        let is_accepted = |series: &[(u64, u64, u64, u64)]| check::<3>(&series).is_ok();
+        assert!(is_accepted(&[(1, 0, 50, 200), (1, 0, 30, 5)]), "three clients wait for a master that is not ready");
+        assert!(!is_accepted(&[(1, 0, 1_000, 0)]), "no time passes");
+        assert!(!is_accepted(&[(1, 0, 1_000, 100)]), "the pause does not grow");
     }
 }

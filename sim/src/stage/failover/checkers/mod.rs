@@ -202,16 +202,17 @@ impl Stage {
             violation
         })?;
         if let Some(id) = elected.filter(|id| !before.trusts(*id)) {
-            sometimes!(!is_forced && self.has_begun(), "a doubted member was elected");
+            sometimes!(!is_forced && self.is_under_way(), "a doubted member was elected");
             self.watch().groups[broker].forced.remove(&id);
             self.excuse_losses(broker, before, id, is_forced);
         }
         Ok(())
     }
 
-    /// Forming a group takes an election and changes of the set. Those reach no marks.
-    fn has_begun(&self) -> bool {
-        self.world.began() > Duration::ZERO
+    /// Forming a group and stopping it take elections and changes of the set. Those reach no marks.
+    fn is_under_way(&self) -> bool {
+        let ends = self.world.noted(NodeId::WORLD, |it| (it.what == crate::inspect::LAST_STOP).then_some(()));
+        self.world.began() > Duration::ZERO && ends.is_empty()
     }
 
     fn has_run_since(&self, node: NodeId, since: Duration) -> bool {
@@ -222,13 +223,13 @@ impl Stage {
     fn note_steps(&self, before: &Group, group: &Group) {
         let is_new = |id: &u64| before.members.get(id).map(|it| it.start) != group.members.get(id).map(|it| it.start);
         if group.epoch != before.epoch {
-            sometimes!(self.has_begun() && group.elected != before.elected, "another master was elected");
+            sometimes!(self.is_under_way() && group.elected != before.elected, "another master was elected");
             self.world.step(steps::ELECTED);
         } else if !before.set.is_subset(&group.set) {
-            sometimes!(self.has_begun(), "the in-sync set shrank");
+            sometimes!(self.is_under_way(), "the in-sync set shrank");
             self.world.step(steps::SHRUNK);
         } else if group.trusted().any(|id| !before.trusts(id)) {
-            sometimes!(self.has_begun(), "a member returned to the in-sync set");
+            sometimes!(self.is_under_way(), "a member returned to the in-sync set");
             self.world.step(steps::EXPANDED);
         } else if group.members.keys().any(is_new) {
             self.world.step(steps::STARTED);
