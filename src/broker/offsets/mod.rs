@@ -207,8 +207,18 @@ impl OffsetTable {
     }
 
     /// The groups that consume a topic begin at the start of its new queues, however late they first look at them.
-    pub(crate) fn on_queues_added(&mut self, topic: &Arc<str>, added: Range<i32>, out: &mut Vec<Effect>) {
-        let groups: Vec<_> = if added.is_empty() { Vec::new() } else { self.groups_of(topic).cloned().collect() };
+    /// `groups` are those that may have no offset here yet.
+    pub(crate) fn on_queues_added(
+        &mut self,
+        topic: &Arc<str>,
+        added: Range<i32>,
+        mut groups: Vec<Arc<str>>,
+        out: &mut Vec<Effect>,
+    ) {
+        if added.is_empty() {
+            return;
+        }
+        groups.extend(self.groups_of(topic).cloned());
         for (group, queue_id) in groups.iter().flat_map(|group| added.clone().map(move |id| (group, id))) {
             // Half of the table is left for the offsets that clients commit.
             if self.count < self.limit / 2 && self.committed_offset(group, topic, queue_id).is_none() {

@@ -88,6 +88,11 @@ impl Book {
         self.groups.get(group).into_iter().flat_map(|group| group.queues.keys()).map(|queue| &queue.topic)
     }
 
+    /// The groups that have a ledger in the topic.
+    pub(crate) fn groups_of(&self, topic: &str) -> Vec<Arc<str>> {
+        self.groups.keys().filter(|group| self.consumes(group, topic, i32::MAX)).cloned().collect()
+    }
+
     pub(crate) fn numbered(&self, number: Number) -> Option<&Ledger> {
         self.ledgers.get(&number)
     }

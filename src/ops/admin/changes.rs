@@ -1,5 +1,6 @@
 //! Changes of topics, groups and settings. Each is saved when its operation returns.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::channel::oneshot;
@@ -21,6 +22,14 @@ use crate::proto::message::names;
 pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<TopicConfig>) -> Result<(), BrokerError> {
     only_on_master(node, "its topics are")?;
     let mut effects = Vec::new();
+    // A POP group reaches the offset table only once its records are safe, and again after a crash.
+    let grows = |new: &&TopicConfig| {
+        tables.topic_directory.get(&new.topic_name).is_some_and(|old| old.read_queues() < new.read_queue_nums)
+    };
+    let poppers = |new: &TopicConfig| {
+        Some((new.topic_name.clone(), tables.ledgers.read(|book| book.groups_of(&new.topic_name))?))
+    };
+    let mut poppers: BTreeMap<_, _> = configs.iter().filter(grows).filter_map(poppers).collect();
     {
         let (mut topics, mut of_topics) = (tables.topics(), Vec::new());
         let before: Vec<_> =
@@ -29,7 +38,8 @@ pub(crate) async fn update_topics(node: &Node, tables: &Tables, configs: Vec<Top
         // The offsets are saved first: a crash must not leave the new queues without them.
         for old in before {
             let added = old.read_queues()..topics.get(old.name()).map_or(0, |new| new.read_queues());
-            tables.offsets().on_queues_added(old.name(), added, &mut effects);
+            let groups = poppers.remove(&**old.name()).unwrap_or_default();
+            tables.offsets().on_queues_added(old.name(), added, groups, &mut effects);
         }
         effects.append(&mut of_topics);
     }
