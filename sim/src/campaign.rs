@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::faults;
 use crate::files::Stopwatch;
 use crate::marks;
-use crate::pairs::Pairs;
+use crate::pairs::{Pairs, ANYTHING};
 use crate::report::commit;
 use crate::scenarios;
 use crate::settings::Varied;
@@ -241,17 +241,24 @@ impl Summary {
     /// The pairs of features and faults that never met; nothing if no run had workloads. `--json` has all.
     pub fn pairs_table(&self) -> String {
         const SHOWN: usize = 3;
-        let mut text = String::new();
-        for (one, others) in &self.never_met {
+        const ROWS: usize = 20;
+        let (absent, mut rows): (Vec<_>, Vec<_>) =
+            self.never_met.iter().partition(|(_, others)| *others == &[ANYTHING]);
+        if absent.is_empty() && rows.is_empty() {
+            return String::new();
+        }
+        let pairs: usize = rows.iter().map(|(_, others)| others.len()).sum();
+        let mut text =
+            format!("\n{pairs} pairs never met in a run with workloads; `--minutes` with `--json` lists all:\n");
+        rows.sort_by_key(|(_, others)| std::cmp::Reverse(others.len()));
+        for (one, others) in rows.into_iter().take(ROWS) {
             let (shown, more) = others.split_at(others.len().min(SHOWN));
             let more = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
             let _ = writeln!(text, "  {one:<28} never met {}{more}", shown.join(", "));
         }
-        if text.is_empty() {
-            text
-        } else {
-            format!("\npairs in runs with workloads:\n{text}\n")
-        }
+        let absent: Vec<&str> = absent.into_iter().map(|(one, _)| one.trim_start_matches("fault ")).collect();
+        let _ = writeln!(text, "in no such run: {}\n", absent.join(", "));
+        text
     }
 
     /// For people.

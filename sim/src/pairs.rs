@@ -9,6 +9,8 @@ use crate::workload::Work;
 
 /// The features of so many plans of `production` are taken for all that there are.
 const SAMPLES: u64 = 400;
+/// What a feature or fault has missed that was in no run.
+pub(crate) const ANYTHING: &str = "anything";
 
 /// What the runs with workloads of a sweep have combined.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +36,7 @@ impl Pairs {
         let all: BTreeSet<String> = (0..SAMPLES).flat_map(|seed| features(&production.plan(seed))).collect();
         let faults = faults::kinds().map(|kind| format!("fault {}", kind.name));
         let row = |one: String| {
-            let Some(met) = self.0.get(&one) else { return (one, vec!["anything".to_owned()]) };
+            let Some(met) = self.0.get(&one) else { return (one, vec![ANYTHING.to_owned()]) };
             // Two features stand in the row of the first.
             let is_due = |other: &&String| (one.starts_with("fault ") || one < **other) && can_meet(&one, other);
             let missed = all.difference(met).filter(is_due).cloned().collect();

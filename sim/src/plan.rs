@@ -243,6 +243,11 @@ impl Plan {
         plan.nameserver_config()?;
         anyhow::ensure!(plan.brokers > 0 && plan.nameservers > 0, "a plan needs a NameServer and a broker");
         crate::workload::validate(&plan)?;
+        plan.faults
+            .iter()
+            .map(|timed| &timed.fault)
+            .chain(&plan.lasting)
+            .try_for_each(crate::faults::role::validate)?;
         Ok(plan)
     }
 

@@ -11,7 +11,7 @@ use anyhow::bail;
 use metaq::env::Canary;
 use sim::campaign::{seed_of, Campaign, Summary};
 use sim::files;
-use sim::report::{commit, failure, flags};
+use sim::report::{commit, failure, flags, program};
 use sim::scenarios::{self, SUBJECTS};
 use sim::sweep::{sweep, ChildRun};
 
@@ -62,12 +62,15 @@ impl Sweep {
             summary.lock().unwrap_or_else(PoisonError::into_inner).add(run, None);
             if !run.passed {
                 println!("{} {}: {}", run.scenario, run.seed, run.line);
-                println!("    cargo run -p sim -- replay {} {}{}", run.scenario, run.seed, flags(canaries));
+                println!("    {} replay {} {}{}", program(), run.scenario, run.seed, flags(canaries));
             }
         });
         let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
         summary.finish();
-        print!("{}{}", summary.pairs_table(), summary.scenario_table());
+        if scenarios.contains(&"production") {
+            print!("{}", summary.pairs_table());
+        }
+        print!("{}", summary.scenario_table());
         if self.scenario == "all" {
             println!("settings never varied: {}", summary.never_varied.join(", "));
         }

@@ -69,6 +69,10 @@ impl Draft {
             (_, Harm::Group) => has_failover,
             (_, harm) => has_failover || is_sync_flush || !harm.takes_unsynced(),
         });
+        let mut faults = self.plan.faults.iter().map(|timed| &timed.fault).chain(&self.plan.lasting);
+        if faults.any(|fault| fault.kind().name.contains("names")) {
+            self.named();
+        }
         self.each_fault(|timed| {
             timed.fault = timed.fault.shortened(FAULT_MS_MAX);
             timed.after.iter_mut().for_each(|trigger| trigger.within_us = 0);

@@ -30,6 +30,17 @@ pub fn of(role: &str, broker: usize) -> String {
     }
 }
 
+/// Refuses a misspelt role, which nobody would ever have.
+pub(crate) fn validate(fault: &Fault) -> anyhow::Result<()> {
+    const ALL: [&str; 7] = [MASTER, FORMER, SLAVE, LAST_SLAVE, LEADER, FOLLOWER, HERE];
+    let mut unknown = None;
+    fault.with_values(&mut |_, value| {
+        let role = value.as_str().filter(|name| name.starts_with('@')).and_then(|name| name.split('/').next());
+        unknown = role.filter(|role| !ALL.contains(role)).map(str::to_owned).or(unknown.take());
+    });
+    unknown.map_or(Ok(()), |role| Err(anyhow::anyhow!("there is no role {role:?}; the roles are {}", ALL.join(", "))))
+}
+
 /// The machine of a name or a role.
 pub fn find(world: &World, name: &str) -> Option<NodeId> {
     world.find(name).or_else(|| holder(&*world.operator()?, name))
@@ -65,5 +76,18 @@ fn visit(field: &str, value: &mut Value, change: &mut dyn FnMut(&str, &mut Value
         Value::Array(items) => items.iter_mut().for_each(|item| visit(field, item, change)),
         Value::Object(fields) => fields.iter_mut().for_each(|(field, item)| visit(field, item, change)),
         plain => change(field, plain),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::ProcessFault;
+
+    #[test]
+    fn a_misspelt_role_is_refused() {
+        let is_valid =
+            |name: &str| validate(&Fault::Process(ProcessFault::Kill { machine: name.into(), down_us: 1 })).is_ok();
+        assert_eq!(["@master/1", "broker-0", "@mastr"].map(is_valid), [true, true, false]);
     }
 }

@@ -105,7 +105,7 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     }
     let canaries = flags(&plan.canaries);
     let mut suggest = |what: &str, command: &str, options: &str| {
-        let _ = writeln!(text, "  {what:<7} cargo run -p sim -- {command} {which}{canaries}{options}");
+        let _ = writeln!(text, "  {what:<7} {} {command} {which}{canaries}{options}", program());
     };
     suggest("replay", "replay", "");
     if !report.messages.is_empty() {
@@ -121,6 +121,16 @@ pub fn failure(plan: &Plan, report: &Report, which: &str) -> String {
     suggest("why", "why", "");
     suggest("look", "show", "");
     text
+}
+
+/// The command that starts this build of the simulator.
+pub fn program() -> &'static str {
+    let is_optimized = std::env::current_exe().is_ok_and(|path| path.parent().is_some_and(|it| it.ends_with("sweep")));
+    if is_optimized {
+        "cargo sim"
+    } else {
+        "cargo run -p sim --"
+    }
 }
 
 /// Planted bugs as they stand on a command line.

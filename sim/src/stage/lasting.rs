@@ -4,7 +4,7 @@ use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use metaq::actors::failover::Phase as MemberPhase;
-use metaq::proto::remoting::{response, Command};
+use metaq::proto::remoting::{request, response, Command};
 
 use super::failover::RECOVERY;
 use super::Stage;
@@ -109,8 +109,11 @@ impl Stage {
                     return Ok(answer)
                 }
                 last if self.world.now() > deadline => {
-                    let last = last.map(|answer| (answer.code, answer.remark));
-                    let finding = format!("request {} to broker-{broker} keeps failing: {last:?}", request.code);
+                    let told =
+                        |answer: Command| format!("code {}, {:?}", answer.code, answer.remark.unwrap_or_default());
+                    let last = last.map_or("no response".to_owned(), told);
+                    let name = request::name(request.code).unwrap_or("a request");
+                    let finding = format!("{name} to broker-{broker} keeps failing: {last}");
                     return Err(Violation::new(CARRIED_OUT, finding));
                 }
                 _ => self.world.sleep(LOOK_EVERY).await,
@@ -159,7 +162,12 @@ impl Stage {
             lasting.iter().for_each(|fault| fault.apply(world));
             world.sleep(NOTICED).await;
             let probe = SendMessage::new("probes", 0).command(body_of(0, 8));
-            self.insist_everywhere(probe).await.map_err(|refused| Violation::new(GOES_ON, refused.finding))?;
+            let stuck = |refused: Violation| {
+                let finding =
+                    format!("no send succeeds, which is right if the plan leaves no majority: {}", refused.finding);
+                Violation::new(GOES_ON, finding)
+            };
+            self.insist_everywhere(probe).await.map_err(stuck)?;
         }
         world.step("the servers have settled");
         self.course().settled_at = world.now();

@@ -170,12 +170,13 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
     let mut names = BTreeSet::new();
     for work in &plan.workloads {
         let name = match work {
-            Work::Flow(Flow { topic, consumes, consumes_via, resized, .. }) => {
+            Work::Flow(Flow { topic, consumes, consumes_via, resized, messages, .. }) => {
                 let is_number = |rest: &str| rest.parse::<u8>().is_ok_and(|number| number.to_string() == rest);
                 ensure!(
                     topic.strip_prefix("flow").is_some_and(is_number),
                     "a flow's topic is flow0 to flow255, not {topic:?}"
                 );
+                ensure!(*messages > 0, "{topic}: `messages` is 1 at least");
                 let vias = consumes.vias();
                 ensure!(
                     vias.contains(consumes_via),
@@ -186,7 +187,10 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
             }
             other => format!("{other:?}"),
         };
-        ensure!(*work != Work::Rights || plan.security != Security::Open, "the workload `rights` needs `security`");
+        ensure!(
+            *work != Work::Rights || plan.security != Security::Open,
+            "the workload `rights` needs `security`: `users` or `tls`"
+        );
         ensure!(names.insert(name.clone()), "the workload {name} stands twice");
     }
     Ok(())
