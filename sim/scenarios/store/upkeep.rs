@@ -125,10 +125,6 @@ async fn slave_syncs(world: World, plan: Arc<Plan>) -> Verdict {
 }
 
 async fn nameserver_out(world: World, plan: Arc<Plan>) -> Verdict {
-    /// One every five seconds, and one in each period of ten or more.
-    const TRIES_MAX: usize = 60 + 30;
-    /// The one under way and the one before, and one whose end is on its way.
-    const OPEN_MAX: usize = 3;
     let node = Cluster::start(&world, &plan).await.nameservers[0];
     world.kill(node);
     world.restart(node);
@@ -145,8 +141,17 @@ async fn nameserver_out(world: World, plan: Arc<Plan>) -> Verdict {
             drop(counted);
         });
     }
-    match Arc::strong_count(&open) - 1 {
-        ..=OPEN_MAX if tries <= TRIES_MAX => Ok(()),
+    nothing_piles_up(hangs_up, tries, Arc::strong_count(&open) - 1)
+}
+
+/// Judges a broker's connections to a NameServer that was out for 300 s.
+fn nothing_piles_up(hangs_up: bool, tries: usize, open: usize) -> Verdict {
+    /// The one under way and the one before, and one whose end is on its way.
+    const OPEN_MAX: usize = 3;
+    // One every five seconds, or every second if it fails at once, and one in each period of ten or more.
+    let tries_max = if hangs_up { 300 } else { 60 } + 30;
+    match open {
+        ..=OPEN_MAX if tries <= tries_max => Ok(()),
         open => Err(Violation::new("nothing piles up", format!("{tries} connections came, {open} are open"))),
     }
 }
@@ -168,4 +173,17 @@ async fn inherited(world: World, plan: Arc<Plan>) -> Verdict {
     world.power_cut(broker);
     end_well(&cluster, &plan).await?;
     acknowledged_kept(&world.history().events())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::nothing_piles_up;
+
+    #[test]
+    fn only_a_quick_failure_is_repeated_each_second() {
+        assert!(nothing_piles_up(true, 302, 1).is_ok());
+        for (hangs_up, tries, open) in [(false, 302, 1), (true, 600, 1), (true, 302, 4)] {
+            assert!(nothing_piles_up(hangs_up, tries, open).is_err(), "{hangs_up} {tries} {open}");
+        }
+    }
 }
