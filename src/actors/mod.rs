@@ -1,25 +1,4 @@
-//! The actors: thin ractor shells that carry out what the rules decide. DESIGN.md draws their messages.
-//!
-//! | actor | where | job |
-//! | --- | --- | --- |
-//! | `NameServerActor` | `nameserver` | keeps the routes |
-//! | `ControllerActor` | `controller` | hears the brokers' heartbeats, and proposes elections to Raft |
-//! | `Broker` | `broker::role` | owns the role, and supervises every other actor of a broker |
-//! | `FailoverAgent` | `broker::failover_agent` | makes a broker what the controllers have decided |
-//! | `Replica` | `ha` | copies the master's log at a slave |
-//! | `TransactionChecker` | `broker::transaction_checker` | stores commits and rollbacks, sends back-checks |
-//! | `RebalanceActor` | `client::consumer` | gives a consumer its share of the queues |
-//! | `LogWriterActor` | `log_writer` | assigns offsets, writes the commit log, runs group commit |
-//! | `HaMaster` | `ha` | serves the log to slaves |
-//! | `LogMaintenance` | `log_maintenance` | builds the index, deletes expired segments |
-//! | `MetadataFlusher` | `broker::metadata_flusher` | applies the tables' effects, saves config files |
-//! | `Registrar` | `broker::registration` | registers with the NameServers |
-//! | `DelayActor` | `broker::delayed` | delivers the delay levels |
-//! | `TimerActor` | `broker::timed` | delivers messages that have a delivery time |
-//! | `MetadataSync` | `broker::slave_sync` | copies the master's tables at a slave |
-//! | `PromotionActor` | `broker::role::promotion` | runs the slow steps of a promotion |
-//! | `LogRepair` | `broker::log_repair` | repairs corrupt records from other brokers |
-//! | `ListenerActor` | `crate::net` | accepts connections; each session is a plain task |
+//! The actors: thin ractor shells that carry out what the rules decide. DESIGN.md lists them, and draws their messages.
 
 pub(crate) mod address;
 pub mod broker;

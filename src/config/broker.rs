@@ -220,11 +220,11 @@ settings! {
     delete_when: String = "04".to_owned();
     /// Retention: hours that a segment is kept after its last write.
     file_reserved_time: u64 = 72;
-    /// Disk usage in percent above which expired segments are deleted at any hour.
+    /// Disk usage in percent (10 to 95) above which expired segments are deleted at any hour.
     disk_max_used_space_ratio: u32 = 75;
-    /// Disk usage in percent above which the oldest segments are deleted before they expire.
+    /// Disk usage in percent (30 to 85) above which the oldest segments are deleted before they expire.
     disk_space_clean_forcibly_ratio: u32 = 85;
-    /// Disk usage in percent above which sends are refused.
+    /// Disk usage in percent (35 to 90) above which sends are refused.
     disk_space_warning_level_ratio: u32 = 90;
     /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
     clean_file_forcibly_enable: bool = true;
