@@ -115,6 +115,8 @@ async fn cut_off(world: World, plan: Arc<Plan>) -> Verdict {
     sometimes!("the clients of a node that was cut off went on");
 
     stage.heal(&workload).await?;
+    // A member looks once in each `brokerHeartbeatInterval` whether it is still cut off.
+    world.sleep(Duration::from_secs(1)).await;
     let mut returning = Sdk::new(&stage, "returning", &[lonely]);
     all_are_served(&world, &mut [], std::slice::from_mut(&mut returning)).await?;
     stage.judge(&workload).await
