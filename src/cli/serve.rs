@@ -123,9 +123,9 @@ pub fn up(
         }
         serve_grpc::announce(broker);
         http.announce(nameservers.clone(), Some(&nameserver), &members);
-        serve_enforced::announce(&security, Some(&broker.node().stored_settings().access));
+        serve_enforced::announce(&security, Some(&broker.node().settings().stored.access));
         let flags = match secrets {
-            Some(secrets) => secrets.announce(&broker.node().stored_settings(), reachable(nameserver.address())),
+            Some(secrets) => secrets.announce(&broker.node().settings().stored, reachable(nameserver.address())),
             None if has_peers => words!(" -n {}", nameservers),
             None => named(reachable(nameserver.address())),
         };
@@ -394,7 +394,7 @@ fn print_broker(broker: &BrokerHandle) {
         None => String::new(),
     };
     say!("broker      {}{old_clients}, clients are told {}", broker.address(), broker.node().route_address());
-    let service_address = &broker.node().extra().service_address;
+    let service_address = &broker.node().settings().extra.service_address;
     if !service_address.is_empty() {
         say!("service     {service_address}, which clients' routes give for the whole group");
     }

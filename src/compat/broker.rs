@@ -86,7 +86,7 @@ pub mod service {
 
 /// The state of a broker.
 pub mod shared {
-    pub use crate::actors::state::Settings;
+    pub use crate::compat::settings::Settings;
     pub use crate::compat::shared::{monotonic, Parts, Shared};
 }
 

@@ -7,6 +7,7 @@ mod adapters;
 pub(crate) mod admin;
 pub(crate) mod broker;
 mod promotion;
+mod settings;
 mod shared;
 mod supervisor;
 

@@ -10,6 +10,7 @@ use ractor::{ActorCell, ActorRef, SpawnErr};
 use tokio::sync::Notify;
 
 use super::promotion::PromotionMessage;
+use super::settings::Settings;
 use crate::actors::broker::handle::Promoted;
 use crate::actors::broker::role::{Broker, BrokerArguments, RoleOwner};
 use crate::actors::broker::slave_sync::MetadataSyncMessage;
@@ -20,8 +21,7 @@ use crate::actors::log_maintenance::MaintenanceMessage;
 use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::retention_policy;
 use crate::actors::state::{
-    FlusherMessage, KnownGroup, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings,
-    SettingsError, Tables,
+    FlusherMessage, KnownGroup, LoadedTables, Log, Node, NodeArguments, Protection, Replication, SettingsError, Tables,
 };
 use crate::broker::admin::statistics::Statistics;
 use crate::broker::clients::Clients;
@@ -145,7 +145,8 @@ impl Shared {
     pub fn new(parts: Parts) -> Self {
         let Parts { env, store, writer, advertised, ha_address, role, ha, replica, replica_group, .. } = parts;
         let Parts { settings, modules, topics, groups, locks, offsets, delays, .. } = parts;
-        let (extra, protection) = (ExtraConfig::default(), Protection::none(&env));
+        let (settings, protection) =
+            (settings.into_snapshot(Default::default(), Default::default()), Protection::none(&env));
         let node = Node::new(NodeArguments {
             env,
             advertised,
@@ -153,7 +154,6 @@ impl Shared {
             ha_address,
             role,
             settings,
-            extra,
             modules,
             protection,
             failover: None,
@@ -280,17 +280,18 @@ impl Shared {
 
     /// The settings in effect.
     pub fn settings(&self) -> Arc<Settings> {
-        self.backend.node.settings()
+        Arc::new(Settings::of((*self.backend.node.settings()).clone()))
     }
 
     /// Replaces the settings, except the delay levels.
     pub fn set_settings(&self, settings: Settings) {
-        self.backend.node.set_settings(settings);
+        let before = self.backend.node.settings();
+        self.backend.node.set_settings(settings.into_snapshot(before.running.clone(), before.stored.clone()));
     }
 
     /// The remaining settings in effect.
     pub fn extra(&self) -> Arc<ExtraConfig> {
-        self.backend.node.extra()
+        Arc::new(self.backend.node.settings().extra.clone())
     }
 
     /// Locks the table.
@@ -391,7 +392,7 @@ impl Shared {
 
     /// Applies the retention settings.
     pub fn set_retention(&self) {
-        self.backend.maintenance.set_retention(retention_policy(&self.settings().config, &self.backend.node.extra()));
+        self.backend.maintenance.set_retention(retention_policy(&self.backend.node.settings()));
     }
 }
 

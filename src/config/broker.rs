@@ -47,7 +47,7 @@ settings! {
 
     // Who it is and where it listens.
     /// File that run-time changes are saved to: the `-c` file. If empty, `config/broker.properties` in the store.
-    broker_config_path: String = String::new();
+    broker_config_path: String = String::new(), path;
     /// Name of the cluster.
     broker_cluster_name: String = "DefaultCluster".to_owned();
     /// Name shared by a master and its slaves. If empty, the host name; `metaq up` uses `broker-a`.
@@ -70,28 +70,28 @@ settings! {
     /// Port for replication. 0 means `listenPort` + 1.
     ha_listen_port: u16 = 0;
     /// NameServer addresses as `host:port`, separated by `;`. If empty, the environment variable `NAMESRV_ADDR`.
-    namesrv_addr: String = String::new();
+    namesrv_addr: String = String::new(), live;
     /// Permission of the whole broker: 4 read, 2 write, 6 both.
-    broker_permission: i32 = 6;
+    broker_permission: i32 = 6, live;
     /// Interval between registrations with the NameServers, in ms. Clamped to between 10 s and 60 s.
     register_name_server_period: u64 = 30_000;
     /// Timeout of a registration with a NameServer, in ms.
     #[serde(rename = "registerBrokerTimeoutMills")]
-    register_broker_timeout_ms: u64 = 24_000;
+    register_broker_timeout_ms: u64 = 24_000, live, min(1);
     /// Compress registrations with zlib.
-    compressed_register: bool = false;
+    compressed_register: bool = false, live;
     /// Close a connection after this many seconds without traffic. 0 means never.
     server_channel_max_idle_time_seconds: u64 = 120;
     /// Region id reported for messages (`MSG_REGION`).
-    region_id: String = "DefaultRegion".to_owned();
+    region_id: String = "DefaultRegion".to_owned(), live;
     /// Allow clients that have tracing enabled to write message traces (`TRACE_ON`).
-    trace_on: bool = true;
+    trace_on: bool = true, live;
 
     // Topics and groups.
     /// Create a topic on the first send to it.
-    auto_create_topic_enable: bool = true;
+    auto_create_topic_enable: bool = true, live;
     /// Create a consumer group on its first heartbeat, pull or send-back.
-    auto_create_subscription_group: bool = true;
+    auto_create_subscription_group: bool = true, live;
     /// Queues of `TBW102`, the template for automatically created topics.
     default_topic_queue_nums: i32 = 8;
     /// Allow reads and writes on the system topic named after the cluster.
@@ -104,86 +104,86 @@ settings! {
     msg_trace_topic_name: String = "RMQ_SYS_TRACE_TOPIC".to_owned();
     /// Refuse to create or update a topic that has a system topic's name.
     #[serde(rename = "validateSystemTopicWhenUpdateTopic")]
-    validate_system_topic: bool = true;
+    validate_system_topic: bool = true, live;
     /// Queues of the revive topic, a system topic of RocketMQ's POP consumption.
     revive_queue_num: i32 = 8;
 
     // Sending.
     /// Maximum size of a message body, in bytes; at most 16 MiB.
-    max_message_size: u32 = 4 * 1024 * 1024;
+    max_message_size: u32 = 4 * 1024 * 1024, live;
     /// Durations of the delay levels, from level 1 up. Consumer retries use them too.
     message_delay_level: String = crate::proto::message::delay_levels::DEFAULT.to_owned();
     /// Refuse sends before this time, in ms since 1970.
     #[serde(rename = "startAcceptSendRequestTimeStamp")]
-    start_accept_send_request_timestamp: i64 = 0;
+    start_accept_send_request_timestamp: i64 = 0, live;
     /// How long a send waits for fsync under `SYNC_FLUSH`, in ms.
-    sync_flush_timeout: u64 = 5_000;
+    sync_flush_timeout: u64 = 5_000, live;
     /// How long a send waits for slaves on a `SYNC_MASTER`, in ms.
-    slave_timeout: u64 = 3_000;
+    slave_timeout: u64 = 3_000, live;
     /// Replicas that must have a message before a `SYNC_MASTER` acknowledges it, including the master. 0 means 2.
-    in_sync_replicas: u32 = 0;
+    in_sync_replicas: u32 = 0, live;
     /// A `SYNC_MASTER` refuses sends while fewer replicas are in sync, including the master. With failover the default is
     /// 2, and the in-sync set never shrinks below it.
-    min_in_sync_replicas: u32 = 1;
+    min_in_sync_replicas: u32 = 1, live;
 
     // Replication.
     /// The master's replication address as `host:port`, for a slave. If empty, the slave gets it from the NameServers.
     ha_master_address: String = String::new();
     /// Maximum bytes of commit log in one replication frame.
-    ha_transfer_batch_size: u32 = 256 * 1024;
+    ha_transfer_batch_size: u32 = 256 * 1024, live, min(1);
     /// Throttle replication to `maxHaTransferByteInSecond`.
-    ha_flow_control_enable: bool = false;
+    ha_flow_control_enable: bool = false, live;
     /// Maximum bytes per second replicated to one slave, if `haFlowControlEnable` is set.
-    max_ha_transfer_byte_in_second: u64 = 100 << 20;
+    max_ha_transfer_byte_in_second: u64 = 100 << 20, live, min(1);
     /// A slave that lags by more than this many bytes is not in sync.
-    ha_max_gap_not_in_sync: u64 = 256 << 20;
+    ha_max_gap_not_in_sync: u64 = 256 << 20, live;
 
     // Messages with a time of their own.
     /// Accept scheduled messages with an arbitrary delivery time. Messages already accepted are delivered either way.
-    timer_wheel_enable: bool = true;
+    timer_wheel_enable: bool = true, live;
     /// Maximum delay of a scheduled message, in seconds.
-    timer_max_delay_sec: u64 = 259_200;
+    timer_max_delay_sec: u64 = 259_200, live;
     /// Allow producers to recall scheduled messages.
-    recall_message_enable: bool = false;
+    recall_message_enable: bool = false, live;
 
     // Consuming.
     /// Hold an empty pull until a message arrives or the client's timeout ends (long polling).
-    long_polling_enable: bool = true;
+    long_polling_enable: bool = true, live;
     /// How long an empty pull is held if long polling is off, in ms.
     #[serde(rename = "shortPollingTimeMills")]
-    short_polling_time_ms: u64 = 1_000;
+    short_polling_time_ms: u64 = 1_000, live;
     /// Serve lite pull consumers (`LITE_PULL_MESSAGE`).
-    lite_pull_message_enable: bool = true;
+    lite_pull_message_enable: bool = true, live;
     /// Do not register pull consumers (`CONSUME_ACTIVELY`) as group members.
-    reject_pull_consumer_enable: bool = false;
+    reject_pull_consumer_enable: bool = false, live;
     /// Allow SQL92 filters.
-    enable_property_filter: bool = false;
+    enable_property_filter: bool = false, live;
     /// Directory of the WebAssembly filter modules that SQL92 subscriptions may call. If empty, there are none. metaq
     /// only.
-    filter_modules_dir: String = String::new();
+    filter_modules_dir: String = String::new(), path;
     /// Let a slave serve pulls while its master is up. A slave without a master always serves them.
-    slave_read_enable: bool = false;
+    slave_read_enable: bool = false, live;
     /// Let a slave correct a pull offset outside its queue, as a master does. If off, the consumer keeps its offset.
-    offset_check_in_slave: bool = false;
+    offset_check_in_slave: bool = false, live;
     /// Apply an offset reset on the broker at the next pull, instead of sending it to the consumers.
-    use_server_side_reset_offset: bool = true;
+    use_server_side_reset_offset: bool = true, live;
     /// Also store the replies of request-reply calls as messages.
-    store_reply_message_enable: bool = true;
+    store_reply_message_enable: bool = true, live;
     /// Notify consumers immediately when their group changes. If off, notify them every 15 s.
-    real_time_notify_consumer_change: bool = true;
+    real_time_notify_consumer_change: bool = true, live;
     /// How long to keep a subscription that is known only from pulls, in ms.
     subscription_expired_timeout: u64 = 600_000;
     /// Maximum messages per pull from the recent part of the log (see `accessMessageInMemoryMaxRatio`).
-    max_transfer_count_on_message_in_memory: u32 = 32;
+    max_transfer_count_on_message_in_memory: u32 = 32, live, min(1);
     /// Maximum bytes per pull from the recent part of the log.
-    max_transfer_bytes_on_message_in_memory: u32 = 256 * 1024;
+    max_transfer_bytes_on_message_in_memory: u32 = 256 * 1024, live, min(1);
     /// Maximum messages per pull from the older part of the log.
-    max_transfer_count_on_message_in_disk: u32 = 32;
+    max_transfer_count_on_message_in_disk: u32 = 32, live, min(1);
     /// Maximum bytes per pull from the older part of the log.
-    max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024;
+    max_transfer_bytes_on_message_in_disk: u32 = 256 * 1024, live, min(1);
     /// Size of the part of the log that counts as recent for the limits of pulls, in percent of the machine's
     /// memory.
-    access_message_in_memory_max_ratio: u32 = 40;
+    access_message_in_memory_max_ratio: u32 = 40, live;
     /// Interval between writes of the consumer offsets to disk, in ms.
     flush_consumer_offset_interval: u64 = 5_000;
     /// Interval between writes of the delay levels' offsets to disk, in ms.
@@ -195,39 +195,39 @@ settings! {
 
     // Transactions.
     /// Refuse transactional (half) messages.
-    reject_transaction_message: bool = false;
+    reject_transaction_message: bool = false, live;
     /// Age of a half message at its first back-check, in ms, unless the message sets its own.
-    transaction_time_out: u64 = 6_000;
+    transaction_time_out: u64 = 6_000, live;
     /// Back-checks of one transaction before the broker gives up on it.
-    transaction_check_max: u32 = 15;
+    transaction_check_max: u32 = 15, live;
     /// Interval between back-checks, in ms.
-    transaction_check_interval: u64 = 30_000;
+    transaction_check_interval: u64 = 30_000, live;
 
     // The store.
     /// Store directory. If it is not set, `metaq broker` uses `./store` if that holds a store, otherwise `$HOME/store`.
-    store_path_root_dir: String = "store".to_owned();
+    store_path_root_dir: String = "store".to_owned(), path, store;
     /// Commit log directory. If empty, `commitlog` in the store.
-    store_path_commit_log: String = String::new();
+    store_path_commit_log: String = String::new(), path, store;
     /// Size of a commit log segment, in bytes.
-    mapped_file_size_commit_log: u64 = 1 << 30;
+    mapped_file_size_commit_log: u64 = 1 << 30, store, max(i32::MAX as u64, "below 2 GiB");
     /// Size of a consume queue file, in bytes; a multiple of 20.
-    mapped_file_size_consume_queue: u64 = 6_000_000;
+    mapped_file_size_consume_queue: u64 = 6_000_000, store, max(i32::MAX as u64, "below 2 GiB");
     /// `SYNC_FLUSH` acknowledges a send after fsync. `ASYNC_FLUSH` acknowledges it once it is in the page cache.
     flush_disk_type: FlushDiskType = FlushDiskType::AsyncFlush;
     /// Interval between fsyncs of the commit log under `ASYNC_FLUSH`, in ms.
-    flush_interval_commit_log: u64 = 500;
+    flush_interval_commit_log: u64 = 500, live;
     /// Hours of the day at which expired segments are deleted, separated by `;`.
-    delete_when: String = "04".to_owned();
+    delete_when: String = "04".to_owned(), live;
     /// Retention: hours that a segment is kept after its last write.
-    file_reserved_time: u64 = 72;
+    file_reserved_time: u64 = 72, live;
     /// Disk usage in percent (10 to 95) above which expired segments are deleted at any hour.
-    disk_max_used_space_ratio: u32 = 75;
+    disk_max_used_space_ratio: u32 = 75, live;
     /// Disk usage in percent (30 to 85) above which the oldest segments are deleted before they expire.
-    disk_space_clean_forcibly_ratio: u32 = 85;
+    disk_space_clean_forcibly_ratio: u32 = 85, live;
     /// Disk usage in percent (35 to 90) above which sends are refused.
-    disk_space_warning_level_ratio: u32 = 90;
+    disk_space_warning_level_ratio: u32 = 90, live;
     /// Allow deleting unexpired segments above `diskSpaceCleanForciblyRatio`.
-    clean_file_forcibly_enable: bool = true;
+    clean_file_forcibly_enable: bool = true, live;
     /// Interval between retention checks, in ms.
     clean_resource_interval: u64 = 10_000;
     /// Index messages by key.
@@ -240,35 +240,35 @@ settings! {
     // Bounds that RocketMQ has no key for.
     /// Maximum bytes of sends in flight on one connection. Its other requests have a limit of the same size. metaq
     /// only.
-    in_flight_bytes_per_session: usize = 64 << 20;
+    in_flight_bytes_per_session: usize = 64 << 20, min(1);
     /// Maximum bytes of sends in flight on all connections. Incomplete incoming frames have a limit of the same size.
     /// metaq only.
-    in_flight_bytes_per_broker: usize = 512 << 20;
+    in_flight_bytes_per_broker: usize = 512 << 20, min(1);
     /// Maximum bytes of requests other than sends in flight on all connections. metaq only.
-    in_flight_request_bytes_per_broker: usize = 128 << 20;
+    in_flight_request_bytes_per_broker: usize = 128 << 20, min(1);
     /// Maximum number of client connections. metaq only.
-    sessions_max: usize = 50_000;
+    sessions_max: usize = 50_000, min(1);
     /// Maximum number of pending long polls. metaq only.
-    parked_pulls_max: usize = 100_000;
+    parked_pulls_max: usize = 100_000, min(1);
     /// Maximum number of topics. metaq only.
-    topics_max: usize = 100_000;
+    topics_max: usize = 100_000, min(1);
     /// Maximum number of consumer groups. metaq only.
-    groups_max: usize = 100_000;
+    groups_max: usize = 100_000, min(1);
     /// Maximum number of producer and consumer registrations. metaq only.
-    clients_max: usize = 500_000;
+    clients_max: usize = 500_000, min(1);
     /// Maximum number of queue locks. metaq only.
-    locks_max: usize = 1_000_000;
+    locks_max: usize = 1_000_000, min(1);
     /// Maximum number of consumer offsets, one per group and queue. metaq only.
-    offsets_max: usize = 2_000_000;
+    offsets_max: usize = 2_000_000, min(1);
     /// Maximum number of unresolved transactions. metaq only.
-    half_messages_max: usize = 1_000_000;
+    half_messages_max: usize = 1_000_000, live, min(1);
 
     // De-duplication, off unless a window is given here or by a topic's attribute `deduplication.window`.
     /// How long duplicate sends are detected by `UNIQ_KEY`, in ms, in topics without the attribute
     /// `deduplication.window`. 0 turns it off. metaq only.
-    deduplication_window_ms: u64 = 0;
+    deduplication_window_ms: u64 = 0, live, max(7 * 24 * 3_600_000, "a week");
     /// Maximum number of de-duplication keys over all topics. The oldest are evicted first. metaq only.
-    deduplication_max_keys: usize = 1_000_000;
+    deduplication_max_keys: usize = 1_000_000, min(1);
 
     /// Keys that cannot be changed at run time, separated by `;`.
     config_black_list: String = "configBlackList;brokerConfigPath".to_owned();
@@ -414,9 +414,6 @@ impl BrokerConfig {
         )
     }
 }
-
-#[cfg(test)]
-pub(super) use changes::{RUNTIME_KEYS, STORE_KEYS};
 
 #[cfg(test)]
 mod tests {

@@ -1,10 +1,14 @@
 //! One settings struct per role, with RocketMQ's keys.
 
 /// A settings struct and its defaults from one table. A key's doc comment is its entry in docs/reference/settings.md.
+/// What follows a default is explained in `rows.rs`.
 macro_rules! settings {
     (
         $(#[$outer:meta])* $table:ident;
-        $($(#[doc = $doc:literal])+ $(#[serde(rename = $key:literal)])? $name:ident: $type:ty = $default:expr;)+
+        $(
+            $(#[doc = $doc:literal])+ $(#[serde(rename = $key:literal)])?
+            $name:ident: $type:ty = $default:expr $(, $rule:ident $(($($argument:expr),+))?)*;
+        )+
     ) => {
         $(#[$outer])*
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,9 +23,13 @@ macro_rules! settings {
             }
         }
 
-        #[cfg(test)]
         impl $table {
+            /// In the order of the keys.
+            pub(crate) const ROWS: &[$crate::config::rows::Row] =
+                &[$($crate::config::rows::Row::PLAIN $(.$rule($($($argument),+)?))*),+];
+
             /// The doc comments of the keys, in their order.
+            #[cfg(test)]
             pub(crate) const DESCRIPTIONS: &[&str] = &[$(concat!($($doc),+)),+];
         }
     };
@@ -35,6 +43,7 @@ pub mod keys;
 pub mod nameserver;
 pub(crate) mod near_miss;
 pub mod properties;
+mod rows;
 pub mod security;
 pub(crate) mod values;
 

@@ -19,39 +19,39 @@ settings! {
     bind_address: String = "0.0.0.0".into();
     /// File that stores the KV config, including the queue lists of ordered topics. A relative path starts at the data
     /// directory.
-    kv_config_path: PathBuf = "namesrv/kvConfig.json".into();
+    kv_config_path: PathBuf = "namesrv/kvConfig.json".into(), path;
     /// File that run-time changes are saved to; the `-c` file if there is one. A relative path starts at the data
     /// directory.
-    config_store_path: PathBuf = "namesrv/namesrv.properties".into();
+    config_store_path: PathBuf = "namesrv/namesrv.properties".into(), path;
     /// Interval between scans for brokers whose heartbeat has expired, in ms.
     scan_not_active_broker_interval: u64 = 5_000;
     /// Include the pinned queue list of an ordered topic in its route.
-    order_message_enable: bool = false;
+    order_message_enable: bool = false, live;
     /// Return the configuration of ordered topics to brokers when they register.
-    return_order_topic_config_to_broker: bool = true;
+    return_order_topic_config_to_broker: bool = true, live;
     /// If a broker name has no master and its brokers ask for it, list the slave with the lowest id as the master.
-    support_acting_master: bool = false;
+    support_acting_master: bool = false, live;
     /// Serve the list of all topics (`GET_ALL_TOPIC_LIST_FROM_NAMESERVER`).
-    enable_all_topic_list: bool = true;
+    enable_all_topic_list: bool = true, live;
     /// Serve the other topic lists, such as the topics of one cluster.
-    enable_topic_list: bool = true;
+    enable_topic_list: bool = true, live;
     /// Notify the brokers of a broker name when its lowest registered id changes.
-    notify_min_broker_id_changed: bool = false;
+    notify_min_broker_id_changed: bool = false, live;
     /// Refuse route queries for `waitSecondsForService` after the start.
-    need_wait_for_service: bool = false;
+    need_wait_for_service: bool = false, live;
     /// How long `needWaitForService` refuses route queries, in seconds.
-    wait_seconds_for_service: u64 = 45;
+    wait_seconds_for_service: u64 = 45, live;
     /// Delete the routes of topics that are missing from any master's registration. If off, this applies only to
     /// brokers that mark their topic table as complete, as metaq's do.
-    delete_topic_with_broker_registration: bool = false;
+    delete_topic_with_broker_registration: bool = false, live;
     /// Keys that cannot be changed at run time, separated by `;`.
     config_black_list: String = "configBlackList;configStorePath;kvConfigPath".into();
     /// Maximum number of registered broker processes. metaq only.
-    max_brokers: usize = 10_000;
+    max_brokers: usize = 10_000, live, min(1);
     /// Maximum number of route entries, one per topic and broker name. metaq only.
-    max_route_entries: usize = 2_000_000;
+    max_route_entries: usize = 2_000_000, live, min(1);
     /// Maximum number of namespaces and keys in the KV config together. metaq only.
-    max_kv_config_entries: usize = 100_000;
+    max_kv_config_entries: usize = 100_000, live, min(1);
 }
 
 /// Why a request could not change the settings. Nothing is changed then.

@@ -3,10 +3,11 @@
 use serde::Serialize;
 
 use super::apache::Server;
-use super::broker::{BrokerConfig, ExtraConfig, RUNTIME_KEYS, STORE_KEYS};
+use super::broker::{BrokerConfig, ExtraConfig};
 use super::controller::ControllerConfig;
 use super::keys;
 use super::nameserver::NameServerSettings;
+use super::rows::Row;
 use super::security::{AccessConfig, SecurityConfig};
 
 const INTRODUCTION: &str = "\
@@ -25,46 +26,47 @@ The column **Change** says what happens when a request changes the key on a runn
 ";
 const KEYS_HEAD: &str = "| Key | Default | Change | Meaning |\n| --- | --- | --- | --- |\n";
 
-/// A NameServer reads these once, when it starts, and all others at each use.
-const NAME_SERVER_RESTART_KEYS: [&str; 3] = ["listenPort", "bindAddress", "scanNotActiveBrokerInterval"];
-
 pub(crate) fn page() -> String {
-    let (broker, name_server) = (BrokerConfig::default(), NameServerSettings::default());
-    let broker_change =
-        |key: &str| change(broker.is_protected(key) || STORE_KEYS.contains(&key), RUNTIME_KEYS.contains(&key));
-    let name_server_change = |key: &str| change(name_server.protects(key), !NAME_SERVER_RESTART_KEYS.contains(&key));
+    let of_broker = |key: &str| BrokerConfig::default().is_protected(key);
+    let of_name_server = |key: &str| NameServerSettings::default().protects(key);
     [
         format!("{INTRODUCTION}\n## Broker\n\n{KEYS_HEAD}"),
-        rows(&broker, BrokerConfig::DESCRIPTIONS, broker_change),
-        rows(&ExtraConfig::default(), ExtraConfig::DESCRIPTIONS, broker_change),
+        table::<BrokerConfig>(BrokerConfig::ROWS, BrokerConfig::DESCRIPTIONS, of_broker),
+        table::<ExtraConfig>(ExtraConfig::ROWS, ExtraConfig::DESCRIPTIONS, of_broker),
         format!("\n## NameServer\n\n{KEYS_HEAD}"),
-        rows(&name_server, NameServerSettings::DESCRIPTIONS, name_server_change),
-        rows(&ControllerConfig::default(), ControllerConfig::DESCRIPTIONS, name_server_change),
+        table::<NameServerSettings>(NameServerSettings::ROWS, NameServerSettings::DESCRIPTIONS, of_name_server),
+        table::<ControllerConfig>(ControllerConfig::ROWS, ControllerConfig::DESCRIPTIONS, of_name_server),
         format!("\n## TLS and inner credentials\n\nBoth servers take these keys. [Security](../security.md) is the guide.\n\n{KEYS_HEAD}"),
-        rows(&SecurityConfig::default(), SecurityConfig::DESCRIPTIONS, broker_change),
+        table::<SecurityConfig>(SecurityConfig::ROWS, SecurityConfig::DESCRIPTIONS, of_broker),
         format!("\n## Access control\n\nOnly brokers take these keys.\n\n{KEYS_HEAD}"),
-        rows(&AccessConfig::default(), AccessConfig::DESCRIPTIONS, broker_change),
+        table::<AccessConfig>(AccessConfig::ROWS, AccessConfig::DESCRIPTIONS, of_broker),
         refused(),
         ignored(),
     ]
     .concat()
 }
 
-fn change(is_protected: bool, is_live: bool) -> &'static str {
-    match (is_protected, is_live) {
-        (true, _) => "startup only",
-        (false, true) => "live",
-        (false, false) => "restart",
-    }
+fn table<T: Default + Serialize>(rows: &[Row], descriptions: &[&str], is_protected: fn(&str) -> bool) -> String {
+    let defaults = keys::list(&T::default());
+    assert_eq!(defaults.len(), rows.len(), "serde lists every field, in the order of the table");
+    let line = |(((key, default), row), description): ((&(String, String), &Row), &&str)| {
+        let change = match row.is_live {
+            _ if is_protected(key) || row.locates_store => "startup only",
+            true => "live",
+            false => "restart",
+        };
+        format!("| `{key}` | {} | {change} | {}{} |\n", value(default), description.trim(), range(row))
+    };
+    defaults.iter().zip(rows).zip(descriptions).map(line).collect()
 }
 
-fn rows(defaults: &impl Serialize, descriptions: &[&str], change: impl Fn(&str) -> &'static str) -> String {
-    let defaults = keys::list(defaults);
-    assert_eq!(defaults.len(), descriptions.len(), "serde lists every field, in the order of the table");
-    let row = |((key, default), description): (&(String, String), &&str)| {
-        format!("| `{key}` | {} | {} | {} |\n", value(default), change(key), description.trim())
-    };
-    defaults.iter().zip(descriptions).map(row).collect()
+fn range(row: &Row) -> String {
+    match (row.min, row.max) {
+        (0, None) => String::new(),
+        (min, None) => format!(" Minimum {min}."),
+        (0, Some((max, in_words))) => format!(" Maximum {max} ({in_words})."),
+        (min, Some((max, in_words))) => format!(" From {min} to {max} ({in_words})."),
+    }
 }
 
 fn value(text: &str) -> String {

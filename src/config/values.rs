@@ -1,6 +1,8 @@
-//! Checks of single values that their types do not make: addresses, paths, lengths and limits.
+//! Checks of single values that their types do not make: addresses, paths, lengths, and the range in a key's row.
 
 use std::net::{IpAddr, Ipv4Addr};
+
+use super::rows;
 
 /// The longest value. With it, all keys together fit a settings file.
 const VALUE_BYTES_MAX: usize = 16 << 10;
@@ -8,57 +10,10 @@ const VALUE_BYTES_MAX: usize = 16 << 10;
 const PATH_BYTES_MAX: usize = 4095;
 /// The longest host name in DNS. Values that are stored with every message get no more either.
 const NAME_BYTES_MAX: usize = 253;
-const WEEK_MS: u64 = 7 * 24 * 3_600_000;
-/// The longest invisible time.
-pub(super) const INVISIBLE_MS_MAX: u64 = 12 * 3_600_000;
-
-/// Keys that name a file or folder. No request may point them elsewhere.
-const PATHS: [&str; 6] = [
-    "storePathRootDir",
-    "storePathCommitLog",
-    "brokerConfigPath",
-    "filterModulesDir",
-    "kvConfigPath",
-    "configStorePath",
-];
-
-/// Limits at which 0 would make a server refuse all work of one kind.
-const POSITIVE: &[&str] = &[
-    "sessionsMax",
-    "inFlightBytesPerSession",
-    "inFlightBytesPerBroker",
-    "inFlightRequestBytesPerBroker",
-    "unwrittenBytesPerBroker",
-    "stalledConnectionMillis",
-    "parkedPullsMax",
-    "topicsMax",
-    "groupsMax",
-    "clientsMax",
-    "locksMax",
-    "offsetsMax",
-    "halfMessagesMax",
-    "deduplicationMaxKeys",
-    "maxTransferCountOnMessageInMemory",
-    "maxTransferBytesOnMessageInMemory",
-    "maxTransferCountOnMessageInDisk",
-    "maxTransferBytesOnMessageInDisk",
-    "haTransferBatchSize",
-    "maxHaTransferByteInSecond",
-    "registerBrokerTimeoutMills",
-    "maxInvisibleTimeMills",
-    "maxUserPropertySize",
-    "maxMessageGroupSize",
-    "maxBrokers",
-    "maxRouteEntries",
-    "maxKvConfigEntries",
-];
-
-/// Sizes that RocketMQ's files and frames hold in a signed 32-bit number.
-const SIZES: [&str; 2] = ["mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
 
 /// Whether the key names a file or folder.
 pub(super) fn is_path(key: &str) -> bool {
-    PATHS.contains(&key)
+    rows::of(key).is_path
 }
 
 /// Checks the value of a served key. The error is the reason.
@@ -78,6 +33,7 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         return Err("it contains a control character or a malformed escape; write a backslash as `\\\\`".to_owned());
     }
     let number = value.parse::<u64>().ok();
+    number.map_or(Ok(()), |number| rows::of(key).check_range(number))?;
     let reason = match key {
         "storePathRootDir" | "kvConfigPath" | "configStorePath" if value.is_empty() => "a path is expected",
         "namesrvAddr" if !addresses(value).all(is_host_and_port) => "HOST:PORT is expected, several separated by `;`",
@@ -99,12 +55,6 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         "defaultMessageRequestMode" if !["PULL", "POP"].contains(&&*value.to_uppercase()) => "PULL or POP is expected",
         "diskSpaceEnoughBytes" if number.is_none() && value != "auto" => "a number of bytes or `auto` is expected",
         "sessionThreads" if !is_thread_count(value) => THREAD_COUNT,
-        "deduplicationWindowMs" if number > Some(WEEK_MS) => "the maximum window is a week, 604800000",
-        "minInvisibleTimeMillsForRecv" | "maxInvisibleTimeMills" if number > Some(INVISIBLE_MS_MAX) => {
-            "the maximum is 12 hours, 43200000"
-        }
-        _ if POSITIVE.contains(&key) && number == Some(0) => "it has to be 1 or more",
-        _ if SIZES.contains(&key) && number > Some(i32::MAX as u64) => "it has to be below 2 GiB",
         _ => return super::security::check_value(key, value),
     };
     Err(reason.to_owned())

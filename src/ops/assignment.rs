@@ -52,7 +52,7 @@ pub(crate) async fn assign(
 ) -> Result<Option<Vec<MessageQueueAssignment>>, BrokerError> {
     let QueryAssignmentRequestBody { client_id, consumer_group: group, message_model, strategy_name, topic } = asked;
     let Ok(route) = routes.of(node, topic).await else { return Ok(None) };
-    let (queues, extra) = (readable_queues(topic, &route), node.extra());
+    let (queues, extra) = (readable_queues(topic, &route), &node.settings().extra);
     let broadcasts = *message_model == MessageModel::Broadcasting;
     let mode = match broadcasts || names::is_retry_topic(topic) {
         true => Mode::default(),

@@ -88,8 +88,7 @@ impl BrokerHandle {
         let membership = Arc::new(membership);
         let setup = Setup { env: env.clone(), hosts, address, advertised, protection, membership, failover, failure };
         let end_heartbeats = |_: &anyhow::Error| setup.failover.iter().for_each(Failover::stop);
-        let (run, file) =
-            Run::start(&setup, settings.config, settings.extra, None).await.inspect_err(end_heartbeats)?;
+        let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;
         run.announce(file).await?;
         Ok(BrokerHandle { runs: Runs::new(setup, front, run), facades: Facades::default() })

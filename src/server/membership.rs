@@ -10,7 +10,7 @@ use crate::actors::broker::failover_agent::member_file::{MemberFile, Stage};
 use crate::actors::broker::members::ask;
 use crate::actors::broker::promotion_record::PromotionRecord;
 use crate::actors::state::options::is_slave;
-use crate::config::broker::{BrokerConfig, BrokerRole};
+use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::controller::OTHER_HISTORY;
 use crate::env::{Env, OpenMode};
 use crate::proto::controller::{Group, Overview};
@@ -31,22 +31,19 @@ pub(super) fn has_past(file: Option<&MemberFile>, stage: Option<Stage>) -> bool 
 
 /// Refuses a store of another history as the broker's start would. `up` asks before its controller writes to the same folder.
 #[cfg(feature = "tokio")]
-pub(crate) async fn check_history(env: &Env, settings: &crate::config::broker::BrokerSettings) -> Result<()> {
+pub(crate) async fn check_history(env: &Env, settings: &BrokerSettings) -> Result<()> {
     let config = &settings.config;
     let file = MemberFile::read(env, Path::new(&config.store_path_root_dir))?;
     if file.as_ref().map_or_else(|| has_run(env, config), |file| file.record().stage == Stage::MovingIn) {
         let (env, ..) = super::security::open(env, settings).await?;
-        comes_late(&env, config, file.as_ref()).await?;
+        comes_late(&env, settings, file.as_ref()).await?;
     }
     Ok(())
 }
 
-/// Gives `config` the role that the store opens in, and writes nothing. The stage is `None` without failover.
-pub(super) async fn settle(
-    env: &Env,
-    config: &mut BrokerConfig,
-    has_flag: bool,
-) -> Result<(Option<MemberFile>, Option<Stage>)> {
+/// Gives `settings` the role that the store opens in, and writes nothing. The stage is `None` without failover.
+pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(Option<MemberFile>, Option<Stage>)> {
+    let (config, has_flag) = (&settings.config, settings.extra.enable_failover);
     let root = Path::new(&config.store_path_root_dir).to_owned();
     let file = MemberFile::read(env, &root)?;
     let stage = match file.as_ref().map(|file| file.record()) {
@@ -62,7 +59,7 @@ pub(super) async fn settle(
         None => Stage::Member,
     };
     // A store that comes late must not serve beside the elected master.
-    let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, config, file.as_ref()).await?;
+    let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, settings, file.as_ref()).await?;
     let stage = if is_late { Stage::Member } else { stage };
     let id = file.as_ref().and_then(|file| file.record().id);
     let was_promoted = PromotionRecord::of(env, config).read().is_some();
@@ -75,7 +72,7 @@ pub(super) async fn settle(
         _ => None,
     };
     if let Some(id) = as_slave {
-        (config.broker_role, config.broker_id) = (BrokerRole::Slave, id);
+        (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::Slave, id);
     }
     Ok((file, has_flag.then_some(stage)))
 }
@@ -117,8 +114,9 @@ fn has_records(env: &Env, config: &BrokerConfig) -> bool {
 }
 
 /// Whether the controllers have adopted the group of a store that moves in. It is refused if they did so with another history.
-async fn comes_late(env: &Env, config: &BrokerConfig, file: Option<&MemberFile>) -> Result<bool> {
-    let Some(group) = adopted_group(env, config).await else { return Ok(false) };
+async fn comes_late(env: &Env, settings: &BrokerSettings, file: Option<&MemberFile>) -> Result<bool> {
+    let Some(group) = adopted_group(env, settings).await else { return Ok(false) };
+    let config = &settings.config;
     let root = Path::new(&config.store_path_root_dir);
     let is_listed = file.is_some_and(|file| group.id_of(file.record().store).is_some());
     let fits = match EpochFile::open(&env.disk, root)?.epochs().last() {
@@ -131,10 +129,11 @@ async fn comes_late(env: &Env, config: &BrokerConfig, file: Option<&MemberFile>)
     Ok(true)
 }
 
-async fn adopted_group(env: &Env, config: &BrokerConfig) -> Option<Group> {
+async fn adopted_group(env: &Env, settings: &BrokerSettings) -> Option<Group> {
     let request = || Command::request(own_request::GET_CONTROLLERS);
-    let answers = join_all(config.name_servers().map(|address| ask(env, address, request(), ASK_LIMIT))).await;
+    let controllers = settings.controllers();
+    let answers = join_all(controllers.iter().map(|address| ask(env, address, request(), ASK_LIMIT))).await;
     let overviews = answers.into_iter().flatten().filter_map(|it| serde_json::from_slice::<Overview>(&it.body).ok());
-    let groups = overviews.filter_map(|mut it| it.groups.remove(&config.broker_name)?.group);
+    let groups = overviews.filter_map(|mut it| it.groups.remove(&settings.config.broker_name)?.group);
     groups.filter(|group| !group.manual).max_by_key(|group| group.version)
 }

@@ -32,7 +32,7 @@ use crate::broker::groups::GroupTable;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
-use crate::config::broker::{BrokerConfig, ExtraConfig};
+use crate::config::broker::BrokerSettings;
 use crate::env::{offload, Env};
 use crate::frontend::Backend;
 use crate::proto::PhysicalOffset;
@@ -64,26 +64,27 @@ impl Run {
     /// Opens the store and starts the actors. Nobody is told of the broker yet.
     pub(super) async fn start(
         setup: &Setup,
-        mut config: BrokerConfig,
-        extra: ExtraConfig,
+        mut settings: BrokerSettings,
         left_behind: Option<PhysicalOffset>,
     ) -> Result<(Run, Option<MemberFile>)> {
         let Setup { hosts, address, advertised, .. } = setup;
         let (env, address, advertised) = (&setup.env.with_own_failures(), *address, *advertised);
-        let (modules, protection) = (modules::load(&*env.disk, &config.filter_modules_dir)?, setup.protection.clone());
-        let (file, stage) = membership::settle(env, &mut config, setup.failover.is_some()).await?;
+        let (modules, protection) =
+            (modules::load(&*env.disk, &settings.config.filter_modules_dir)?, setup.protection.clone());
+        let (file, stage) = membership::settle(env, &mut settings).await?;
         let is_member = membership::is_member(stage);
         if !is_member {
             // Apache's controller mode gives all brokers the same role, so the settings do not say whose log counts.
             anyhow::ensure!(
-                config.check_role().is_ok(),
+                settings.config.check_role().is_ok(),
                 "the controllers have not adopted this store, so it needs the role that it had: start the master with \
                  --broker-id 0, and each slave with an id of its own"
             );
-            let own = as_written(&config.broker_ip1, advertised);
-            resume_role(env, &mut config, &own).await;
+            let own = as_written(&settings.config.broker_ip1, advertised);
+            resume_role(env, &mut settings.config, &own).await;
         }
-        let role = role_of(&mut config);
+        let role = role_of(&mut settings.config);
+        let BrokerSettings { config, extra, .. } = &settings;
         let start = match (is_member, left_behind) {
             (false, _) => Start::Manual,
             (true, None) => Start::Member,
@@ -97,12 +98,12 @@ impl Run {
                 let (own, config) = (env.clone(), config.clone());
                 offload(&*env.disk, async move { opening::open(&own, &config, advertised, start).await }).await?
             }
-            _ => opening::open(env, &config, advertised, start).await?,
+            _ => opening::open(env, config, advertised, start).await?,
         };
         let (files, Opened { store, mut writer, dispatcher, .. }) = opened;
-        protection.access.add_configured_users(&protection.settings.1).await?;
+        protection.access.add_configured_users(&settings.access).await?;
         if role.is_slave() {
-            PromotionRecord::of(env, &config).remove().await?;
+            PromotionRecord::of(env, config).remove().await?;
         }
         let file = membership::keep(env, Path::new(&config.store_path_root_dir), file, stage).await?;
         if let Some(failover) = &setup.failover {
@@ -111,7 +112,7 @@ impl Run {
 
         let supervision = BrokerArguments { failure: setup.failure.clone(), owner: Arc::default() };
         let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
-        let replication = OpenedReplication::open(env, &config, &store, &mut writer)?;
+        let replication = OpenedReplication::open(env, config, &store, &mut writer)?;
         replication.ha.set_membership(Arc::clone(&setup.membership));
         if is_member {
             replication.ha.set_for_member(extra.broker_heartbeat_interval, extra.ha_max_time_slave_not_catchup);
@@ -121,24 +122,24 @@ impl Run {
             store: Arc::clone(&store),
             ha: replication.ha.clone(),
             dispatcher,
-            guard: disk_guard(&config, &extra, &store),
+            guard: disk_guard(&settings, &store),
             clean_every: Duration::from_millis(config.clean_resource_interval.max(100)),
         };
         let (maintenance, dispatch) = LogMaintenance::start(arguments, &root).await?;
         let signals = (replication.quorum.clone(), replication.signal.clone());
-        let writer = LogWriterHandle::start(env, writer, writer_options(&config), dispatch, signals, &root).await?;
-        let replication = replication.start(&config, address, writer.clone(), &root).await?;
+        let writer = LogWriterHandle::start(env, writer, writer_options(config), dispatch, signals, &root).await?;
+        let replication = replication.start(config, address, writer.clone(), &root).await?;
 
         if is_member && replication.master.is_none() {
-            anyhow::bail!("cannot listen on the port for slaves, {}; see haListenPort", ha_port(&config, address));
+            anyhow::bail!("cannot listen on the port for slaves, {}; see haListenPort", ha_port(config, address));
         }
 
         let (wall, mut effects) = (env.clock.now(), vec![Effect::PersistLocks]);
         let mut loaded = LoadedTables {
-            delays: delayed::restored(&store, &config, files.delays.1, &mut effects),
-            topics: TopicTable::new(topic_rules(&config), &boot_options(&config), files.topics.1, wall, &mut effects)
+            delays: delayed::restored(&store, config, files.delays.1, &mut effects),
+            topics: TopicTable::new(topic_rules(config), &boot_options(config), files.topics.1, wall, &mut effects)
                 .with_role(role.clone()),
-            groups: GroupTable::new(group_rules(&config), files.groups.1, wall, &mut effects).with_role(role.clone()),
+            groups: GroupTable::new(group_rules(config), files.groups.1, wall, &mut effects).with_role(role.clone()),
             offsets: OffsetTable::load(files.offsets.1, config.consumer_offset_update_version_step, config.offsets_max)
                 .with_canaries(env.canaries())
                 .with_role(role.clone()),
@@ -148,8 +149,8 @@ impl Run {
         // Left by a crash in a deletion, or by Apache's broker.
         let exist = |topic: &str, group: &str| loaded.topics.get(topic).is_some() && loaded.groups.get(group).is_some();
         loaded.modes.retain(exist, &mut effects);
-        let ha_address = hosts.ha_address(&config, advertised, replication.port());
-        let settings = Settings::new(config, advertised, &role);
+        let ha_address = hosts.ha_address(config, advertised, replication.port());
+        let settings = Settings::new(settings, advertised, &role);
         let node = Node::new(NodeArguments {
             env: env.clone(),
             advertised,
@@ -157,7 +158,6 @@ impl Run {
             ha_address,
             role,
             settings,
-            extra,
             modules,
             protection,
             failover: setup.failover.clone(),

@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::front::Front;
 use super::run::{Run, Setup};
 use crate::actors::failover::{Failover, Phase};
-use crate::actors::state::lock;
+use crate::actors::state::{lock, Settings};
 use crate::config::broker::BrokerRole;
 use crate::frontend::Backend;
 
@@ -52,13 +52,12 @@ impl Runs {
         }
         // What requests have saved for the next start waits for that of the process.
         let node = &run.backend.node;
-        let (mut config, stored) = (node.settings().config.clone(), node.stored_settings());
+        let Settings { running: mut settings, stored, .. } = (*node.settings()).clone();
         if node.member().is_some() {
             // Unless its group was released, the next run is a member again and takes no role from here.
-            (config.broker_role, config.broker_id) = (BrokerRole::AsyncMaster, 0);
+            (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::AsyncMaster, 0);
         }
-        let (next, file) =
-            Run::start(&self.setup, config, (*node.extra()).clone(), run.replication.ha.left_behind()).await?;
+        let (next, file) = Run::start(&self.setup, settings, run.replication.ha.left_behind()).await?;
         next.backend.node.set_stored_settings(stored);
         let next = Arc::new(next);
         *lock(&self.present) = Arc::clone(&next);

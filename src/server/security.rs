@@ -30,7 +30,7 @@ pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, P
     let control = AccessControl::open(&opened, access, &config.broker_cluster_name, folder)?;
     let membership = Membership::new(&opened, &control, access).map_err(|reason| anyhow!(reason))?;
     let entrance = Some(Arc::clone(&opened.entrance));
-    Ok((opened.env, Protection { access: control, entrance, settings: (security.clone(), access.clone()) }, membership))
+    Ok((opened.env, Protection { access: control, entrance }, membership))
 }
 
 /// Completes the settings of a broker whose NameServer runs in the same process, and returns those of the NameServer. The

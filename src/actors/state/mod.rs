@@ -40,5 +40,5 @@ pub use queue_cache::{QueueCache, QueueHandles};
 pub use replica_group::KnownGroup;
 pub(crate) use replication::Replication;
 pub use saved::Saved;
-pub use settings::Settings;
+pub(crate) use settings::Settings;
 pub(crate) use tables::{LoadedTables, Tables};

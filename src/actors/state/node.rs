@@ -10,8 +10,7 @@ use crate::broker::admin::statistics::Statistics;
 use crate::broker::flow::ByteBudget;
 use crate::broker::modules::Modules;
 use crate::broker::role::Role;
-use crate::config::broker::{BrokerSettings, ExtraConfig};
-use crate::config::security::{AccessConfig, SecurityConfig};
+use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis};
 use crate::net::Entrance;
 use crate::proto::message::unique_key::UniqueKeys;
@@ -47,10 +46,6 @@ pub(crate) struct Node {
     pub failover: Option<Failover>,
     is_member: bool,
     settings: RwLock<Arc<Settings>>,
-    /// These cannot change at run time.
-    security: (SecurityConfig, AccessConfig),
-    /// The keys that [`Settings`] has no field for: those in effect, and those for the next start.
-    extra: RwLock<(Arc<ExtraConfig>, ExtraConfig)>,
 }
 
 /// What a [`Node`] starts with.
@@ -61,31 +56,29 @@ pub(crate) struct NodeArguments {
     pub ha_address: SocketAddr,
     pub role: Role,
     pub settings: Settings,
-    pub extra: ExtraConfig,
     pub modules: Modules,
     pub protection: Protection,
     pub failover: Option<Failover>,
 }
 
-/// TLS and access control of a [`Node`], and the settings that they were opened with.
+/// TLS and access control of a [`Node`].
 #[derive(Clone)]
 pub(crate) struct Protection {
     pub access: Arc<AccessControl>,
     pub entrance: Option<Arc<Entrance>>,
-    pub settings: (SecurityConfig, AccessConfig),
 }
 
 impl Protection {
     /// Plain text and no access control.
     pub(crate) fn none(env: &Env) -> Protection {
-        Protection { access: Arc::new(AccessControl::off(env)), entrance: None, settings: Default::default() }
+        Protection { access: Arc::new(AccessControl::off(env)), entrance: None }
     }
 }
 
 impl Node {
     pub(crate) fn new(arguments: NodeArguments) -> Arc<Node> {
         let NodeArguments { env, advertised, listen_port, ha_address, role, .. } = arguments;
-        let NodeArguments { settings, extra, modules, protection, failover, .. } = arguments;
+        let NodeArguments { settings, modules, protection, failover, .. } = arguments;
         let (config, incarnation) = (&settings.config, env.rng.next_u64());
         let statistics = Statistics::new(env.clock.monotonic_ms(), config.topics_max);
         Arc::new(Node {
@@ -96,10 +89,8 @@ impl Node {
             statistics: Arc::new(statistics.with_trace_topic(&config.msg_trace_topic_name)),
             modules: Arc::new(modules),
             settings: RwLock::new(Arc::new(settings)),
-            extra: RwLock::new((Arc::new(extra.clone()), extra)),
             access: protection.access,
             entrance: protection.entrance,
-            security: protection.settings,
             is_member: failover.as_ref().is_some_and(|failover| failover.standing().phase != Phase::Manual),
             failover,
             env,
@@ -139,11 +130,12 @@ impl Node {
 
     /// This broker's address in routes, by which other members know it too.
     pub(crate) fn route_address(&self) -> String {
-        let Settings { config, stored, .. } = &*self.settings();
+        let settings = self.settings();
+        let (config, stored) = (&settings.config, &settings.stored.config);
         if !self.moves_by_request() {
             return as_written(&config.broker_ip1, self.advertised);
         }
-        let port = match self.extra.read().unwrap_or_else(PoisonError::into_inner).1.advertised_port {
+        let port = match settings.stored.extra.advertised_port {
             0 if [0, config.listen_port].contains(&stored.listen_port) => self.listen_port,
             // As with Apache's broker. That is how Testcontainers tells a broker its mapped port.
             0 => stored.listen_port,
@@ -155,7 +147,7 @@ impl Node {
     /// The address that slaves are told to replicate from.
     pub(crate) fn route_ha_address(&self) -> String {
         let settings = self.settings();
-        let config = if self.moves_by_request() { &settings.stored } else { &settings.config };
+        let config = if self.moves_by_request() { &settings.stored.config } else { &settings.config };
         as_written(if config.broker_ip2.is_empty() { &config.broker_ip1 } else { &config.broker_ip2 }, self.ha_address)
     }
 
@@ -172,31 +164,10 @@ impl Node {
         *current = Arc::new(settings);
     }
 
-    /// The remaining settings as they are now.
-    pub(crate) fn extra(&self) -> Arc<ExtraConfig> {
-        Arc::clone(&self.extra.read().unwrap_or_else(PoisonError::into_inner).0)
-    }
-
-    /// All settings, with the values that requests have saved for the next start.
-    pub(crate) fn stored_settings(&self) -> BrokerSettings {
-        let extra = self.extra.read().unwrap_or_else(PoisonError::into_inner).1.clone();
-        let (security, access) = self.security.clone();
-        BrokerSettings {
-            config: self.settings().stored.clone(),
-            extra,
-            security,
-            access,
-            min_in_sync_is_set: Default::default(),
-        }
-    }
-
     /// Takes settings that were saved. The keys that can change at run time take effect.
     pub(crate) fn set_stored_settings(&self, stored: BrokerSettings) {
-        let running =
-            BrokerSettings { config: self.settings().config.clone(), extra: (*self.extra()).clone(), ..stored.clone() };
-        let BrokerSettings { config, extra, .. } = running.with_runtime_keys_of(&stored);
-        self.set_settings(Settings { stored: stored.config, ..Settings::new(config, self.advertised, &self.role) });
-        *self.extra.write().unwrap_or_else(PoisonError::into_inner) = (Arc::new(extra), stored.extra);
+        let running = self.settings().with_runtime_keys_of(&stored);
+        self.set_settings(Settings { stored, ..Settings::new(running, self.advertised, &self.role) });
     }
 }
 

@@ -7,7 +7,7 @@ use crate::actors::ha::HaOptions;
 use crate::actors::log_writer::{LogWriterOptions, QuorumLimits};
 use crate::broker::groups::GroupRules;
 use crate::broker::topics::TopicRules;
-use crate::config::broker::{BrokerConfig, BrokerRole, ExtraConfig, FlushDiskType};
+use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings, FlushDiskType};
 use crate::env::Env;
 use crate::proto::message::system::BootOptions;
 use crate::store::retention::{DiskGuard, RetentionPolicy, RetentionSettings, RetentionWarning};
@@ -36,8 +36,8 @@ pub(crate) fn store_options(config: &BrokerConfig, env: &Env) -> StoreOptions {
 }
 
 /// What the settings say about how long files are kept; what contradicts itself in them is logged.
-pub(crate) fn retention_policy(config: &BrokerConfig, extra: &ExtraConfig) -> RetentionPolicy {
-    let (policy, warnings) = checked_retention_policy(config, extra);
+pub(crate) fn retention_policy(settings: &BrokerSettings) -> RetentionPolicy {
+    let (policy, warnings) = checked_retention_policy(settings);
     for warning in warnings {
         tracing::warn!("{warning}");
     }
@@ -46,8 +46,7 @@ pub(crate) fn retention_policy(config: &BrokerConfig, extra: &ExtraConfig) -> Re
 
 /// The same without logging.
 pub(crate) fn checked_retention_policy(
-    config: &BrokerConfig,
-    extra: &ExtraConfig,
+    BrokerSettings { config, extra, .. }: &BrokerSettings,
 ) -> (RetentionPolicy, Vec<RetentionWarning>) {
     let settings = RetentionSettings {
         delete_when: config.delete_when.clone(),
@@ -65,9 +64,9 @@ pub(crate) fn checked_retention_policy(
 }
 
 /// Watches the disk by the settings.
-pub(crate) fn disk_guard(config: &BrokerConfig, extra: &ExtraConfig, store: &Store) -> DiskGuard {
+pub(crate) fn disk_guard(settings: &BrokerSettings, store: &Store) -> DiskGuard {
     let directory = store.options().commit_log_dir.clone();
-    DiskGuard::new(retention_policy(config, extra), directory, store.root().join("consumequeue"))
+    DiskGuard::new(retention_policy(settings), directory, store.root().join("consumequeue"))
 }
 
 fn flush_mode(config: &BrokerConfig) -> FlushMode {

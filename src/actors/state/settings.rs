@@ -1,30 +1,37 @@
 //! The settings in effect, and what the rules derive from them.
 
 use std::net::SocketAddr;
+use std::ops::Deref;
 
 use crate::broker::pull::PullRules;
 use crate::broker::role::Role;
 use crate::broker::send::{stamps, SendRules};
 use crate::broker::timer::TimerRules;
-use crate::config::broker::BrokerConfig;
+use crate::config::broker::BrokerSettings;
 use crate::env::Millis;
 
-/// The settings and what the rules make of them; replaced as a whole when a request changes settings.
-#[derive(Clone, Debug)]
-pub struct Settings {
-    /// All settings that count.
-    pub config: BrokerConfig,
-    /// The same with those that a request changed for the next start.
-    pub stored: BrokerConfig,
-    /// For sends.
+/// One snapshot, replaced as a whole when a request changes settings. It dereferences to the settings in effect.
+#[derive(Clone)]
+pub(crate) struct Settings {
+    pub running: BrokerSettings,
+    /// The same with what requests have saved for the next start.
+    pub stored: BrokerSettings,
     pub send: SendRules,
-    /// For pulls.
     pub pull: PullRules,
+}
+
+impl Deref for Settings {
+    type Target = BrokerSettings;
+
+    fn deref(&self) -> &BrokerSettings {
+        &self.running
+    }
 }
 
 impl Settings {
     /// What follows from a broker's settings, the address it tells clients, and its role.
-    pub fn new(config: BrokerConfig, advertised: SocketAddr, role: &Role) -> Self {
+    pub(crate) fn new(running: BrokerSettings, advertised: SocketAddr, role: &Role) -> Self {
+        let config = &running.config;
         let address = advertised.ip().to_string();
         let send = SendRules {
             cluster: config.broker_cluster_name.clone(),
@@ -52,6 +59,6 @@ impl Settings {
             offset_check_in_slave: config.offset_check_in_slave,
             role: role.clone(),
         };
-        Settings { stored: config.clone(), config, send, pull }
+        Settings { stored: running.clone(), running, send, pull }
     }
 }

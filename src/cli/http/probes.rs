@@ -103,7 +103,8 @@ fn failure(site: &Site) -> Option<String> {
             let Some(broker) = broker.upgrade() else { return Some("stopping".to_owned()) };
             let of_member = broker.node.failover.as_ref().and_then(|failover| member_failure(&failover.standing()));
             // Replicas fill their disks together, and consumers have no other address. A master that others can relieve hands over.
-            let has_one_address = broker.node.failover.is_some() && !broker.node.extra().service_address.is_empty();
+            let has_one_address =
+                broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
             of_member.or_else(|| (!has_one_address).then(|| own_failure(broker.status().runtime_info()))?)
         })
     })

@@ -5,79 +5,7 @@ use serde::Serialize;
 
 use super::{BrokerConfig, BrokerSettings, SetError};
 use crate::config::apache::Server;
-use crate::config::{keys, near_miss, security, values};
-
-/// Keys that take effect at once when a request changes them; the others do at the next start.
-pub(crate) const RUNTIME_KEYS: &[&str] = &[
-    "popOpenMax",
-    "maxDelayTimeMills",
-    "minInvisibleTimeMillsForRecv",
-    "maxInvisibleTimeMills",
-    "maxUserPropertySize",
-    "userPropertyMaxNum",
-    "maxMessageGroupSize",
-    "enableTopicMessageTypeCheck",
-    "priorityOrderAsc",
-    "defaultMessageRequestMode",
-    "defaultPopShareQueueNum",
-    "serverLoadBalancerEnable",
-    "slaveReadEnable",
-    "offsetCheckInSlave",
-    "brokerPermission",
-    "traceOn",
-    "autoCreateTopicEnable",
-    "autoCreateSubscriptionGroup",
-    "validateSystemTopicWhenUpdateTopic",
-    "maxMessageSize",
-    "rejectTransactionMessage",
-    "transactionTimeOut",
-    "transactionCheckMax",
-    "transactionCheckInterval",
-    "halfMessagesMax",
-    "startAcceptSendRequestTimeStamp",
-    "timerWheelEnable",
-    "timerMaxDelaySec",
-    "recallMessageEnable",
-    "deduplicationWindowMs",
-    "longPollingEnable",
-    "enablePropertyFilter",
-    "shortPollingTimeMills",
-    "litePullMessageEnable",
-    "rejectPullConsumerEnable",
-    "useServerSideResetOffset",
-    "storeReplyMessageEnable",
-    "realTimeNotifyConsumerChange",
-    "maxTransferCountOnMessageInMemory",
-    "maxTransferBytesOnMessageInMemory",
-    "maxTransferCountOnMessageInDisk",
-    "maxTransferBytesOnMessageInDisk",
-    "accessMessageInMemoryMaxRatio",
-    "deleteWhen",
-    "fileReservedTime",
-    "diskMaxUsedSpaceRatio",
-    "diskSpaceCleanForciblyRatio",
-    "diskSpaceWarningLevelRatio",
-    "diskSpaceEnoughBytes",
-    "cleanFileForciblyEnable",
-    "regionId",
-    "namesrvAddr",
-    "serviceAddress",
-    "registerBrokerTimeoutMills",
-    "compressedRegister",
-    "syncFlushTimeout",
-    "slaveTimeout",
-    "flushIntervalCommitLog",
-    "inSyncReplicas",
-    "minInSyncReplicas",
-    "haMaxGapNotInSync",
-    "haTransferBatchSize",
-    "haFlowControlEnable",
-    "maxHaTransferByteInSecond",
-];
-
-/// Keys that say where the store is and how it is cut into files: with another value the next start would not find it.
-pub(crate) const STORE_KEYS: [&str; 4] =
-    ["storePathRootDir", "storePathCommitLog", "mappedFileSizeCommitLog", "mappedFileSizeConsumeQueue"];
+use crate::config::{keys, near_miss, rows, security, values};
 
 /// In the response to a request that has changed the broker's advertised address, this precedes the new one.
 pub(crate) const MOVED_TO: &str = "routes now name this broker as ";
@@ -168,7 +96,7 @@ impl BrokerSettings {
 
     /// These settings with the newer values of the keys that take effect at once.
     pub fn with_runtime_keys_of(&self, newer: &BrokerSettings) -> BrokerSettings {
-        keys::merged(self, newer, RUNTIME_KEYS)
+        keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
     }
 }
 
@@ -190,7 +118,7 @@ impl BrokerConfig {
 
     /// These settings with the newer values of the keys that count at once.
     pub fn with_runtime_keys_of(&self, newer: &BrokerConfig) -> BrokerConfig {
-        keys::merged(self, newer, RUNTIME_KEYS)
+        keys::merged(self, newer, &rows::broker_keys(|row| row.is_live))
     }
 
     /// Whether no request may change the key.
@@ -201,7 +129,7 @@ impl BrokerConfig {
             || key == "rocketmqHome"
             || key == "configBlackList"
             || is_about_security(key)
-            || (values::is_path(key) && !STORE_KEYS.contains(&key))
+            || (values::is_path(key) && !rows::of(key).locates_store)
     }
 }
 
@@ -288,8 +216,7 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
                     values::check_requested(&key, &value)
                         .map_err(|reason| SetError::bad_value(&key, &value, reason))?;
                 }
-                let counts =
-                    if RUNTIME_KEYS.contains(&key.as_str()) { &mut update.now } else { &mut update.at_next_start };
+                let counts = if rows::of(&key).is_live { &mut update.now } else { &mut update.at_next_start };
                 counts.push(key.clone());
                 update.changes.push((key, value));
             }
@@ -298,7 +225,7 @@ fn update(table: &mut impl Table, text: &str) -> Result<Update, UpdateError> {
             Err(error) => return Err(error.into()),
         }
     }
-    if keys::merged(table, &changed, &STORE_KEYS) != *table {
+    if keys::merged(table, &changed, &rows::broker_keys(|row| row.locates_store)) != *table {
         return Err(UpdateError::Store);
     }
     changed.config().check_role().map_err(UpdateError::Role)?;
@@ -381,13 +308,5 @@ mod tests {
         assert_eq!(enough("diskSpaceEnoughBytes=5\ndiskMaxUsedSpaceRatio=60"), Ok(Some(5)));
         assert_eq!(enough("diskMaxUsedSpaceRatio=60\ndiskSpaceEnoughBytes=5"), Ok(Some(5)));
         assert!(enough("diskSpaceEnoughBytes=16GiB").is_err());
-    }
-
-    #[test]
-    fn every_listed_key_exists() {
-        let known: Vec<String> = keys::list(&BrokerSettings::default()).into_iter().map(|(key, _)| key).collect();
-        for key in RUNTIME_KEYS {
-            assert!(known.iter().any(|it| it == key), "{key}");
-        }
     }
 }

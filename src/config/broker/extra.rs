@@ -11,6 +11,7 @@ use crate::config::{keys, values};
 const AUTO: &str = "auto";
 /// What `diskSpaceEnoughBytes=auto` comes to.
 const AUTO_ENOUGH_BYTES: u64 = 16 << 30;
+const INVISIBLE_MS_MAX: u64 = 12 * 3_600_000;
 
 settings! {
     /// More settings of a broker. Files, flags and requests treat them like the keys of [`BrokerConfig`].
@@ -26,19 +27,19 @@ settings! {
 
     /// `host:port` of a load balancer or a moving address that leads to the brokers of this name. Clients' routes give it in
     /// place of the master's address. `--service-address` sets it. metaq only.
-    service_address: String = String::new();
+    service_address: String = String::new(), live;
 
     /// Maximum bytes of responses that clients have not read yet, over all connections. Above it, pulls and queries
     /// wait. metaq only.
-    unwritten_bytes_per_broker: usize = 256 << 20;
+    unwritten_bytes_per_broker: usize = 256 << 20, min(1);
 
     /// While memory for responses or frames is short, close a connection that transfers less than a tenth of its
     /// pending data in this many ms. metaq only.
-    stalled_connection_millis: u64 = 3_000;
+    stalled_connection_millis: u64 = 3_000, min(1);
 
     /// While this many bytes are free, the three disk ratios do not apply. 0: they always do. `auto` is 16 GiB, and
     /// becomes 0 when a ratio is set; `up` and `Embedded` begin with it. metaq only.
-    disk_space_enough_bytes: String = "0".to_owned();
+    disk_space_enough_bytes: String = "0".to_owned(), live;
 
     /// Threads that serve client connections: 1 to 256, or `auto`. With 1, the log writer's thread does. `auto` is 1
     /// below four cores, else two fewer than the cores, 16 at most. metaq only.
@@ -46,44 +47,44 @@ settings! {
 
     /// Maximum messages that POP consumers have received and not acknowledged; one group may have a tenth. At the
     /// limit, only these messages are delivered again. metaq only.
-    pop_open_max: usize = 1_000_000;
+    pop_open_max: usize = 1_000_000, live;
 
     /// `PULL` or `POP`: how a consumer that leaves the assignment to the broker gets messages, unless `metaq group mode`
     /// has set that for its group and topic.
-    default_message_request_mode: String = "PULL".to_owned();
+    default_message_request_mode: String = "PULL".to_owned(), live;
 
     /// With that default `POP`, a member also reads the queues of this many other members. 0 or less: all queues.
-    default_pop_share_queue_num: i32 = -1;
+    default_pop_share_queue_num: i32 = -1, live;
 
     /// Divide the queues among the members that ask the broker for an assignment. If false, each gets all queues.
-    server_load_balancer_enable: bool = true;
+    server_load_balancer_enable: bool = true, live;
 
     /// Port for the gRPC clients of RocketMQ 5, at `bindAddress`; 0: none. `--grpc` overrides it.
     grpc_server_port: u16 = 0;
 
     /// How far ahead, in ms, the delivery time of a message from a gRPC client may be. `timerMaxDelaySec` applies too.
-    max_delay_time_mills: u64 = 86_400_000;
+    max_delay_time_mills: u64 = 86_400_000, live;
 
     /// Shortest invisible time, in ms, that a gRPC receive may ask for.
-    min_invisible_time_mills_for_recv: u64 = 10_000;
+    min_invisible_time_mills_for_recv: u64 = 10_000, live, max(INVISIBLE_MS_MAX, "12 hours");
 
-    /// Longest invisible time, in ms, that a gRPC client may ask for; 12 hours at most.
-    max_invisible_time_mills: u64 = values::INVISIBLE_MS_MAX;
+    /// Longest invisible time, in ms, that a gRPC client may ask for.
+    max_invisible_time_mills: u64 = INVISIBLE_MS_MAX, live, min(1), max(INVISIBLE_MS_MAX, "12 hours");
 
     /// Maximum bytes of the user properties, tag and keys of a message from a gRPC client.
-    max_user_property_size: usize = 16 << 10;
+    max_user_property_size: usize = 16 << 10, live, min(1);
 
     /// Maximum number of user properties of a message from a gRPC client.
-    user_property_max_num: usize = 128;
+    user_property_max_num: usize = 128, live;
 
     /// Limit, in bytes, for the message group of a message from a gRPC client.
-    max_message_group_size: usize = 64;
+    max_message_group_size: usize = 64, live, min(1);
 
     /// Refuse a message from a gRPC client if its topic is of another type.
-    enable_topic_message_type_check: bool = true;
+    enable_topic_message_type_check: bool = true, live;
 
     /// In a priority topic, a higher number is delivered first. If false, a lower one is.
-    priority_order_asc: bool = true;
+    priority_order_asc: bool = true, live;
 
     /// `PROM` makes the `metaq` binary serve `/metrics`, `/healthz`, `/readyz` and `/masterz` on
     /// `metricsPromExporterPort`. `DISABLE` does not.

@@ -156,7 +156,8 @@ async fn changed(call: &mut Call, request: &ChangeInvisibleDurationRequest) -> R
             "`suspend` belongs to lite topics, which are not supported",
         ));
     }
-    let hidden_ms = invisible_ms(&request.invisible_duration, 0, call.node().extra().max_invisible_time_mills)? as i64;
+    let hidden_ms =
+        invisible_ms(&request.invisible_duration, 0, call.node().settings().extra.max_invisible_time_mills)? as i64;
     let ReceiptHandle { receipt: old, position } = parse(&request.receipt_handle, &request.lite_topic)?;
     let mut receipt = match places::place(call.backend(), of.topic, &old.broker_name).await? {
         Place::Here => {

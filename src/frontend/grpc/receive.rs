@@ -71,7 +71,7 @@ async fn serve(call: &mut Call, request: &ReceiveMessageRequest, responder: &mut
         members::note_held(&call.client, of.topic);
         Hide::WhileAlive(call.client.holder)
     } else {
-        let extra = call.node().extra();
+        let extra = &call.node().settings().extra;
         let (min, max) = (extra.min_invisible_time_mills_for_recv.max(1), extra.max_invisible_time_mills);
         Hide::For(invisible_ms(&request.invisible_duration, min, max)?)
     };

@@ -179,7 +179,7 @@ fn check(call: &mut Call, topic: &str, request: &SendMessageRequest) -> Result<V
     if request.messages.len() > MESSAGES_MAX {
         return Err(Status::refusal(code::PAYLOAD_TOO_LARGE, format!("a send has at most {MESSAGES_MAX} messages")));
     }
-    let (node, extra) = (call.node(), call.node().extra());
+    let (node, extra) = (call.node(), &call.node().settings().extra);
     let limits = Limits {
         body_bytes_max: body_bytes_max(node),
         delay_ms_max: i64::try_from(extra.max_delay_time_mills).unwrap_or(i64::MAX),

@@ -156,7 +156,7 @@ async fn producer(call: &mut Call, publishing: &mut Publishing, kept: usize) -> 
     let topics: Result<Vec<_>, _> = publishing.topics.iter().map(|topic| inbound::topic_name(&topic.name)).collect();
     members::join(call, Arc::new(members::producer(topics?)), Some(kept)).await?;
     publishing.max_body_size = send::body_bytes_max(call.node()) as i32;
-    publishing.validate_message_type = call.node().extra().enable_topic_message_type_check;
+    publishing.validate_message_type = call.node().settings().extra.enable_topic_message_type_check;
     // Java's producer takes no other kind.
     let backoff = ExponentialBackoff { initial: Some(Time::of_ms(10)), max: Some(Time::of_ms(1000)), multiplier: 2.0 };
     Ok(RetryPolicy { max_attempts: 3, exponential_backoff: Some(backoff), customized_backoff: None })

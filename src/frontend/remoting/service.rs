@@ -110,7 +110,7 @@ impl BrokerService {
     }
 
     pub(super) fn budget_of(node: &Node) -> Arc<Budget> {
-        let extra = node.extra();
+        let extra = &node.settings().extra;
         let bounds = BudgetOptions {
             unwritten_bytes_max: extra.unwritten_bytes_per_broker,
             frame_bytes_max: node.settings().config.in_flight_bytes_per_broker,

@@ -68,7 +68,7 @@ impl Status<'_> {
         if health.fenced {
             health.errors.push("fenced: it takes no messages; see its log".to_owned());
         }
-        health.free_of_enough = node.extra().enough_free_bytes().and_then(|enough| {
+        health.free_of_enough = node.settings().extra.enough_free_bytes().and_then(|enough| {
             Some(node.env.disk.space(&log.store.options().commit_log_dir).ok()?.available as f64 / enough as f64)
         });
         health.errors.extend(log.store.refusal().map(|refusal| refusal.to_string()));

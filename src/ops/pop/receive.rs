@@ -83,7 +83,7 @@ impl<'a> Receive<'a> {
     /// It also sends the messages that have had their last delivery to the dead letters.
     async fn look(&self, sources: &Sources, terms: &Terms) -> Result<Look, BrokerError> {
         let Popper { node, tables, replication, .. } = self.popper;
-        let (open_max, now) = (node.extra().pop_open_max, node.now());
+        let (open_max, now) = (node.settings().extra.pop_open_max, node.now());
         let look_now =
             || tables.ledgers.read(|book| Look::at(book, sources, terms, open_max, now)).ok_or(BrokerError::PopOnSlave);
         let mut look = look_now()?;

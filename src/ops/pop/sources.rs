@@ -73,7 +73,7 @@ impl Sources {
             ids.extend(removed.into_iter().filter(|removed| wanted.queue_id.is_none_or(|id| removed % count == id)));
         }
         if topic.message_type() == "PRIORITY" && random % 100 < group.priority_factor() {
-            if node.extra().priority_order_asc {
+            if node.settings().extra.priority_order_asc {
                 ids.reverse();
             }
         } else if let Some(first) = (random >> 32).checked_rem(ids.len() as u64) {

@@ -43,10 +43,10 @@ pub(super) async fn watch(parts: Parts) {
 
 async fn look_for_ever(parts: &Parts) {
     let Parts { failover, node, .. } = parts;
-    let (began, timeout) = (node.now(), node.extra().controller_heart_beat_timeout_mills);
+    let (began, timeout) = (node.now(), node.settings().extra.controller_heart_beat_timeout_mills);
     let mut worked = began;
     loop {
-        node.env.clock.sleep(Duration::from_millis(node.extra().broker_heartbeat_interval)).await;
+        node.env.clock.sleep(Duration::from_millis(node.settings().extra.broker_heartbeat_interval)).await;
         let standing = failover.standing();
         worked = last_worked(parts, &standing, worked, timeout).await;
         let (now, led) = (node.now(), failover.links.leader_heard().map_or(began, |heard| heard.max(began)));

@@ -38,7 +38,7 @@ impl Agent {
         if !lock(&failover.succession).is_measuring_due(node.now()) {
             return;
         }
-        let fitness = log.store.fitness(&checked_retention_policy(&node.settings().config, &node.extra()).0);
+        let fitness = log.store.fitness(&checked_retention_policy(&node.settings()).0);
         lock(&failover.succession).on_measured(fitness, node.now());
     }
 }

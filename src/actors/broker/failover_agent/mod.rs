@@ -184,7 +184,7 @@ impl Actor for FailoverAgent {
 /// Has the agent look at once when there is news, and else twice between two heartbeats.
 async fn wake(parts: Parts, agent: AgentHandle) {
     let (mut news, quorum) = (parts.failover.links.news.subscribe(), parts.replication.ha.quorum());
-    let tick = Duration::from_millis(parts.node.extra().broker_heartbeat_interval / 2);
+    let tick = Duration::from_millis(parts.node.settings().extra.broker_heartbeat_interval / 2);
     while agent.ask(|done| AgentMessage::Look { done }).await.is_ok() {
         let (changed, wished, left) =
             (pin!(news.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));

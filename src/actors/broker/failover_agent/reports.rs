@@ -36,7 +36,7 @@ impl Agent {
             start: failover.standing().start,
             address: node.route_address(),
             ha_address: node.route_ha_address(),
-            learner: node.extra().async_learner,
+            learner: node.settings().extra.async_learner,
             sync_flush: store.flush_mode() == FlushMode::Sync,
             min_in_sync: config.min_in_sync_replicas as usize,
         };
@@ -101,7 +101,7 @@ impl Agent {
         let Parts { failover, node, log, replication, .. } = &self.parts;
         let (now, ha, end) = (node.now(), &replication.ha, log.store.end().0);
         let follows = standing.phase == Phase::Slave && self.acted.1.is_some();
-        let silence_max = node.extra().controller_heart_beat_timeout_mills * 3 / 4;
+        let silence_max = node.settings().extra.controller_heart_beat_timeout_mills * 3 / 4;
         let misses_master = follows && ha.heard_master().is_none_or(|heard| now.since(heard) > silence_max);
         self.missing_since = self.missing_since.or(Some(now)).filter(|_| misses_master);
         self.unconfirmed.note(if follows { ha.master_confirmed() } else { end }, end, now);

@@ -26,7 +26,7 @@ const RESOLVE_LIMIT: Duration = Duration::from_secs(2);
 pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Update, SettingsError> {
     let FlusherArguments { node, tables, replication, settings: file, .. } = parts;
     let (before, addresses_before) = (node.settings(), addresses(node));
-    let mut stored = node.stored_settings();
+    let mut stored = before.stored.clone();
     let mut update = stored.update(text)?;
     check_hosts(node, &before, &update).await?;
     save(node, file, text, &update, stored.config.broker_role).await.map_err(SettingsError::NotSaved)?;
@@ -42,10 +42,10 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
         update.now.extend(update.at_next_start.extract_if(.., is_advertised));
     }
     // A master changes its kind at once. Only a promotion or a start makes a slave of a master, or the reverse.
-    if node.role.takes_writes() && after.stored.broker_role != BrokerRole::Slave {
+    if node.role.takes_writes() && after.stored.config.broker_role != BrokerRole::Slave {
         update.now.extend(update.at_next_start.extract_if(.., |key| key == "brokerRole"));
         if update.now.iter().any(|key| key == "brokerRole" || key == "inSyncReplicas") {
-            let nodes_needed = after.stored.replicas_needed();
+            let nodes_needed = after.stored.config.replicas_needed();
             replication.ha.quorum().set_needed(nodes_needed);
             // A slave that is promoted goes on with this number.
             replication.change_group(|group| group.nodes_needed = nodes_needed).await;
@@ -56,12 +56,12 @@ pub(super) async fn update(parts: &FlusherArguments, text: &str) -> Result<Updat
 
 /// What a registration says of where this broker is.
 fn addresses(node: &Node) -> [String; 3] {
-    [node.route_address(), node.route_ha_address(), node.extra().service_address.clone()]
+    [node.route_address(), node.route_ha_address(), node.settings().extra.service_address.clone()]
 }
 
 /// A start needs the IP addresses of the advertised hosts, so a new name has to resolve.
 async fn check_hosts(node: &Node, before: &Settings, update: &Update) -> Result<(), UpdateError> {
-    let known = ["", &before.stored.broker_ip1, &before.stored.broker_ip2];
+    let known = ["", &before.stored.config.broker_ip1, &before.stored.config.broker_ip2];
     for (key, host) in update.changes.iter().filter(|(key, _)| HOST_KEYS.contains(&key.as_str())) {
         let host = host.trim();
         if known.contains(&host) || values::ip(host).is_some() {
@@ -108,7 +108,7 @@ fn hand_out(parts: &FlusherArguments, settings: &Settings) {
     let config = &settings.config;
     tables.topics().set_rules(topic_rules(config));
     tables.groups().set_rules(group_rules(config));
-    maintenance.set_retention(retention_policy(config, &node.extra()));
+    maintenance.set_retention(retention_policy(settings));
     log.store.set_memory_window(memory_window(config, &node.env));
     log.writer.set_timing(&writer_options(config));
     replication.ha.quorum().set_limits(quorum_limits(config));

@@ -150,7 +150,7 @@ fn registration(node: &Node, tables: &Tables, address: &str, told: Option<ToldTo
         .with_body(body);
     let command = if complete { command.with(COMPLETE_TOPIC_TABLE, "true") } else { command };
     let command = if node.member().is_some() { command.with(HAS_FAILOVER, "true") } else { command };
-    let command = match node.extra().service_address.as_str() {
+    let command = match node.settings().extra.service_address.as_str() {
         "" => command,
         service_address => command.with(SERVICE_ADDRESS, service_address),
     };

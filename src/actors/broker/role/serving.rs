@@ -29,7 +29,7 @@ pub(crate) async fn check_master(node: &Node, tables: &Tables, replication: &Rep
     let is_confirmed = match node.member() {
         // Either is enough: a group goes on without its controllers, and a master without its slaves is still read.
         Some(failover) => {
-            let silent_ms = SILENT_AFTER_BEATS * node.extra().broker_heartbeat_interval;
+            let silent_ms = SILENT_AFTER_BEATS * node.settings().extra.broker_heartbeat_interval;
             replication.ha.quorum().hears_a_slave(silent_ms) || failover.probe_controllers().await
         }
         None => is_still_master(node, tables, replication).await,

@@ -20,7 +20,7 @@ use crate::proto::remoting::{response, version, Response};
 /// 26
 pub fn config(call: &Call) -> Result<Response, Refused> {
     let version = call.backend.tables.topics().version();
-    Ok(settings_response(&call.backend.node.stored_settings(), &version))
+    Ok(settings_response(&call.backend.node.settings().stored, &version))
 }
 
 pub(crate) fn settings_response(settings: &BrokerSettings, version: &DataVersion) -> Response {

@@ -20,7 +20,7 @@ const SAVE_LIMIT: Duration = Duration::from_secs(2);
 /// Repeats `change`, which this master has made, at all slaves. Returns a remark if one of them lacks it.
 pub(super) async fn at_slaves(node: &Node, replication: &Replication, change: &Command) -> Option<String> {
     let (mut lacking, mut addresses) = slaves(node, replication).await;
-    if !may_leave_the_master(&node.stored_settings()) {
+    if !may_leave_the_master(&node.settings().stored) {
         addresses.clear();
     }
     let repeat = async |(address, id): (String, u64)| {

@@ -106,7 +106,8 @@ impl MemberConnection {
             Course::Serve if self.local.service().is_none() => Course::Hold,
             course => course,
         };
-        let has_service_address = self.local.service().is_some_and(|it| !it.node().extra().service_address.is_empty());
+        let has_service_address =
+            self.local.service().is_some_and(|it| !it.node().settings().extra.service_address.is_empty());
         self.sends_client_on = has_service_address && self.standing.borrow().is_cut_off;
         self.upstream.follow(&self.course, member.now());
         if self.origin == Origin::Relay && matches!(self.course, Course::Relay(_)) {

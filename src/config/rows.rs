@@ -1,0 +1,93 @@
+//! What a key's row in a `settings!` table says besides its type and default.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use serde::Serialize;
+
+use super::broker::{BrokerConfig, ExtraConfig};
+use super::controller::ControllerConfig;
+use super::keys;
+use super::nameserver::NameServerSettings;
+use super::security::{AccessConfig, SecurityConfig};
+
+/// A row lists calls of the `const` methods after its default: `pop_open_max: usize = 1_000_000, live, min(1);`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Row {
+    pub is_live: bool,
+    pub is_path: bool,
+    pub locates_store: bool,
+    pub min: u64,
+    /// With the same in words.
+    pub max: Option<(u64, &'static str)>,
+}
+
+impl Row {
+    /// A request may change the key, with effect from the next start.
+    pub(super) const PLAIN: Row = Row { is_live: false, is_path: false, locates_store: false, min: 0, max: None };
+
+    /// A change by request takes effect at once. So the code has to read the key at each use.
+    pub(super) const fn live(self) -> Row {
+        Row { is_live: true, ..self }
+    }
+
+    /// The key names a file or folder. No request may point it elsewhere.
+    pub(super) const fn path(self) -> Row {
+        Row { is_path: true, ..self }
+    }
+
+    /// With another value, the next start would not find the store's files. A request may only repeat the value.
+    pub(super) const fn store(self) -> Row {
+        Row { locates_store: true, ..self }
+    }
+
+    pub(super) const fn min(self, min: u64) -> Row {
+        Row { min, ..self }
+    }
+
+    pub(super) const fn max(self, max: u64, in_words: &'static str) -> Row {
+        Row { max: Some((max, in_words)), ..self }
+    }
+
+    /// The error is the reason.
+    pub(super) fn check_range(self, number: u64) -> Result<(), String> {
+        match self.max {
+            _ if number < self.min => Err(format!("it has to be {} or more", self.min)),
+            Some((max, in_words)) if number > max => Err(format!("the maximum is {max} ({in_words})")),
+            _ => Ok(()),
+        }
+    }
+}
+
+type Rows = BTreeMap<String, Row>;
+
+static OF_BROKER: LazyLock<Rows> = LazyLock::new(|| {
+    let mut rows = Rows::new();
+    add::<BrokerConfig>(&mut rows, BrokerConfig::ROWS);
+    add::<ExtraConfig>(&mut rows, ExtraConfig::ROWS);
+    add::<SecurityConfig>(&mut rows, SecurityConfig::ROWS);
+    add::<AccessConfig>(&mut rows, AccessConfig::ROWS);
+    rows
+});
+
+static OF_NAME_SERVER: LazyLock<Rows> = LazyLock::new(|| {
+    let mut rows = Rows::new();
+    add::<NameServerSettings>(&mut rows, NameServerSettings::ROWS);
+    add::<ControllerConfig>(&mut rows, ControllerConfig::ROWS);
+    rows
+});
+
+/// Serde lists the keys in the order of the table.
+fn add<T: Default + Serialize>(rows: &mut Rows, table: &[Row]) {
+    rows.extend(keys::list(&T::default()).into_iter().map(|(key, _)| key).zip(table.iter().copied()));
+}
+
+/// The row of a key of either server. A key that both have is the broker's here, and an unknown one is plain.
+pub(super) fn of(key: &str) -> Row {
+    OF_BROKER.get(key).or_else(|| OF_NAME_SERVER.get(key)).copied().unwrap_or(Row::PLAIN)
+}
+
+/// The broker's keys whose rows are `wanted`.
+pub(super) fn broker_keys(wanted: fn(&Row) -> bool) -> Vec<&'static str> {
+    OF_BROKER.iter().filter(|(_, row)| wanted(row)).map(|(key, _)| key.as_str()).collect()
+}
