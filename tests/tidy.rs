@@ -55,6 +55,8 @@ const STORE_VALUES: [&str; 13] = [
 const ENV_TRAITS: [&str; 6] = ["Env", "Disk", "File", "Net", "Clock", "real"];
 /// Calls that change a broker's role.
 const CHANGES_ROLE: [&str; 3] = [".fence()", ".set_master_registered(", "Promotion::begin("];
+/// Ways to change a failover member's phase.
+const CHANGES_PHASE: [&str; 2] = ["standing.phase = ", "it.phase = "];
 /// Modules whose code decides and therefore names no runtime.
 const DECIDE: [&str; 9] = ["proto", "access", "store", "nameserver", "controller", "broker", "ha", "config", "audit"];
 /// They panic when nobody reads any more.
@@ -211,6 +213,9 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
         if !owns_role {
             forbid(&CHANGES_ROLE, "only ha::leadership changes the role");
         }
+        if !source.name.starts_with("ha/member") {
+            forbid(&CHANGES_PHASE, "only ha::member changes the phase");
+        }
         applies_effects |=
             ["Effect::", "Command::"].iter().any(|kind| line.trim_start().starts_with(kind) && line.contains("=>"));
         if applies_effects {
@@ -294,6 +299,7 @@ fn each_way_to_leave_the_plan_is_seen() {
     seen(&[("ops/a.rs", "use crate::compat::Shared;")], "may not use `compat`");
     seen(&[("ops/a.rs", "use crate::actors::broker::shared::Shared;")], "released path");
     seen(&[("ops/a.rs", "node.role.fence();")], "only ha::leadership");
+    seen(&[("actors/a.rs", "standing.phase = Phase::Master;")], "only ha::member");
     seen(&[("actors/a.rs", "Effect::Register => register(),\n_ => {}")], "would be dropped");
     let tests = "#[cfg(test)]\nmod tests {\n    fn f() {\n        tokio::spawn(g());\n    }\n    use ractor;\n}\n";
     seen(&[("ha/a.rs", &format!("#[cfg(test)]\nmod more;\n{tests}use std::fs;"))], "a.rs:10: `std::fs`");

@@ -14,9 +14,9 @@ use crate::proto::ha::member::Hello;
 
 /// For how long something has lacked what it should have.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Lack(Option<(u64, Millis)>);
+pub(crate) struct LagTimer(Option<(u64, Millis)>);
 
-impl Lack {
+impl LagTimer {
     /// Call it regularly. Progress counts once it covers all that was lacking at the last such time.
     pub(crate) fn note(&mut self, has: u64, wanted: u64, now: Millis) {
         if has >= wanted {
@@ -34,7 +34,7 @@ impl Lack {
 
 /// The master's own log, and its settings.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Own {
+pub(crate) struct MasterLog {
     pub min: u64,
     pub confirmed: u64,
     pub end: u64,
@@ -53,11 +53,10 @@ struct Slave {
     lost_before: u64,
     acked: Option<u64>,
     stamp: u64,
-    log_lack: Lack,
-    tables_lack: Lack,
+    log_lag: LagTimer,
+    tables_lag: LagTimer,
 }
 
-/// See the module's text.
 pub(crate) struct InSyncSet {
     own: u64,
     epoch: i32,
@@ -72,7 +71,7 @@ pub(crate) struct InSyncSet {
     stamp: u64,
     /// The highest position and stamp that were ever called confirmed.
     granted: (u64, u64),
-    unconfirmed: Lack,
+    unconfirmed: LagTimer,
     /// Since when a member that is counted, or needed, has been missing.
     short_since: Option<Millis>,
     canaries: Canaries,
@@ -91,7 +90,7 @@ impl InSyncSet {
             slaves: BTreeMap::new(),
             stamp: 1,
             granted: (0, 1),
-            unconfirmed: Lack::default(),
+            unconfirmed: LagTimer::default(),
             short_since: None,
             canaries,
         }
@@ -201,14 +200,14 @@ impl InSyncSet {
     }
 
     /// Call it several times a second.
-    pub(crate) fn on_tick(&mut self, own: Own, now: Millis) {
+    pub(crate) fn on_tick(&mut self, own: MasterLog, now: Millis) {
         for id in self.group.set.iter().filter(|id| **id != self.own) {
             self.slaves.entry((*id, start_of(&self.group, *id).unwrap_or(0))).or_default();
         }
         for slave in self.slaves.values_mut() {
             // One that has said nothing lacks even an empty log.
-            slave.log_lack.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, now);
-            slave.tables_lack.note(slave.stamp, self.stamp, now);
+            slave.log_lag.note(slave.acked.map_or(0, |acked| acked + 1), own.end + 1, now);
+            slave.tables_lag.note(slave.stamp, self.stamp, now);
         }
         self.unconfirmed.note(own.confirmed, own.end, now);
         let is_gone =
@@ -223,17 +222,17 @@ impl InSyncSet {
     }
 
     fn lags(&self, slave: &Slave, now: Millis) -> bool {
-        slave.log_lack.age(now).max(slave.tables_lack.age(now)) >= self.lag_ms_max
+        slave.log_lag.age(now).max(slave.tables_lag.age(now)) >= self.lag_ms_max
     }
 
-    fn must_leave(&self, id: u64, own: Own, now: Millis) -> bool {
+    fn must_leave(&self, id: u64, own: MasterLog, now: Millis) -> bool {
         let Some(slave) = self.slave(id) else { return false };
         // One that has just restarted would hold up sends while it catches up.
         let is_behind = self.group.doubted.contains(&id) && !self.may_join(id, own, now);
         slave.was_connected && slave.connection.is_none() || self.lags(slave, now) || is_behind
     }
 
-    fn may_join(&self, id: u64, own: Own, now: Millis) -> bool {
+    fn may_join(&self, id: u64, own: MasterLog, now: Millis) -> bool {
         let Some(slave) = self.slave(id).filter(|_| !self.group.members[&id].learner) else { return false };
         let epoch_start = if self.canaries.has(Canary::JoinBeforeEpochStart) { 0 } else { self.epoch_start };
         let needed = own.confirmed.max(self.granted.0).max(epoch_start);
@@ -245,14 +244,29 @@ impl InSyncSet {
     }
 
     /// The change that the controllers are to be asked for, until a higher version comes. It counts from this call on.
-    pub(crate) fn wish(&mut self, own: Own, now: Millis) -> Option<&Alter> {
+    pub(crate) fn wish(&mut self, own: MasterLog, now: Millis) -> Option<&Alter> {
         if self.asked.is_none() && !self.group.manual {
             self.asked = self.next_change(own, now);
+            self.check();
         }
         self.asked.as_ref()
     }
 
-    fn next_change(&self, own: Own, now: Millis) -> Option<Alter> {
+    /// A planted bug is left to the checker that it proves.
+    fn check(&self) {
+        let Some(asked) = &self.asked else { return };
+        if !self.canaries.has(Canary::JoinerNotCounted) && !self.canaries.has(Canary::ShrinkAtOnce) {
+            let counted: BTreeSet<u64> = self.counted().collect();
+            assert!(self.group.set.is_subset(&counted), "INV-FO-5: a member of the committed set is not counted");
+            assert!(asked.set.is_subset(&counted), "INV-FO-5: a member that it asks for is not counted");
+        }
+        if !self.group.set.is_subset(&asked.set) && !self.canaries.has(Canary::ShrinkBelowMin) {
+            let trusted = asked.set.difference(&asked.doubted).count();
+            assert!(trusted >= asked.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");
+        }
+    }
+
+    fn next_change(&self, own: MasterLog, now: Millis) -> Option<Alter> {
         let group = &self.group;
         let (mut set, mut doubted) = (group.set.clone(), group.doubted.clone());
         for id in group.members.keys().filter(|id| !group.trusts(**id) && self.may_join(**id, own, now)) {
@@ -275,4 +289,113 @@ impl InSyncSet {
 
 fn start_of(group: &Group, id: u64) -> Option<u64> {
     group.members.get(&id).map(|member| member.start)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::controller::Member;
+
+    const LAG_MS_MAX: i64 = 2_000;
+    const LOG: MasterLog = MasterLog { min: 0, confirmed: 100, end: 100, min_in_sync: 2 };
+
+    /// Member 1 is the master of epoch 5. A member's start is ten times its id.
+    fn group(version: u64, set: &[u64]) -> Group {
+        let members = (1..=3).map(|id| (id, Member { start: 10 * id, ..Member::default() })).collect();
+        let set = set.iter().copied().collect();
+        Group { version, epoch: 5, master: Some(1), members, set, min_in_sync: 2, ..Group::default() }
+    }
+
+    fn master_of(set: &[u64]) -> InSyncSet {
+        InSyncSet::new(1, Arc::new(group(1, set)), 50, LAG_MS_MAX as u64, Canaries::default())
+    }
+
+    /// Over the connection that has the slave's id as its number.
+    fn report(set: &mut InSyncSet, id: u64, acked: u64) {
+        set.on_acked(&Hello { epoch: 5, id, start: 10 * id, lost_before: 0 }, id, acked);
+        set.on_tables_saved(id, 10 * id, 5, set.stamp());
+    }
+
+    fn wished(set: &mut InSyncSet, now: i64) -> Option<Vec<u64>> {
+        set.on_tick(LOG, Millis(now));
+        set.wish(LOG, Millis(now)).map(|alter| alter.set.iter().copied().collect())
+    }
+
+    #[test]
+    fn the_slowest_member_of_the_set_decides_what_is_replicated() {
+        let mut set = master_of(&[1, 2, 3]);
+        report(&mut set, 2, 100);
+        assert_eq!(set.replicated(100), 0, "member 3 has not reported");
+        report(&mut set, 3, 70);
+        assert_eq!((set.replicated(100), set.tables_replicated()), (70, 1));
+        assert_eq!((set.on_tables_changed(), set.tables_replicated()), (2, 1));
+    }
+
+    #[test]
+    fn a_set_below_min_in_sync_confirms_nothing() {
+        let mut set = master_of(&[1]);
+        assert_eq!((set.replicated(100), wished(&mut set, 0)), (0, None));
+        assert_eq!(set.stuck_ms(Millis(700)), 700);
+    }
+
+    #[test]
+    fn a_slave_joins_with_all_that_is_confirmed_and_counts_from_the_request_on() {
+        let mut set = master_of(&[1, 2]);
+        report(&mut set, 2, 100);
+        report(&mut set, 3, 99);
+        assert_eq!(wished(&mut set, 0), None);
+        report(&mut set, 3, 100);
+        assert_eq!(wished(&mut set, 0), Some(vec![1, 2, 3]));
+        report(&mut set, 2, 200);
+        assert_eq!(set.replicated(200), 100, "the controllers may have committed member 3 already");
+    }
+
+    #[test]
+    fn a_slave_with_lost_segments_or_of_another_epoch_or_start_does_not_join() {
+        let hello = Hello { epoch: 5, id: 3, start: 30, lost_before: 0 };
+        for hello in [Hello { lost_before: 10, ..hello }, Hello { epoch: 4, ..hello }, Hello { start: 31, ..hello }] {
+            let mut set = master_of(&[1, 2]);
+            report(&mut set, 2, 100);
+            set.on_acked(&hello, 3, 100);
+            set.on_tables_saved(3, 30, 5, 1);
+            assert_eq!(wished(&mut set, 0), None, "{hello:?}");
+        }
+    }
+
+    #[test]
+    fn a_slave_that_lags_counts_until_the_controllers_have_removed_it() {
+        let mut set = master_of(&[1, 2, 3]);
+        report(&mut set, 2, 100);
+        report(&mut set, 3, 60);
+        assert_eq!([0, LAG_MS_MAX - 1].map(|now| wished(&mut set, now)), [None, None]);
+        assert_eq!((wished(&mut set, LAG_MS_MAX), set.replicated(100)), (Some(vec![1, 2]), 60));
+        set.on_group(Arc::new(group(2, &[1, 2])));
+        assert_eq!(set.replicated(100), 100);
+    }
+
+    #[test]
+    fn the_set_never_shrinks_below_min_in_sync() {
+        let mut set = master_of(&[1, 2, 3]);
+        for id in [2, 3] {
+            report(&mut set, id, 100);
+            set.on_closed(id);
+        }
+        assert_eq!(wished(&mut set, 0), Some(vec![1, 3]));
+    }
+
+    #[test]
+    fn reports_of_a_slave_s_earlier_start_do_not_count() {
+        let (mut set, mut restarted) = (master_of(&[1, 2]), group(2, &[1, 2]));
+        report(&mut set, 2, 100);
+        restarted.members.get_mut(&2).unwrap().start = 21;
+        set.on_group(Arc::new(restarted));
+        assert_eq!(set.replicated(100), 0);
+    }
+
+    #[test]
+    fn a_deposed_master_keeps_counting_its_old_set() {
+        let mut set = master_of(&[1, 2, 3]);
+        set.on_group(Arc::new(Group { epoch: 6, master: Some(2), ..group(2, &[2]) }));
+        assert_eq!(set.counted().collect::<Vec<_>>(), [1, 2, 3]);
+    }
 }

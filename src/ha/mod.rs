@@ -1,13 +1,15 @@
 //! The rules of replication: what a master sends and believes, what a slave takes, and what counts as replicated.
 //!
 //! [`link`] is a master's view of one slave's connection, [`replicas`] of all of them, [`follower`] a slave's view of its
-//! master. `leadership` decides who is the master. None of them waits, reads a clock or touches a socket.
+//! master. `leadership` decides who is the master, and `member` what a broker with failover does.
+//! None of them waits, reads a clock or touches a socket.
 
 pub mod follower;
 pub mod group;
 pub(crate) mod in_sync;
 pub(crate) mod leadership;
 pub mod link;
+pub(crate) mod member;
 pub(crate) mod pace;
 pub mod part_buffer;
 pub mod replicas;

@@ -38,7 +38,7 @@ impl Others<'_> {
 }
 
 /// One member's view, over all its runs. Times are monotonic.
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Succession {
     fitness: Fitness,
     measured_at: Option<Millis>,

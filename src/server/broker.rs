@@ -60,7 +60,7 @@ impl BrokerHandle {
         if settings.extra.enable_failover {
             settings.prepare_failover().map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         }
-        let (env, protection, membership) = security::open(env, &settings).await?;
+        let (env, protection, authentication) = security::open(env, &settings).await?;
         let (env, BrokerSettings { config, extra, .. }) = (&env, &mut settings);
         let address = extra.bind(address).map_err(|reason| anyhow::anyhow!("settings: {reason}"))?;
         let hosts = OwnHosts::resolve(env, config).await?;
@@ -85,8 +85,9 @@ impl BrokerHandle {
             advertised.set_port(extra.advertised_port);
         }
         let failover = settings.extra.enable_failover.then(|| Failover::new(env, &settings, failure.clone()));
-        let membership = Arc::new(membership);
-        let setup = Setup { env: env.clone(), hosts, address, advertised, protection, membership, failover, failure };
+        let authentication = Arc::new(authentication);
+        let setup =
+            Setup { env: env.clone(), hosts, address, advertised, protection, authentication, failover, failure };
         let end_heartbeats = |_: &anyhow::Error| setup.failover.iter().for_each(Failover::stop);
         let (run, file) = Run::start(&setup, settings, None).await.inspect_err(end_heartbeats)?;
         let front = Front::open(env, &run.backend, listener, grpc).await.inspect_err(end_heartbeats)?;

@@ -6,13 +6,13 @@ use std::time::Duration;
 use anyhow::{bail, Result};
 use futures::future::join_all;
 
-use crate::actors::broker::failover_agent::member_file::{MemberFile, Stage};
+use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::broker::members::ask;
 use crate::actors::broker::promotion_record::PromotionRecord;
-use crate::actors::state::options::is_slave;
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::controller::OTHER_HISTORY;
 use crate::env::{Env, OpenMode};
+use crate::ha::member::record::{Opening, Stage};
 use crate::proto::controller::{Group, Overview};
 use crate::proto::remoting::{own_request, Command};
 use crate::store::epoch::{EpochFile, Epochs};
@@ -46,32 +46,20 @@ pub(super) async fn settle(env: &Env, settings: &mut BrokerSettings) -> Result<(
     let (config, has_flag) = (&settings.config, settings.extra.enable_failover);
     let root = Path::new(&config.store_path_root_dir).to_owned();
     let file = MemberFile::read(env, &root)?;
-    let stage = match file.as_ref().map(|file| file.record()) {
-        Some(record) if !has_flag && record.stage == Stage::Member && record.id.is_some() => bail!(
+    let opening = Opening { settings, record: file.as_ref().map(MemberFile::record) };
+    if opening.needs_failover() {
+        bail!(
             "the store in {} is a member of a group with automatic failover: start it with --failover (or `up --peers`). To \
              leave that mode, run `metaq broker manual {}` while this broker runs",
             root.display(),
             config.broker_name
-        ),
-        Some(record) => record.stage,
-        None if !has_flag => return Ok((None, None)),
-        None if has_run(env, config) => Stage::MovingIn,
-        None => Stage::Member,
-    };
+        );
+    }
+    let Some(stage) = opening.stage(|| has_run(env, config)) else { return Ok((None, None)) };
     // A store that comes late must not serve beside the elected master.
     let is_late = has_flag && stage == Stage::MovingIn && comes_late(env, settings, file.as_ref()).await?;
     let stage = if is_late { Stage::Member } else { stage };
-    let id = file.as_ref().and_then(|file| file.record().id);
-    let was_promoted = PromotionRecord::of(env, config).read().is_some();
-    let as_slave = match stage {
-        Stage::Member if has_flag => Some(id.unwrap_or(config.broker_id.max(1))),
-        // Its settings may still be those of every member.
-        Stage::ReleasedSlave if !is_slave(config) && !was_promoted => id,
-        // The record of its promotion then makes it the master, unless another has taken over since.
-        Stage::ReleasedMaster if was_promoted && config.broker_role != BrokerRole::SyncMaster => id,
-        _ => None,
-    };
-    if let Some(id) = as_slave {
+    if let Some(id) = opening.slave_id(stage, PromotionRecord::of(env, config).read().is_some()) {
         (settings.config.broker_role, settings.config.broker_id) = (BrokerRole::Slave, id);
     }
     Ok((file, has_flag.then_some(stage)))

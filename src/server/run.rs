@@ -15,13 +15,13 @@ use super::opening::Start;
 use super::replication::{OpenedReplication, RunningReplication};
 use super::{membership, modules, opening};
 use crate::actors::broker::delayed;
-use crate::actors::broker::failover_agent::member_file::{CleanStop, MemberFile};
+use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::broker::failover_agent::{AgentHandle, FailoverAgent, Parts};
 use crate::actors::broker::handle::RoleMessage;
 use crate::actors::broker::promotion_record::{resume_role, PromotionRecord};
 use crate::actors::broker::role::{startup, Broker, BrokerArguments};
-use crate::actors::failover::{Failover, Phase};
-use crate::actors::ha::Membership;
+use crate::actors::failover::Failover;
+use crate::actors::ha::SlaveAuthentication;
 use crate::actors::log_maintenance::{LogMaintenance, MaintenanceArguments};
 use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
@@ -35,6 +35,7 @@ use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
 use crate::env::{offload, Env};
 use crate::frontend::Backend;
+use crate::ha::member::record::CleanStop;
 use crate::proto::PhysicalOffset;
 use crate::store::Opened;
 
@@ -46,12 +47,11 @@ pub(super) struct Setup {
     pub address: SocketAddr,
     pub advertised: SocketAddr,
     pub protection: Protection,
-    pub membership: Arc<Membership>,
+    pub authentication: Arc<SlaveAuthentication>,
     pub failover: Option<Failover>,
     pub failure: watch::Sender<Option<String>>,
 }
 
-/// See the module's text.
 pub(super) struct Run {
     pub backend: Arc<Backend>,
     pub children: Children,
@@ -107,13 +107,13 @@ impl Run {
         }
         let file = membership::keep(env, Path::new(&config.store_path_root_dir), file, stage).await?;
         if let Some(failover) = &setup.failover {
-            failover.begin_run(env.rng.next_u64() >> 11, if is_member { Phase::Joining } else { Phase::Manual });
+            failover.begin_run(env.rng.next_u64() >> 11, is_member);
         }
 
         let supervision = BrokerArguments { failure: setup.failure.clone(), owner: Arc::default() };
         let (root, _) = Actor::spawn(None, Broker, supervision.clone()).await?;
         let replication = OpenedReplication::open(env, config, &store, &mut writer)?;
-        replication.ha.set_membership(Arc::clone(&setup.membership));
+        replication.ha.set_authentication(Arc::clone(&setup.authentication));
         if is_member {
             replication.ha.set_for_member(extra.broker_heartbeat_interval, extra.ha_max_time_slave_not_catchup);
         }
@@ -216,7 +216,7 @@ impl Run {
         if let Some(failover) = &node.failover {
             let _ = self.children.owner.slave_sync.stop().await;
             if node.member().is_some() {
-                failover.set_phase(Phase::Reopening);
+                failover.end_run();
                 // No slave reports any more: what waits for the set would only wait for its time-out.
                 self.backend.replication.ha.quorum().resign();
                 log.writer.set_following(true);

@@ -19,7 +19,6 @@ const GOODBYE_LIMIT: Duration = Duration::from_millis(200);
 /// How long such a run gets to close its store.
 const CLOSE_LIMIT: Duration = Duration::from_secs(60);
 
-/// See the module's text.
 pub(super) struct Runs {
     pub setup: Setup,
     pub front: Front,

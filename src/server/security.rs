@@ -6,7 +6,7 @@ use std::sync::Arc;
 use anyhow::{anyhow, bail, Result};
 use base64::prelude::{Engine, BASE64_URL_SAFE_NO_PAD};
 
-use crate::actors::ha::Membership;
+use crate::actors::ha::SlaveAuthentication;
 use crate::actors::security::{ensure_self_signed, with_tls_file, AccessControl, Security, Site};
 use crate::actors::state::options::is_slave;
 use crate::actors::state::Protection;
@@ -17,7 +17,7 @@ use crate::net::tls::self_signed;
 use crate::store::private_file;
 
 /// The `Env` for the broker's own connections, and what guards its ports.
-pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, Membership)> {
+pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, Protection, SlaveAuthentication)> {
     let BrokerSettings { config, extra, security, access, .. } = settings;
     access.check().map_err(|reason| anyhow!("settings: {reason}"))?;
     if (is_slave(config) || extra.enable_failover) && access.authentication_enabled && !security.has_inner_credentials()
@@ -28,9 +28,9 @@ pub(super) async fn open(env: &Env, settings: &BrokerSettings) -> Result<(Env, P
     let names = settings.host_names();
     let opened = Security::open(env, security, Site { folder, names, member_cas: &access.ha_trust_cert_path }).await?;
     let control = AccessControl::open(&opened, access, &config.broker_cluster_name, folder)?;
-    let membership = Membership::new(&opened, &control, access).map_err(|reason| anyhow!(reason))?;
+    let authentication = SlaveAuthentication::new(&opened, &control, access).map_err(|reason| anyhow!(reason))?;
     let entrance = Some(Arc::clone(&opened.entrance));
-    Ok((opened.env, Protection { access: control, entrance }, membership))
+    Ok((opened.env, Protection { access: control, entrance }, authentication))
 }
 
 /// Completes the settings of a broker whose NameServer runs in the same process, and returns those of the NameServer. The

@@ -5,6 +5,7 @@ pub(crate) mod delayed;
 pub(crate) mod deliveries;
 pub(crate) mod failover_agent;
 mod flushed_progress;
+mod following;
 pub(crate) mod handle;
 pub(crate) mod log_repair;
 pub(crate) mod members;

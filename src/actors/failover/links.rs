@@ -29,7 +29,7 @@ const LINKS_MAX: usize = 32;
 
 /// What the controllers have said.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct News {
+pub(crate) struct ControllerView {
     /// The highest version.
     pub group: Option<Arc<Group>>,
     /// The start that the leader's last response was for, and that response without its group.
@@ -51,7 +51,6 @@ impl Link {
     }
 }
 
-/// See the module's text.
 pub(crate) struct Links {
     env: Env,
     interval: Duration,
@@ -61,7 +60,7 @@ pub(crate) struct Links {
     leader_heard: Mutex<Option<Millis>>,
     /// What the next heartbeats say; `None` ends them. A change that notifies is sent at once.
     heartbeat: Published<Option<Heartbeat>>,
-    pub news: Published<News>,
+    pub view: Published<ControllerView>,
 }
 
 impl Links {
@@ -73,7 +72,7 @@ impl Links {
             leader: Mutex::default(),
             leader_heard: Mutex::default(),
             heartbeat: Published::default(),
-            news: Published::default(),
+            view: Published::default(),
         })
     }
 
@@ -148,7 +147,7 @@ impl Links {
         let mut heartbeats = self.heartbeat.subscribe();
         loop {
             let Some(mut heartbeat) = heartbeats.borrow_and_update().clone() else { return "stopped".to_owned() };
-            heartbeat.seen = self.news.borrow().group.as_ref().map_or(0, |group| group.version);
+            heartbeat.seen = self.view.borrow().group.as_ref().map_or(0, |group| group.version);
             heartbeat.wait_ms = self.interval.as_millis() as u64;
             let limit = self.interval + LIMIT;
             let call = self.call::<HeartbeatAnswer>(connection, own_request::CONTROLLER_HEARTBEAT, &heartbeat, limit);
@@ -158,7 +157,7 @@ impl Links {
                 Either::Right(_) => continue,
             };
             if lock(&link.trouble).take().is_some() {
-                self.news.send_modify(|news| news.returns += 1);
+                self.view.send_modify(|view| view.returns += 1);
             }
             if let Some(group) = answer.group.take() {
                 self.take(group);
@@ -169,23 +168,23 @@ impl Links {
                 lock(&self.leader).clone_from(&link.address);
                 *lock(&self.leader_heard) = Some(self.env.clock.monotonic_ms());
                 let said = Some((heartbeat.start, answer));
-                self.news.send_if_modified(|news| std::mem::replace(&mut news.leader, said.clone()) != said);
+                self.view.send_if_modified(|view| std::mem::replace(&mut view.leader, said.clone()) != said);
             }
         }
     }
 
     fn take(&self, group: Group) {
-        self.news.send_if_modified(|news| {
-            let is_newer = news.group.as_ref().is_none_or(|known| known.version < group.version);
+        self.view.send_if_modified(|view| {
+            let is_newer = view.group.as_ref().is_none_or(|known| known.version < group.version);
             if is_newer {
-                news.group = Some(Arc::new(group));
+                view.group = Some(Arc::new(group));
             }
             is_newer
         });
     }
 
     /// Asks the controller that led last, and soon the others: a request that arrives twice does no harm. The group in the
-    /// response is news as well.
+    /// response counts like one from a heartbeat.
     pub(crate) async fn ask_leader(&self, request: &MasterRequest, limit: Duration) -> Result<Group, String> {
         let leader = &lock(&self.leader).clone();
         let ask = |link: Arc<Link>| async move {

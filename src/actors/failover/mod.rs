@@ -3,7 +3,6 @@
 //! [`Failover`] lives as long as the broker, while a *run* lasts from one opening of the store to the next.
 
 mod links;
-mod standing;
 
 use std::ops::Deref;
 use std::sync::{Arc, Mutex};
@@ -12,11 +11,11 @@ use std::time::Duration;
 use tokio::sync::{watch, Notify};
 
 use self::links::Links;
-pub use self::standing::{FailoverStatus, Phase, Standing};
 use crate::actors::locking::lock;
 use crate::actors::published::{Published, Subscriber};
 use crate::config::broker::BrokerSettings;
 use crate::env::Env;
+pub use crate::ha::member::standing::{FailoverStatus, Phase, Standing};
 use crate::ha::succession::Succession;
 use crate::proto::controller::{Fitness, Heartbeat, MasterRequest, Wish};
 
@@ -37,6 +36,7 @@ pub(crate) struct Inner {
     pub(super) links: Arc<Links>,
     /// The `brokerId` of its settings, if that is above 0.
     pub(super) wanted_id: Option<u64>,
+    /// As of the last tick.
     pub(super) succession: Mutex<Succession>,
     /// The run has to end.
     pub(super) reopen: Notify,
@@ -73,17 +73,18 @@ impl Failover {
         self.links.tell(heartbeat, |_, _| true);
     }
 
-    /// A run begins under a new start. The group stays, so that sessions know where to relay.
-    pub(crate) fn begin_run(&self, start: u64, phase: Phase) {
-        self.standing.send_modify(|standing| {
-            let is_own = standing.is_elected();
-            let group = standing.group.take().filter(|_| !is_own);
-            *standing = Standing { group, start, phase, ..Standing::default() };
-        });
+    /// See [`Standing::begin_run`].
+    pub(crate) fn begin_run(&self, start: u64, is_member: bool) {
+        self.standing.send_modify(|standing| standing.begin_run(start, is_member));
     }
 
-    pub(crate) fn set_phase(&self, phase: Phase) {
-        self.standing.send_modify(|standing| standing.phase = phase);
+    pub(crate) fn end_run(&self) {
+        self.standing.send_modify(Standing::end_run);
+    }
+
+    /// Another task keeps `is_cut_off`.
+    pub(super) fn publish(&self, new: Standing) {
+        self.standing.send_modify(|standing| *standing = Standing { is_cut_off: standing.is_cut_off, ..new });
     }
 
     /// Completes when the present run has to end, or the broker has stopped.

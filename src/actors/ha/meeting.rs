@@ -68,7 +68,7 @@ impl Following {
         let way_out = match self.ha.member() {
             Some(_) => {
                 "start this member on an empty folder, or keep its store as \"A store of another history\" in \
-                 docs/replication.md says"
+                 docs/failover.md says"
             }
             None => {
                 "check brokerName and --data. If the master lost its disk, promote this slave; otherwise move this store \

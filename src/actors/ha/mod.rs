@@ -14,14 +14,14 @@ mod master;
 mod master_link;
 mod meeting;
 mod member;
-mod membership;
+mod authentication;
 mod replica;
 mod session;
 mod state;
 
 pub use super::log_writer::{LogSignal, Quorum, QuorumLimits};
+pub(crate) use authentication::SlaveAuthentication;
 pub use master::{HaMaster, HaMasterHandle, HaOptions};
 pub(crate) use member::Followed;
-pub(crate) use membership::Membership;
 pub use replica::{Leader, Replica, ReplicaArguments, ReplicaHandle};
 pub use state::{FollowState, HaState, HaStatus};

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::member::MemberState;
-use super::{HaOptions, LogSignal, Membership, Quorum};
+use super::{HaOptions, LogSignal, Quorum, SlaveAuthentication};
 use crate::broker::role::Role;
 use crate::env::{Canary, Env, Stream};
 use crate::ha::replicas::SlaveView;
@@ -68,7 +68,7 @@ struct Inner {
     /// What requests have made of the options that the port for slaves was opened with.
     transfer: OnceLock<Mutex<HaOptions>>,
     /// Without one, everybody may replicate, in plain text.
-    membership: OnceLock<Arc<Membership>>,
+    authentication: OnceLock<Arc<SlaveAuthentication>>,
     member: OnceLock<MemberState>,
 }
 
@@ -92,14 +92,14 @@ impl HaState {
             file: futures::lock::Mutex::new(file),
             following: Mutex::default(),
             transfer: OnceLock::new(),
-            membership: OnceLock::new(),
+            authentication: OnceLock::new(),
             member: OnceLock::new(),
         }))
     }
 
     /// Before replication starts.
-    pub(crate) fn set_membership(&self, membership: Arc<Membership>) {
-        self.0.membership.get_or_init(|| membership);
+    pub(crate) fn set_authentication(&self, authentication: Arc<SlaveAuthentication>) {
+        self.0.authentication.get_or_init(|| authentication);
     }
 
     pub(super) fn member_cell(&self) -> &OnceLock<MemberState> {
@@ -108,16 +108,16 @@ impl HaState {
 
     /// Lets a connection in at the replication port.
     pub(super) async fn admit(&self, stream: Box<dyn Stream>) -> Result<Box<dyn Stream>, EntranceError> {
-        match self.0.membership.get() {
-            Some(membership) => membership.admit(stream).await,
+        match self.0.authentication.get() {
+            Some(authentication) => authentication.admit(stream).await,
             None => Ok(stream),
         }
     }
 
     /// Connects to a master's replication port.
     pub(super) async fn connect(&self, address: &str) -> std::io::Result<Box<dyn Stream>> {
-        match self.0.membership.get() {
-            Some(membership) => membership.connect(address).await,
+        match self.0.authentication.get() {
+            Some(authentication) => authentication.connect(address).await,
             None => self.0.env.connect(address).await,
         }
     }

@@ -1,69 +1,13 @@
-//! `config/member.json`: who this store is in its group.
+//! `config/member.json`, which holds a [`MemberRecord`].
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{bail, Context, Result};
-use serde::{Deserialize, Serialize};
 
 use crate::actors::state::Saved;
 use crate::env::Env;
+use crate::ha::member::record::{MemberRecord, Stage, FORMAT};
 use crate::proto::body::config_files::ConfigFile;
-
-/// The layout of the file that this release writes.
-const FORMAT: u32 = 1;
-
-/// The file's content.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct MemberRecord {
-    format: u32,
-    /// Drawn when the file is made.
-    pub store: u64,
-    pub stage: Stage,
-    /// The group's id and the member's, once a start was committed.
-    pub group: Option<u64>,
-    pub id: Option<u64>,
-    /// The group's version and members when they last changed. They matter if the controllers lose their files.
-    pub version: u64,
-    pub members: BTreeSet<u64>,
-    /// Where the log began. If it begins later at a start, the disk has lost a segment.
-    pub oldest: u64,
-    /// The last start that ended in a clean stop.
-    pub clean: Option<CleanStop>,
-}
-
-/// How far the store is on its way into failover, or out of it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) enum Stage {
-    /// It ran without failover, and keeps that role until its group is adopted.
-    MovingIn,
-    /// The controllers decide its role.
-    #[default]
-    Member,
-    /// Its group went back to promotion by hand, and it was the master then.
-    ReleasedMaster,
-    /// The same for a slave.
-    ReleasedSlave,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CleanStop {
-    pub start: u64,
-    /// Where the log ended.
-    pub end: u64,
-}
-
-impl ConfigFile for MemberRecord {
-    const NAME: &'static str = "member.json";
-}
-
-impl MemberRecord {
-    pub(crate) fn is_released(&self) -> bool {
-        matches!(self.stage, Stage::ReleasedMaster | Stage::ReleasedSlave)
-    }
-}
 
 /// The file of one store.
 pub(crate) struct MemberFile {

@@ -1,13 +1,14 @@
-//! The actor that makes one run of a broker what the controllers have decided, and tells them how it stands.
+//! The actor that tells [`Member`] what happens in one run of a broker with failover, and carries out its commands.
 
-mod fitness;
+mod commands;
 mod cut_off;
-mod catch_up;
 mod hand_over;
 pub(crate) mod member_file;
-mod reports;
+mod waiting;
 
+use std::collections::VecDeque;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,33 +16,28 @@ use futures::future::select;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
-use self::catch_up::CatchUp;
-use self::member_file::{MemberFile, Stage};
+use self::member_file::MemberFile;
+use self::waiting::WaitLog;
 use crate::actors::address::Address;
 use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
-use crate::actors::failover::{Failover, Phase};
-use crate::actors::ha::{Followed, Leader};
-use crate::actors::state::{Log, Node, Replication, Tables};
-use crate::env::Millis;
-use crate::ha::in_sync::Lack;
-use crate::ha::leadership::Event;
-use crate::proto::controller::{Application, Group, Wish};
-use crate::proto::ha::member::Hello;
-
-/// How long the controllers get for a change of the set, before it is asked for again.
-const ALTER_LIMIT: Duration = Duration::from_millis(500);
-/// A run lasts at least this long, in ms, before it ends for a reason that the next one may meet again.
-const RETRY_AFTER_MS: u64 = 1_000;
+use crate::actors::failover::Failover;
+use crate::actors::ha::FollowState;
+use crate::actors::state::options::checked_retention_policy;
+use crate::actors::state::{lock, Log, Node, Replication, Tables};
+use crate::broker::role::MASTER_ID;
+use crate::ha::member::heartbeat::Start;
+use crate::ha::member::messages::{Event, Facts};
+use crate::ha::member::Member;
 
 pub(crate) enum AgentMessage {
-    /// Time has passed, or there is news. `done` paces the task that sends it.
-    Look { done: oneshot::Sender<()> },
+    /// Time has passed, or something has changed. `done` paces the task that sends it.
+    Reconcile { done: oneshot::Sender<()> },
     /// The promotion has ended.
-    Promoted(Result<(), String>),
+    Promoted { has_succeeded: bool },
     /// The request for a change of the set has ended.
-    Asked,
+    Altered,
     /// The attempt to hand over has ended.
     HandedOver,
     /// The broker stops: have another member elected, if this is the master.
@@ -80,31 +76,15 @@ pub(crate) struct Parts {
 }
 
 pub(crate) struct Agent {
+    member: Member,
     parts: Parts,
     myself: AgentHandle,
     file: MemberFile,
-    began: Millis,
-    application: Application,
-    catch_up: CatchUp,
-    /// The version that it has acted on, and the epoch whose master it follows or is.
-    acted: (u64, Option<i32>),
-    /// The disk has lost the log before this position.
-    lost_before: u64,
-    unconfirmed: Lack,
-    missing_since: Option<Millis>,
-    /// When it last said whom it waits for, and when it last asked the NameServers for a master.
-    said: (Millis, String),
-    looked: Millis,
-    /// The last `News::returns`.
+    wait_log: WaitLog,
+    /// The last `ControllerView::returns`.
     returns: u64,
-    is_asking: bool,
-    is_promoting: bool,
-    /// The run has to end, once no promotion is under way.
-    is_over: bool,
-    /// It ends because its promotion failed. The next run may be elected and fail again.
-    has_failed: bool,
-    /// The epoch that an operator last wanted ended, and who waits for a hand-over.
-    hand_over: (i32, Vec<oneshot::Sender<()>>),
+    /// Callers of [`AgentHandle::hand_over`].
+    stop_waiters: Vec<oneshot::Sender<()>>,
 }
 
 impl Actor for FailoverAgent {
@@ -117,31 +97,11 @@ impl Actor for FailoverAgent {
         myself: ActorRef<AgentMessage>,
         (parts, file): Self::Arguments,
     ) -> Result<Option<Agent>, ActorProcessingErr> {
-        let (myself, began) = (AgentHandle::from(myself), parts.node.now());
+        let myself = AgentHandle::from(myself);
         ractor::concurrency::spawn(wake(parts.clone(), myself.clone()));
         ractor::concurrency::spawn(cut_off::watch(parts.clone()));
-        let mut agent = Agent {
-            parts,
-            myself,
-            file,
-            began,
-            application: Application::default(),
-            catch_up: CatchUp::default(),
-            acted: (0, None),
-            lost_before: 0,
-            unconfirmed: Lack::default(),
-            missing_since: None,
-            said: (began, String::new()),
-            looked: Millis(i64::MIN / 2),
-            returns: 0,
-            is_asking: false,
-            is_promoting: false,
-            is_over: false,
-            has_failed: false,
-            hand_over: (0, Vec::new()),
-        };
-        agent.prepare_application();
-        Ok(Some(agent))
+        let (member, wait_log) = (parts.new_member(&file), WaitLog::new(parts.node.now()));
+        Ok(Some(Agent { member, parts, myself, file, wait_log, returns: 0, stop_waiters: Vec::new() }))
     }
 
     async fn handle(
@@ -151,215 +111,126 @@ impl Actor for FailoverAgent {
         state: &mut Option<Agent>,
     ) -> Result<(), ActorProcessingErr> {
         let Some(agent) = state else { return Ok(()) };
-        let mut looked = None;
         match message {
-            AgentMessage::Look { done } => looked = Some(done),
-            AgentMessage::Promoted(result) => agent.on_promoted(result),
-            // The next look asks again, so a refusal does not lead to a busy loop.
-            AgentMessage::Asked => {
-                agent.is_asking = false;
-                return Ok(());
+            AgentMessage::Reconcile { done } => {
+                agent.reconcile().await;
+                let _ = done.send(());
             }
+            AgentMessage::Promoted { has_succeeded } => {
+                agent.on(Event::PromotionEnded { has_succeeded }).await;
+                agent.reconcile().await;
+            }
+            // The next tick asks again, so a refusal does not lead to a busy loop.
+            AgentMessage::Altered => agent.on(Event::AlterEnded).await,
             AgentMessage::HandedOver => {
-                agent.look().await;
-                agent.on_handed_over();
+                // The election first, or it would take sends again for a moment.
+                agent.reconcile().await;
+                agent.on(Event::HandOverEnded).await;
+                agent.reconcile().await;
             }
             AgentMessage::HandOver { done } => {
-                agent.hand_over.1.push(done);
-                agent.begin_hand_over(None);
+                agent.stop_waiters.push(done);
+                agent.on(Event::StopRequested).await;
+                agent.reconcile().await;
             }
-            AgentMessage::Stop { file } => {
-                if let Some(agent) = state.take() {
-                    let _ = file.send(agent.file);
-                }
-                return Ok(());
-            }
+            AgentMessage::Stop { file } => drop(state.take().map(|agent| file.send(agent.file))),
         }
-        agent.look().await;
-        let _ = looked.map(|done| done.send(()));
         Ok(())
     }
 }
 
-/// Has the agent look at once when there is news, and else twice between two heartbeats.
+/// Has the agent reconcile at once when something changes, and else twice between two heartbeats.
 async fn wake(parts: Parts, agent: AgentHandle) {
-    let (mut news, quorum) = (parts.failover.links.news.subscribe(), parts.replication.ha.quorum());
+    let (mut view, quorum) = (parts.failover.links.view.subscribe(), parts.replication.ha.quorum());
     let tick = Duration::from_millis(parts.node.settings().extra.broker_heartbeat_interval / 2);
-    while agent.ask(|done| AgentMessage::Look { done }).await.is_ok() {
+    while agent.ask(|done| AgentMessage::Reconcile { done }).await.is_ok() {
         let (changed, wished, left) =
-            (pin!(news.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
+            (pin!(view.changed()), pin!(quorum.wished()), pin!(parts.replication.ha.turned()));
         select(changed, select(select(wished, left), parts.node.env.clock.sleep(tick))).await;
     }
 }
 
 impl Agent {
-    fn phase(&self) -> Phase {
-        self.parts.failover.standing.borrow().phase
+    /// Reports what the controllers have said, and how the broker stands.
+    async fn reconcile(&mut self) {
+        let Parts { failover, node, log, registrar, .. } = self.parts.clone();
+        let view = failover.links.view.borrow().clone();
+        // The controller's NameServer is back too, without routes.
+        if std::mem::replace(&mut self.returns, view.returns) != view.returns {
+            registrar.register();
+        }
+        if let Some(group) = view.group {
+            self.on(Event::GroupChanged { group, log_min: log.store.min().0 }).await;
+        }
+        if let Some((start, answer)) = view.leader {
+            self.on(Event::LeaderResponded { start, answer }).await;
+        }
+        if self.member.succession().is_measuring_due(node.now()) {
+            self.on(Event::FitnessMeasured(log.store.fitness(&checked_retention_policy(&node.settings()).0))).await;
+        }
+        self.on(Event::Tick(self.parts.facts())).await;
+        *lock(&failover.succession) = self.member.succession();
+        self.wait_log.note(&self.member, &failover, node.now());
+        self.on(Event::HeartbeatDue(self.parts.facts())).await;
     }
 
-    fn set_phase(&self, phase: Phase) {
-        self.parts.failover.set_phase(phase);
+    /// Returns when the commands of `event` are carried out, and those of the events that they cause.
+    async fn on(&mut self, event: Event) {
+        let (mut events, mut commands) = (VecDeque::from([event]), Vec::new());
+        while let Some(event) = events.pop_front() {
+            self.member.on(event, self.parts.node.now(), &mut commands);
+            for command in commands.drain(..) {
+                events.extend(self.carry_out(command).await);
+            }
+        }
     }
+}
 
-    fn may_retry(&self) -> bool {
-        self.parts.node.now().since(self.began) >= RETRY_AFTER_MS
-    }
-
-    async fn look(&mut self) {
-        let news = self.parts.failover.links.news.borrow().clone();
-        // Its NameServer is back too, without routes.
-        if std::mem::replace(&mut self.returns, news.returns) != news.returns {
-            self.parts.registrar.register();
-        }
-        let start = self.application.member.start;
-        let leader = news.leader.filter(|(of, _)| *of == start).map(|(_, answer)| answer);
-        if let Some(refusal) = leader.as_ref().and_then(|answer| answer.refusal.as_ref()) {
-            self.parts.failover.fail(format!("{}: {refusal}", crate::actors::failover::REFUSED));
-        }
-        if let Some(group) = news.group.filter(|group| group.version > self.acted.0) {
-            self.on_group(group).await;
-        }
-        let wish = leader.as_ref().and_then(|answer| answer.hand_over);
-        if let Some((epoch, to)) = wish.filter(|(epoch, _)| Some(*epoch) == self.acted.1 && *epoch != self.hand_over.0)
-        {
-            self.hand_over.0 = epoch;
-            self.begin_hand_over(Some(to));
-        }
-        self.watch_role().await;
-        if self.is_over && !self.is_promoting && (!self.has_failed || self.may_retry()) {
-            self.parts.failover.reopen.notify_one();
-        }
-        self.report(leader.as_ref()).await;
-    }
-
-    async fn on_group(&mut self, group: Arc<Group>) {
-        let Parts { failover, replication, .. } = self.parts.clone();
-        let record = self.file.record();
-        let Some(id) = group.id_of(record.store).filter(|_| record.group.is_none_or(|own| own == group.id)) else {
-            return;
+impl Parts {
+    fn new_member(&self, file: &MemberFile) -> Member {
+        let Parts { failover, node, log, replication, .. } = self;
+        let start = Start {
+            settings: &node.settings(),
+            standing: failover.standing(),
+            record: file.record().clone(),
+            succession: *lock(&failover.succession),
+            address: node.route_address(),
+            ha_address: node.route_ha_address(),
+            wanted_id: failover.wanted_id,
+            is_manual_master: node.role.broker_id() == MASTER_ID,
+            manual_slaves: replication.group.get().slaves,
+            log_min: log.store.min().0,
+            log_end: log.store.end().0,
         };
-        let is_committed = group.members[&id].start == self.application.member.start;
-        if group.manual && record.stage == Stage::Member {
-            if !self.is_over && self.release(&group, id).await.is_ok() {
-                self.end_run("the group goes back to promotion by hand").await;
-            }
-            return;
+        if start.lost_before() > 0 {
+            tracing::warn!(
+                "the log began at {} and now begins at {}; this member is trusted again once it has fetched the \
+                 lost segments from the master",
+                start.record.oldest,
+                start.log_min
+            );
         }
-        if group.manual || !is_committed && failover.standing().id.is_none() {
-            return;
-        }
-        if is_committed && self.remember(&group, id).await.is_err() && self.file.record().id.is_none() {
-            return;
-        }
-        self.end_catch_up().await;
-        self.acted.0 = group.version;
-        let was_manual = self.phase() == Phase::Manual;
-        let leads = matches!(self.phase(), Phase::Promoting | Phase::Master | Phase::HandingOver);
-        let is_deposed = leads && (group.master, Some(group.epoch)) != (Some(id), self.acted.1);
-        if was_manual || is_deposed || !is_committed {
-            self.end_run(if was_manual { "the group was adopted" } else { "its mastership or its start has ended" })
-                .await;
-        }
-        failover.standing.send_modify(|it| (it.group, it.id) = (Some(Arc::clone(&group)), Some(id)));
-        replication.ha.quorum().on_group(&group);
-        if self.phase() == Phase::Joining {
-            tracing::info!(id, "joined the group");
-            let _ = self.parts.role.report(Event::Admitted { id }).await;
-            self.set_phase(Phase::Slave);
-            self.parts.registrar.register();
-        }
-        if self.phase() == Phase::Slave && self.acted.1 != group.master.map(|_| group.epoch) {
-            self.acted.1 = group.master.map(|_| group.epoch);
-            match group.master {
-                Some(master) if master == id => self.promote(group.epoch),
-                _ => self.follow(&group, id).await,
-            }
-        }
+        Member::new(start, node.now())
     }
 
-    /// When this returns, nothing of an earlier master's log arrives any more.
-    async fn follow(&mut self, group: &Group, id: u64) {
-        let Parts { replication, slave_sync, .. } = &self.parts;
-        replication.replica.stop().await;
-        (self.unconfirmed, self.missing_since) = Default::default();
-        let Some(master) = group.master_member() else { return tracing::info!("the group has no master") };
-        tracing::info!(master = master.address, epoch = group.epoch, "following the elected master");
-        let start = self.application.member.start;
-        let hello = Hello { epoch: group.epoch, id, start, lost_before: self.lost_before };
-        replication.ha.set_followed(Followed {
-            hello,
-            unsure_epoch: group.unsure_epoch,
-            forced_epoch: group.forced_epoch,
-        });
-        let address = Some(master.address.clone());
-        replication.replica.follow(Some(Leader { ha_address: master.ha_address.clone(), address }));
-        slave_sync.follow(master.address.clone());
-    }
-
-    fn promote(&mut self, epoch: i32) {
-        tracing::info!(epoch, "the controllers have elected this broker");
-        self.set_phase(Phase::Promoting);
-        self.is_promoting = true;
-        let (role, myself) = (self.parts.role.clone(), self.myself.clone());
-        ractor::concurrency::spawn(async move {
-            myself.tell(AgentMessage::Promoted(role.take_over().await.map(drop)));
-        });
-    }
-
-    fn on_promoted(&mut self, result: Result<(), String>) {
-        self.is_promoting = false;
-        match result {
-            Ok(()) if !self.is_over => self.set_phase(Phase::Master),
-            Ok(()) => {}
-            // The next start ends its mastership, and finds the files as a crash would have left them.
-            Err(why) => {
-                tracing::error!(why, "the promotion failed: opening the store again");
-                (self.is_over, self.has_failed) = (true, true);
-                self.set_phase(Phase::Reopening);
-            }
-        }
-    }
-
-    /// What a master asks for, and what ends a run although the controllers have said nothing.
-    async fn watch_role(&mut self) {
-        let Parts { failover, node, replication, .. } = self.parts.clone();
-        let may_retry = self.may_retry();
-        match self.phase() {
-            Phase::Master | Phase::HandingOver if node.role.is_fenced() && may_retry => {
-                self.end_run("a NameServer knows a later master").await;
-            }
-            Phase::Master | Phase::HandingOver => {
-                let wish = replication.ha.quorum().wish().filter(|_| !self.is_asking);
-                let Some(request) = wish.and_then(|alter| failover.request(Wish::Alter(alter))) else { return };
-                self.is_asking = true;
-                let myself = self.myself.clone();
-                ractor::concurrency::spawn(async move {
-                    match failover.links.ask_leader(&request, ALTER_LIMIT).await {
-                        Ok(group) => tracing::info!(set = ?group.set, "the in-sync set has changed"),
-                        Err(why) => tracing::debug!(why, "the in-sync set was not changed"),
-                    }
-                    myself.tell(AgentMessage::Asked);
-                });
-            }
-            Phase::Slave if replication.ha.left_behind().is_some() && may_retry => {
-                self.end_run("the master lacks records that were confirmed here").await;
-            }
-            Phase::Slave if replication.ha.has_fetched() => self.end_run("it has fetched its lost segments").await,
-            _ => {}
-        }
-    }
-
-    /// Nothing is confirmed from now on, and sends that wait get their error.
-    async fn end_run(&mut self, why: &str) {
-        if std::mem::replace(&mut self.is_over, true) {
-            return;
-        }
-        tracing::info!(why, "this broker gives up its role");
-        self.set_phase(Phase::Reopening);
-        self.parts.replication.ha.quorum().resign();
-        let _ = self.parts.role.report(Event::Deposed).await;
-        if !self.is_promoting && self.parts.node.member().is_some() {
-            self.parts.log.writer.set_following(true);
+    fn facts(&self) -> Facts {
+        let Parts { node, log, tables, replication, .. } = self;
+        let state_version = tables.topics().version().state_version;
+        let (ha, has_tables) = (&replication.ha, replication.has_copied_tables.load(Ordering::Acquire));
+        Facts {
+            log_min: log.store.min().0,
+            log_end: log.store.end().0,
+            epochs: ha.epochs(),
+            has_store_failed: log.store.has_failed(),
+            state_version,
+            takes_writes: node.role.takes_writes(),
+            is_fenced: node.role.is_fenced(),
+            stuck_ms: ha.quorum().stuck_ms(),
+            is_copying_all: ha.following() == FollowState::Following && has_tables,
+            heard_master: ha.heard_master(),
+            master_confirmed: ha.master_confirmed(),
+            is_left_behind: ha.left_behind().is_some(),
+            has_fetched_segments: ha.has_fetched(),
         }
     }
 }

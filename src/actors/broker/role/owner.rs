@@ -8,13 +8,13 @@ use tokio::sync::oneshot;
 
 use super::promotion::{nodes_needed, PromotionHandle};
 use crate::actors::broker::delayed::{self, DelayHandle};
+use crate::actors::broker::following;
 use crate::actors::broker::handle::{Promoted, RoleHandle, RoleMessage};
 use crate::actors::broker::members::standing_of;
 use crate::actors::broker::promotion_record::forget_role;
 use crate::actors::broker::registration::RegistrarHandle;
 use crate::actors::broker::slave_sync::SlaveSyncHandle;
 use crate::actors::broker::timed::TimerHandle;
-use crate::actors::ha::Leader;
 use crate::actors::state::{lock, Log, Node, Replication, Tables};
 use crate::broker::Effect;
 use crate::ha::leadership::{Command, Event, Leadership};
@@ -107,12 +107,9 @@ impl RoleOwner {
 
     /// `haMasterAddress` says where the log comes from, until a promotion replaces the master that it was written for.
     fn follow(&self, master: Master, replaced: bool) {
-        let leader = match self.node.settings().config.ha_master_address.as_str() {
-            set if !set.is_empty() && !replaced => Leader { ha_address: set.to_owned(), address: None },
-            _ => Leader { ha_address: master.ha_address, address: Some(master.address.clone()) },
-        };
-        self.replication.replica.follow(Some(leader));
-        self.slave_sync.follow(master.address);
+        let settings = self.node.settings();
+        let log_address = Some(settings.config.ha_master_address.as_str()).filter(|set| !set.is_empty() && !replaced);
+        following::start(&self.replication, &self.slave_sync, master, log_address);
     }
 
     /// `done` is notified once nothing more of the master's log can arrive.

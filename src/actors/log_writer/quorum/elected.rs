@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use super::Quorum;
 use crate::actors::locking::lock;
 use crate::actors::published::Published;
-use crate::ha::in_sync::{InSyncSet, Own};
+use crate::ha::in_sync::{InSyncSet, MasterLog};
 use crate::proto::controller::{Alter, Group};
 use crate::proto::ha::member::Hello;
 
@@ -80,9 +80,9 @@ impl Quorum {
         self.0.elected.get()?.with(work)
     }
 
-    fn own(&self) -> Own {
+    fn own(&self) -> MasterLog {
         let (store, min_in_sync) = (&self.0.store, self.0.in_sync_min.load(Ordering::Relaxed));
-        Own { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
+        MasterLog { min: store.min().0, confirmed: store.confirmed().0, end: store.end().0, min_in_sync }
     }
 
     /// Member `own` is the master of `group`, and its epoch begins where the log ends.

@@ -1,8 +1,8 @@
-//! One question of a slave to its master: what has changed, and the tables that have.
+//! One poll of a slave at its master: what has changed, and the tables that have.
 
 use std::time::Duration;
 
-use super::history::connect_to_master;
+use crate::actors::broker::slave_sync::history::connect_to_master;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
@@ -25,7 +25,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 const TABLE_LIMIT: Duration = Duration::from_secs(10);
 
-/// What a question brought.
+/// The tables that one poll of the master fetched.
 pub struct Copied {
     /// Serves the next question.
     pub(super) connection: OwnedConnection,
@@ -50,7 +50,7 @@ pub struct Copied {
 }
 
 /// Waits for changes and copies the tables that have changed.
-pub(super) async fn copy(
+pub(super) async fn poll(
     node: &Node,
     log: &Log,
     replication: &Replication,

@@ -5,8 +5,8 @@ use std::time::Duration;
 use anyhow::{ensure, Context, Result};
 use serde::de::DeserializeOwned;
 
-use super::users;
 use crate::access::Table;
+use crate::actors::broker::slave_sync::users;
 use crate::actors::state::Node;
 use crate::broker::locks::SavedLocks;
 use crate::broker::log_progress::{take_transactions, LogProgress};
@@ -41,7 +41,7 @@ impl Refusal {
     }
 }
 
-/// What a question brought. A table that cannot be read fails all of it: the slave must not report what it lacks.
+/// The tables that one poll of the master fetched. A table that cannot be read fails all of it: the slave must not report what it lacks.
 #[derive(Default)]
 pub(super) struct Fetched {
     /// Its marks are those of the tables that the slave has afterwards.

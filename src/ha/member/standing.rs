@@ -44,6 +44,18 @@ pub struct Standing {
 }
 
 impl Standing {
+    /// A run begins under a new start. The group stays, so that sessions know where to relay.
+    pub(crate) fn begin_run(&mut self, start: u64, is_member: bool) {
+        let group = self.group.clone().filter(|_| !self.is_elected());
+        let phase = if is_member { Phase::Joining } else { Phase::Manual };
+        *self = Standing { group, start, phase, ..Standing::default() };
+    }
+
+    /// The store is being closed, and no [`Member`](super::Member) decides any more.
+    pub(crate) fn end_run(&mut self) {
+        self.phase = Phase::Reopening;
+    }
+
     /// The group's epoch; 0 while no group is known.
     pub fn epoch(&self) -> i32 {
         self.group.as_ref().map_or(0, |group| group.epoch)

@@ -30,7 +30,7 @@ const BEFORE_PROOF_MAX: usize = 256;
 const PURPOSE: &str = "metaq replication";
 
 /// Both sides of it, for one broker.
-pub(crate) struct Membership {
+pub(crate) struct SlaveAuthentication {
     env: Env,
     entrance: Arc<Entrance>,
     access: Arc<AccessControl>,
@@ -41,14 +41,14 @@ pub(crate) struct Membership {
     is_plain: bool,
 }
 
-impl Membership {
+impl SlaveAuthentication {
     pub(crate) fn new(
         security: &Security,
         access: &Arc<AccessControl>,
         config: &AccessConfig,
-    ) -> Result<Membership, String> {
+    ) -> Result<SlaveAuthentication, String> {
         let listed: Addresses = config.ha_allowed_addresses.parse()?;
-        Ok(Membership {
+        Ok(SlaveAuthentication {
             env: security.env.clone(),
             entrance: Arc::clone(&security.entrance),
             access: Arc::clone(access),

@@ -3,6 +3,10 @@
 //!
 //! An elected master has every acknowledged change, so nothing of the slave's own is kept against it.
 
+mod drain;
+mod fetch;
+pub(crate) mod stamps;
+
 use std::future::Future;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
@@ -12,9 +16,9 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::future::{select, Either};
 
-use super::fetch::{Fetch, Fetched, Refusal};
+use self::fetch::{Fetch, Fetched, Refusal};
 use super::history::connect_to_master;
-use super::{drain, users, MetadataSyncArguments, RELEASE_LOOK};
+use super::{users, MetadataSyncArguments, RELEASE_LOOK};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
 use crate::broker::log_progress::{HeldProgress, LogProgress};

@@ -1,0 +1,304 @@
+//! A slave's side of [`metadata_sync`](crate::broker::metadata_sync): long-polls the master for changes, fetches the tables
+//! that have changed, and applies them.
+//!
+//! One poll is under way at a time, in a task of its own. The actor applies its result, in turn with
+//! [`MetadataSyncMessage::Stop`]: nothing of the old master counts after a promotion.
+
+pub(super) mod poll;
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::ActorRef;
+
+use self::poll::{poll, Copied};
+use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_LOOK};
+use crate::actors::broker::timed::ApacheProgress;
+use crate::broker::log_progress::{HeldProgress, LogProgress};
+use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
+use crate::broker::offsets::Teller;
+use crate::broker::Effect;
+use crate::env::Canary;
+use crate::net::OwnedConnection;
+use crate::proto::body::DeletedTopics;
+use crate::proto::PhysicalOffset;
+use crate::store::Trouble;
+
+pub(super) struct Poller {
+    arguments: MetadataSyncArguments,
+    master: Option<String>,
+    round: u64,
+    connection: Option<OwnedConnection>,
+    /// How far the tables are that were taken over last.
+    seen: Option<Marks>,
+    /// The process of the master that they came from.
+    incarnation: Option<u64>,
+    /// What an Apache master has delivered of timed messages; kept once the log is here that has the copies.
+    timed: Option<ApacheProgress>,
+    /// Some master has told this process its offsets.
+    has_heard: bool,
+    held: HeldProgress,
+    /// A `Release` is on its way.
+    release_armed: bool,
+    /// Where the own log began when the master last told of its expired queues.
+    numbered_at: Option<PhysicalOffset>,
+    copying: Trouble,
+}
+
+impl Poller {
+    pub(super) fn new(arguments: MetadataSyncArguments) -> Poller {
+        Poller {
+            arguments,
+            master: None,
+            round: 0,
+            connection: None,
+            seen: None,
+            incarnation: None,
+            timed: None,
+            has_heard: false,
+            held: HeldProgress::default(),
+            release_armed: false,
+            numbered_at: None,
+            copying: Trouble::default(),
+        }
+    }
+
+    pub(super) fn follow(&mut self, myself: &ActorRef<MetadataSyncMessage>, address: String) {
+        if self.master.as_ref() == Some(&address) {
+            return;
+        }
+        if self.arguments.node.failover.is_some() {
+            let mut effects = Vec::new();
+            self.arguments.tables.locks().on_holders_unknown(&mut effects);
+            self.arguments.tables.submit(effects);
+        }
+        tracing::info!(master = address, "copying topics, groups and offsets from the master");
+        users::copy_from(&self.arguments.node, self.arguments.replication.ha.clone(), address.clone());
+        if self.master.replace(address).is_some() {
+            self.master_is_away();
+        }
+        (self.connection, self.seen, self.timed) = (None, None, None);
+        self.release_last(myself);
+        self.round += 1;
+        self.on_poll_due(myself, self.round);
+    }
+
+    pub(super) async fn stop(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        self.release_last(myself);
+        if !self.arguments.node.env.canary(Canary::StaleOffsetsPushed) {
+            self.round += 1;
+        }
+        (self.master, self.connection, self.seen) = (None, None, None);
+        self.keep_timed().await;
+    }
+
+    pub(super) fn on_release_due(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        self.release_armed = false;
+        self.release(myself);
+    }
+
+    pub(super) fn on_poll_due(&mut self, myself: &ActorRef<MetadataSyncMessage>, round: u64) {
+        let Some(address) = self.master.clone().filter(|_| round == self.round) else { return };
+        let MetadataSyncArguments { node, log, replication, .. } = &self.arguments;
+        let (node, log, replication) = (Arc::clone(node), Arc::clone(log), Arc::clone(replication));
+        let seen = self.seen;
+        let (connection, numbered_at, myself) = (self.connection.take(), self.numbered_at, myself.clone());
+        ractor::concurrency::spawn(async move {
+            let outcome = poll(&node, &log, &replication, &address, connection, seen, numbered_at).await.map(Box::new);
+            // An actor that is gone means that the broker is stopping.
+            let _ = myself.cast(MetadataSyncMessage::Asked { round, outcome });
+        });
+    }
+
+    pub(super) async fn on_polled(
+        &mut self,
+        myself: &ActorRef<MetadataSyncMessage>,
+        round: u64,
+        outcome: anyhow::Result<Box<Copied>>,
+    ) {
+        if round != self.round {
+            return;
+        }
+        self.keep_timed().await;
+        self.copying.note("copy topics, groups and offsets from the master", &outcome);
+        let pause = match outcome {
+            Ok(copied) => self.take_over(*copied).await,
+            Err(_) => {
+                self.seen = None;
+                self.release_last(myself);
+                self.master_is_away();
+                // Perhaps it is gone for good, and another one takes its place.
+                self.arguments.registrar.look_for_master();
+                Duration::from_millis(RETRY_MS)
+            }
+        };
+        self.release(myself);
+        myself.send_after(pause, move || MetadataSyncMessage::Ask { round });
+    }
+
+    fn master_is_away(&self) {
+        let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
+        tables.offsets().master_is_away(node.now(), |topic, id| log.store.stored_end(topic, id));
+    }
+
+    /// Takes over the progress that the log bears out by now, for good: no power cut and no other master takes that part away.
+    fn release(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
+        let mut effects = Vec::new();
+        let mut safe = log.store.confirmed().min(log.store.flushed());
+        if node.env.canary(Canary::ProgressAheadOfLog) {
+            safe = PhysicalOffset(u64::MAX);
+        }
+        while let Some(LogProgress { delays, transactions, .. }) = self.held.release(safe) {
+            if let Some(transactions) = transactions {
+                tables.offsets().follow_some(&transactions, node.now(), &mut effects);
+            }
+            if delays.is_some_and(|delays| tables.delays().follow(delays)) {
+                self.arguments.delay.save();
+            }
+        }
+        tables.submit(effects);
+        if !self.held.is_empty() && !std::mem::replace(&mut self.release_armed, true) {
+            myself.send_after(RELEASE_LOOK, || MetadataSyncMessage::Release);
+        }
+    }
+
+    /// The log may go on otherwise than it did at who told this progress.
+    fn release_last(&mut self, myself: &ActorRef<MetadataSyncMessage>) {
+        self.release(myself);
+        self.held = HeldProgress::default();
+    }
+
+    /// Before it is replaced, and before a promotion: what the copied log does not cover would be left out for good.
+    async fn keep_timed(&mut self) {
+        let store = &self.arguments.log.store;
+        let Some(timed) = self.timed.take_if(|timed| timed.is_covered(store)) else { return };
+        if let Err(error) = timed.keep(store).await {
+            tracing::warn!(%error, "cannot save the master's timer checkpoint");
+        }
+    }
+
+    /// Returns how long to rest.
+    async fn take_over(&mut self, copied: Copied) -> Duration {
+        let Copied {
+            connection,
+            marks,
+            connected,
+            took,
+            log_min,
+            group,
+            topics,
+            deleted,
+            mut expired,
+            groups,
+            modes,
+            offsets,
+            progress,
+            timed,
+        } = copied;
+        let incarnation = marks.map(|marks| marks.incarnation);
+        // An Apache master does not say whether it was restarted: it may have been whenever its connection ended.
+        let anew = if marks.is_some() { incarnation != self.incarnation } else { connected };
+        let promoted = group
+            .as_ref()
+            .is_some_and(|group| group.state_version != self.arguments.replication.group.get().state_version);
+        let teller = match anew {
+            false => Teller::Same,
+            true if promoted || !self.has_heard => Teller::Unknown,
+            true => Teller::Restarted,
+        };
+        if anew {
+            self.held = HeldProgress::default();
+        }
+        let mut effects = Vec::new();
+        self.keep_log(log_min);
+        if let Some(deleted) = deleted {
+            self.delete(deleted, anew && offsets.is_some()).await;
+        }
+        let MetadataSyncArguments { node, log, tables, replication, .. } = &self.arguments;
+        if offsets.is_some() {
+            // These offsets are the new topics'.
+            log.store.take_topics_begun_anew().await;
+        }
+        if node.env.canary(Canary::ExpiredQueuesForgotten) {
+            expired = None;
+        }
+        if let Some((expired, own_min)) = expired {
+            log.writer.number_on(expired);
+            self.numbered_at = Some(own_min);
+        }
+        if let Some(topics) = topics {
+            tables.topics().follow(topics, anew, &mut effects);
+        }
+        if let Some(groups) = groups {
+            let listed: BTreeSet<String> = groups.subscription_group_table.keys().cloned().collect();
+            let deleted = tables.groups().follow(groups, anew, &mut effects);
+            if let Some(modes) = modes {
+                let is_lost = |group: &str| !listed.contains(group) && tables.group_directory.get(group).is_some();
+                tables.modes().follow(modes, is_lost, &mut effects);
+            }
+            // Also what is kept for a master that may have lost it. Offsets that the master still has come next.
+            for group in deleted.iter().filter(|_| offsets.is_some()) {
+                tables.offsets().remove_group(group);
+            }
+            // At once: after a crash the saved groups would not show that these offsets are a deleted group's.
+            effects.extend((!deleted.is_empty()).then_some(Effect::PersistOffsets));
+        }
+        if let Some(offsets) = offsets {
+            tables.offsets().follow(offsets, teller, node.now(), &mut effects);
+            self.has_heard = true;
+        }
+        if let Some(progress) = progress {
+            self.held.hold(progress);
+        }
+        if timed.is_some() {
+            self.timed = timed;
+        }
+        tables.submit(effects);
+        if let Some(group) = group {
+            replication.group.change(|own| *own = group).await;
+        }
+        replication.has_copied_tables.store(true, Ordering::Release);
+        (self.seen, self.incarnation, self.connection) = (marks, incarnation, Some(connection));
+        match marks {
+            Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),
+            None => Duration::from_millis(ASK_EVERY_MS),
+        }
+    }
+
+    /// What waits in the log for its time the master knows: what it still has stays here too.
+    fn keep_log(&self, log_min: Option<PhysicalOffset>) {
+        let MetadataSyncArguments { node, log, .. } = &self.arguments;
+        if node.env.canary(Canary::SlaveDeletesFirst) {
+            return;
+        }
+        if log_min.is_some() {
+            log.store.pin(log_min);
+        }
+    }
+
+    /// Messages of deleted topics go, and those of newer topics of the same names stay. `anew`: a process of the master tells
+    /// its offsets for the first time.
+    async fn delete(&self, deleted: DeletedTopics, anew: bool) {
+        let MetadataSyncArguments { node, log, tables, .. } = &self.arguments;
+        if anew {
+            // The log may have shown the deletion already, so what the store knows says nothing of the offsets.
+            tables.offsets().forget_told(|topic| deleted.deleted.contains_key(topic), node.now());
+        }
+        log.knows_deletions.store(true, Ordering::Release);
+        if let Err(error) = log.store.expect_deletions_of(deleted.epoch).await {
+            tracing::error!(%error, "cannot clear the topic deletions recorded for a former master");
+        }
+        for (topic, deleted_at) in deleted.deleted {
+            // A slave that was away may see the topic before and after, and never without.
+            if log.store.deleted_at(&topic).await.0 < deleted_at && self.seen.is_none() {
+                tables.offsets().remove_topic(&topic);
+            }
+            if let Err(why) = log.drop_queues_below(&topic, PhysicalOffset(deleted_at)).await {
+                tracing::error!(why, "cannot remove the queues of a topic that the master deleted");
+            }
+        }
+    }
+}

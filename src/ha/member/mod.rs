@@ -1,0 +1,357 @@
+//! Decides what a broker with failover does in its group: when it joins, follows, is promoted, hands over or resigns.
+//!
+//! [`Member`] takes [`Event`]s and gives [`Command`]s, for one run of the broker. No other code changes a [`Phase`].
+//!
+//! ```text
+//! Joining ──► Slave ──► Promoting ──► Master ◄──► HandingOver        Manual
+//!    └──────────┴───────────┴───────────┴─────────────┴──► Reopening ◄──┘
+//! ```
+//!
+//! No arrow leads back: a master becomes a slave by opening its store again, in a new run.
+
+mod adoption;
+pub(crate) mod heartbeat;
+pub(crate) mod messages;
+pub(crate) mod reach;
+pub(crate) mod record;
+pub(crate) mod standing;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use self::adoption::CatchUp;
+use self::heartbeat::{MasterLink, Start};
+use self::messages::{Command, Event, Facts};
+use self::record::{MemberRecord, Stage};
+use self::standing::{Phase, Standing};
+use super::succession::{Others, Succession};
+use crate::env::Millis;
+use crate::nameserver::Master;
+use crate::proto::controller::{Application, Group, HeartbeatAnswer};
+use crate::proto::ha::member::Hello;
+
+/// A run lasts at least this long, in ms, before it ends for a reason that the next one may meet again.
+const RETRY_AFTER_MS: u64 = 1_000;
+
+/// A [`Phase`] with its data.
+enum State {
+    Manual(CatchUp),
+    Joining(CatchUp),
+    /// `None` while the group has no master.
+    Slave(Option<MasterLink>),
+    Promoting(Mastership),
+    Master(Mastership),
+    HandingOver(Mastership),
+    Reopening(Ending),
+}
+
+#[derive(Clone, Copy)]
+struct Mastership {
+    epoch: i32,
+    /// A request for a change of the in-sync set is under way.
+    is_altering: bool,
+    /// An operator's order to hand over is followed once, however often the controllers repeat it.
+    has_taken_order: bool,
+}
+
+/// When the store may be opened again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Now,
+    /// A promotion is still under way.
+    AfterPromotion,
+    /// The promotion has failed. The next run may be elected and fail again.
+    AfterPause,
+}
+
+/// One run of one broker with failover.
+pub(crate) struct Member {
+    state: State,
+    /// As the commands so far have published it.
+    standing: Standing,
+    /// As it is saved.
+    record: MemberRecord,
+    name: String,
+    began: Millis,
+    application: Application,
+    /// The version of the group that it has acted on.
+    version: u64,
+    /// A version that it acts on once the save of the record has ended.
+    awaits_save: Option<Arc<Group>>,
+    /// The leading controller's last response to this start.
+    leader: Option<HeartbeatAnswer>,
+    /// The disk has lost the log before this position.
+    lost_before: u64,
+    /// A master that is silent for longer is reported as missing.
+    silence_ms_max: u64,
+    /// When it last asked the NameServers for a master that runs without failover.
+    looked_up: Option<Millis>,
+    /// It outlasts the run: see [`Member::succession`].
+    succession: Succession,
+}
+
+impl Member {
+    /// `now` is monotonic time, here and in [`Member::on`].
+    pub(crate) fn new(start: Start<'_>, now: Millis) -> Member {
+        let catch_up = CatchUp::default();
+        Member {
+            state: if start.standing.phase == Phase::Manual {
+                State::Manual(catch_up)
+            } else {
+                State::Joining(catch_up)
+            },
+            name: start.settings.config.broker_name.clone(),
+            began: now,
+            application: start.application(),
+            version: 0,
+            awaits_save: None,
+            leader: None,
+            lost_before: start.lost_before(),
+            silence_ms_max: start.settings.extra.controller_heart_beat_timeout_mills * 3 / 4,
+            looked_up: None,
+            standing: start.standing,
+            record: start.record,
+            succession: start.succession,
+        }
+    }
+
+    pub(crate) fn on(&mut self, event: Event, now: Millis, out: &mut Vec<Command>) {
+        match event {
+            Event::GroupChanged { group, log_min } => self.on_group_changed(group, log_min, out),
+            Event::RecordSaved(record) => self.on_record_saved(record, out),
+            Event::LeaderResponded { start, answer } => self.on_leader_responded(start, answer, out),
+            Event::FitnessMeasured(fitness) => self.succession.on_measured(fitness, now),
+            Event::Tick(facts) => {
+                self.review_role(&facts, now, out);
+                self.review_fitness(now, out);
+                self.prepare_adoption(&facts, now, out);
+            }
+            Event::ManualMasterLookedUp { is_registered } => self.on_manual_master_looked_up(is_registered, now),
+            Event::HeartbeatDue(facts) => self.on_heartbeat_due(&facts, now, out),
+            Event::PromotionEnded { has_succeeded } => self.on_promotion_ended(has_succeeded, out),
+            Event::AlterWanted(alter) => {
+                if let Some(mastership) = self.mastership().filter(|it| !it.is_altering) {
+                    mastership.is_altering = true;
+                    out.push(Command::RequestAlter(alter));
+                }
+            }
+            Event::AlterEnded => self.mastership().into_iter().for_each(|it| it.is_altering = false),
+            Event::StopRequested => self.hand_over(None, out),
+            Event::HandOverEnded => {
+                // If nobody was elected it goes on as the master. That is safe even if the election comes later.
+                if let State::HandingOver(mastership) = self.state {
+                    self.enter(State::Master(mastership), out);
+                }
+                out.push(Command::AllowStop);
+            }
+        }
+        self.check();
+    }
+
+    /// What the next run starts with.
+    pub(crate) fn succession(&self) -> Succession {
+        self.succession
+    }
+
+    /// INV-FO-1: it leads only the epoch for which this start was elected, and only while it knows no later version that
+    /// says otherwise.
+    fn check(&self) {
+        if let State::Promoting(mastership) | State::Master(mastership) | State::HandingOver(mastership) = &self.state {
+            assert!(self.standing.is_elected(), "INV-FO-1: leading, although another start is the master");
+            assert_eq!(mastership.epoch, self.standing.epoch(), "INV-FO-1: leading another epoch than the group's");
+        }
+    }
+
+    fn enter(&mut self, state: State, out: &mut Vec<Command>) {
+        self.standing.phase = match state {
+            State::Manual(_) => Phase::Manual,
+            State::Joining(_) => Phase::Joining,
+            State::Slave(_) => Phase::Slave,
+            State::Promoting(_) => Phase::Promoting,
+            State::Master(_) => Phase::Master,
+            State::HandingOver(_) => Phase::HandingOver,
+            State::Reopening(_) => Phase::Reopening,
+        };
+        self.state = state;
+        out.push(Command::Publish(self.standing.clone()));
+    }
+
+    fn mastership(&mut self) -> Option<&mut Mastership> {
+        match &mut self.state {
+            State::Promoting(it) | State::Master(it) | State::HandingOver(it) => Some(it),
+            State::Manual(_) | State::Joining(_) | State::Slave(_) | State::Reopening(_) => None,
+        }
+    }
+
+    /// It saves who it is before it acts as that.
+    fn on_group_changed(&mut self, group: Arc<Group>, log_min: u64, out: &mut Vec<Command>) {
+        let is_own = group.version > self.version && self.record.group.is_none_or(|own| own == group.id);
+        let Some(id) = group.id_of(self.record.store).filter(|_| is_own) else { return };
+        if group.manual {
+            if self.record.stage == Stage::Member && self.standing.phase != Phase::Reopening {
+                out.push(self.release(&group, id));
+            }
+        } else if self.is_committed(&group, id) {
+            if group.trusts(id) && self.version > 0 {
+                self.lost_before = 0;
+            }
+            match self.record.as_member_of(&group, id, log_min) {
+                record if record == self.record => self.act_on(group, out),
+                record => {
+                    self.awaits_save = Some(group);
+                    out.push(Command::SaveRecord(record));
+                }
+            }
+        } else if self.standing.id.is_some() {
+            self.act_on(group, out);
+        }
+    }
+
+    fn is_committed(&self, group: &Group, id: u64) -> bool {
+        group.members[&id].start == self.standing.start
+    }
+
+    /// After a failed save, a store that knows its id goes on. One that does not is given the group again.
+    fn on_record_saved(&mut self, record: MemberRecord, out: &mut Vec<Command>) {
+        let is_released_now = record.is_released() && !self.record.is_released();
+        self.record = record;
+        if is_released_now {
+            self.resign("the group goes back to promotion by hand", out);
+        }
+        if let Some(group) = self.awaits_save.take().filter(|_| self.record.id.is_some()) {
+            self.act_on(group, out);
+        }
+    }
+
+    fn act_on(&mut self, group: Arc<Group>, out: &mut Vec<Command>) {
+        let Some(id) = group.id_of(self.record.store) else { return };
+        if self.is_copying_manual_master() {
+            out.push(Command::StopFollowing);
+        }
+        self.version = group.version;
+        let is_deposed = self.mastership().is_some_and(|own| (group.master, group.epoch) != (Some(id), own.epoch));
+        if matches!(self.state, State::Manual(_)) {
+            self.resign("the group was adopted", out);
+        } else if is_deposed || !self.is_committed(&group, id) {
+            self.resign("its mastership or its start has ended", out);
+        }
+        (self.standing.group, self.standing.id) = (Some(Arc::clone(&group)), Some(id));
+        out.extend([Command::Publish(self.standing.clone()), Command::UpdateInSyncSet(Arc::clone(&group))]);
+        if matches!(self.state, State::Joining(_)) {
+            out.push(Command::Admit { id });
+            self.enter(State::Slave(None), out);
+            out.push(Command::Register);
+        }
+        if let State::Slave(link) = &self.state {
+            if link.as_ref().map(|link| link.epoch) != group.master.map(|_| group.epoch) {
+                self.change_master(&group, id, out);
+            }
+        }
+    }
+
+    fn change_master(&mut self, group: &Group, id: u64, out: &mut Vec<Command>) {
+        let epoch = group.epoch;
+        if group.master == Some(id) {
+            self.enter(State::Promoting(Mastership { epoch, is_altering: false, has_taken_order: false }), out);
+            return out.push(Command::Promote { epoch });
+        }
+        self.state = State::Slave(group.master.map(|_| MasterLink::new(epoch)));
+        out.push(match group.master_member() {
+            None => Command::AwaitElection,
+            Some(master) => Command::Follow {
+                master: Master { address: master.address.clone(), ha_address: master.ha_address.clone() },
+                hello: Hello { epoch, id, start: self.standing.start, lost_before: self.lost_before },
+                unsure_epoch: group.unsure_epoch,
+                forced_epoch: group.forced_epoch,
+            },
+        });
+    }
+
+    fn on_promotion_ended(&mut self, has_succeeded: bool, out: &mut Vec<Command>) {
+        match self.state {
+            State::Promoting(mastership) if has_succeeded => self.enter(State::Master(mastership), out),
+            State::Reopening(Ending::AfterPromotion) if has_succeeded => self.state = State::Reopening(Ending::Now),
+            // The next start ends its mastership, and finds the files as a crash would have left them.
+            State::Promoting(_) | State::Reopening(Ending::AfterPromotion) => {
+                self.enter(State::Reopening(Ending::AfterPause), out);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_leader_responded(&mut self, start: u64, answer: HeartbeatAnswer, out: &mut Vec<Command>) {
+        self.leader = (start == self.standing.start).then_some(answer);
+        let Some(HeartbeatAnswer { refusal, hand_over, .. }) = &self.leader else { return };
+        out.extend(refusal.clone().map(|refusal| Command::Fail { refusal }));
+        let Some((epoch, to)) = *hand_over else { return };
+        if let Some(mastership) = self.mastership().filter(|it| it.epoch == epoch && !it.has_taken_order) {
+            mastership.has_taken_order = true;
+            self.hand_over(Some(to), out);
+        }
+    }
+
+    fn hand_over(&mut self, to: Option<u64>, out: &mut Vec<Command>) {
+        let has_successor = self.standing.group.as_ref().is_some_and(|group| group.trusted().count() > 1);
+        match self.state {
+            State::Master(mastership) if has_successor => {
+                self.enter(State::HandingOver(mastership), out);
+                out.push(Command::HandOver { to });
+            }
+            State::HandingOver(_) => {}
+            _ => out.push(Command::AllowStop),
+        }
+    }
+
+    /// What a master asks for, and what ends a run although the controllers have said nothing.
+    fn review_role(&mut self, facts: &Facts, now: Millis, out: &mut Vec<Command>) {
+        let may_retry = now.since(self.began) >= RETRY_AFTER_MS;
+        match self.state {
+            State::Master(_) | State::HandingOver(_) if facts.is_fenced && may_retry => {
+                self.resign("a NameServer knows a later master", out);
+            }
+            State::Master(_) | State::HandingOver(_) => out.push(Command::ReviewInSyncSet),
+            State::Slave(_) if facts.is_left_behind && may_retry => {
+                self.resign("the master lacks records that were confirmed here", out);
+            }
+            State::Slave(_) if facts.has_fetched_segments => self.resign("it has fetched its lost segments", out),
+            _ => {}
+        }
+        if matches!(
+            (&self.state, may_retry),
+            (State::Reopening(Ending::Now), _) | (State::Reopening(Ending::AfterPause), true)
+        ) {
+            out.push(Command::Reopen);
+        }
+    }
+
+    /// A master that cannot store messages makes way, by the rules of [`Succession`].
+    fn review_fitness(&mut self, now: Millis, out: &mut Vec<Command>) {
+        let leads = self.mastership().is_some();
+        match self.standing.group.as_deref().zip(self.leader.as_ref()) {
+            Some((group, leader)) if leads => {
+                let others = Others { group, fitness: &leader.fitness };
+                self.succession.on_leading(group.epoch, now);
+                out.push(Command::HoldRetention { successor: self.succession.awaited(&others, now) });
+                if matches!(self.state, State::Master(_)) && self.succession.hands_over(&others, now) {
+                    out.push(Command::LogUnfit(self.succession.fitness()));
+                    self.hand_over(None, out);
+                }
+            }
+            // Retention runs until the store is closed, and is not yet bound by the new master's log.
+            _ if matches!(self.state, State::Reopening(_)) => {}
+            _ => out.push(Command::HoldRetention { successor: None }),
+        }
+    }
+
+    fn resign(&mut self, why: &'static str, out: &mut Vec<Command>) {
+        let (ending, refuses_writes) = match self.state {
+            State::Reopening(_) => return,
+            State::Promoting(_) => (Ending::AfterPromotion, false),
+            State::Manual(_) => (Ending::Now, false),
+            State::Joining(_) | State::Slave(_) | State::Master(_) | State::HandingOver(_) => (Ending::Now, true),
+        };
+        self.enter(State::Reopening(ending), out);
+        out.push(Command::Resign { why, refuses_writes });
+    }
+}
