@@ -12,6 +12,7 @@ mod http2;
 mod listener;
 mod output;
 mod prefixed;
+mod remote;
 mod room;
 mod session;
 mod threads;
@@ -31,6 +32,7 @@ pub(crate) use listener::next_connection_id;
 pub use listener::{ListenerActor, ListenerHandle, ListenerMessage, ListenerOptions};
 pub use output::{Answer, Output};
 pub(crate) use prefixed::Prefixed;
+pub(crate) use remote::{Remote, RemoteLimits};
 pub use session::Malformed;
 pub(crate) use threads::SessionThreads;
 

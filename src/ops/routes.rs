@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::actors::broker::route_lookup::{RouteLookup, Told};
+use crate::actors::broker::route_lookup::{RouteLookup, RouteResponse};
 use crate::actors::state::{lock, Node};
 use crate::broker::BrokerError;
 use crate::env::Millis;
@@ -85,12 +85,12 @@ impl Routes {
             None => (None, 0),
         };
         match self.lookup.ask_all(node, topic, last.as_deref().filter(|_| age_ms < RECENT_MS)).await {
-            Told::Route(route) | Told::MayBeStale(route) => Ok(self.keep(topic, route, node.now())),
-            Told::NoSuchTopic => {
+            RouteResponse::Route(route) | RouteResponse::MayBeStale(route) => Ok(self.keep(topic, route, node.now())),
+            RouteResponse::NoSuchTopic => {
                 lock(&self.known).remove(topic);
                 Err(BrokerError::TopicNotExist { topic: topic.to_owned() })
             }
-            Told::Nothing => last.ok_or_else(|| BrokerError::NoNameServer { topic: topic.to_owned() }),
+            RouteResponse::Nothing => last.ok_or_else(|| BrokerError::NoNameServer { topic: topic.to_owned() }),
         }
     }
 

@@ -11,7 +11,7 @@ use super::members;
 use crate::actors::state::{as_written, Log, Node};
 use crate::config::broker::BrokerConfig;
 use crate::env::{Canary, Env};
-use crate::net::OwnedConnection;
+use crate::net::{Remote, RemoteLimits};
 use crate::proto::remoting::requests::ViewMessageById;
 use crate::proto::remoting::{request, response, Command};
 use crate::proto::PhysicalOffset;
@@ -76,9 +76,9 @@ impl Actor for LogRepair {
         if damaged.is_empty() {
             return Ok(());
         }
-        let mut others = Others::at(members::all_others(node).await);
+        let mut others = Others::at(&node.env, members::all_others(node).await);
         for at in damaged {
-            if others.mend(&node.env, &log.store, at).await.is_some() {
+            if others.mend(&log.store, at).await.is_some() {
                 continue;
             }
             let tries = before.get(&at).map_or(1, |tries| tries + 1);
@@ -104,21 +104,21 @@ impl Actor for LogRepair {
 struct Others(Vec<Other>);
 
 struct Other {
-    address: String,
-    connection: Option<OwnedConnection>,
+    remote: Remote,
     failures: u32,
 }
 
 impl Others {
-    fn at(addresses: impl IntoIterator<Item = String>) -> Others {
-        Others(addresses.into_iter().map(|address| Other { address, connection: None, failures: 0 }).collect())
+    fn at(env: &Env, addresses: impl IntoIterator<Item = String>) -> Others {
+        let remote = |address: String| Remote::new(env, &address, RemoteLimits::connect_within(members::LIMIT));
+        Others(addresses.into_iter().map(|address| Other { remote: remote(address), failures: 0 }).collect())
     }
 
     /// Asks one after the other for the record at a position, and writes it again. Gives its length in bytes.
-    async fn mend(&mut self, env: &Env, store: &Store, at: PhysicalOffset) -> Option<usize> {
+    async fn mend(&mut self, store: &Store, at: PhysicalOffset) -> Option<usize> {
         for other in &mut self.0 {
-            let Some(record) = other.record(env, at).await else { continue };
-            let other = &other.address;
+            let Some(record) = other.record(at).await else { continue };
+            let other = other.remote.address();
             match store.mend(at, &record).await {
                 Ok(true) => {
                     tracing::warn!(position = at.0, other, "repaired a corrupt record with another broker's copy");
@@ -134,19 +134,15 @@ impl Others {
 
 impl Other {
     /// The bytes that it has at a position.
-    async fn record(&mut self, env: &Env, at: PhysicalOffset) -> Option<Vec<u8>> {
+    async fn record(&mut self, at: PhysicalOffset) -> Option<Vec<u8>> {
         if self.failures >= FAILURES_MAX {
             return None;
         }
         self.failures += 1;
-        let connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => members::connect_to(env, &self.address).await?,
-        };
         let header = ViewMessageById { offset: at.0 as i64, topic: None };
         let view = Command::request(request::VIEW_MESSAGE_BY_ID).with_ext(&header);
-        let answer = connection.call(&*env.clock, view, LIMIT).await.ok()?;
-        (self.connection, self.failures) = (Some(connection), 0);
+        let answer = self.remote.call(view, LIMIT).await.ok()?;
+        self.failures = 0;
         (answer.code == response::SUCCESS).then_some(answer.body)
     }
 }
@@ -163,11 +159,11 @@ pub(crate) async fn repair_at_start(env: &Env, config: &BrokerConfig, own: Socke
     }
     let own = as_written(&config.broker_ip1, own);
     let others = members::members_of(env, config).await.into_iter().map(|(_, address)| address);
-    let mut others = Others::at(others.filter(|address| *address != own));
+    let mut others = Others::at(env, others.filter(|address| *address != own));
     let mut mended = false;
     for (mut at, end) in damaged {
         while at < end {
-            let Some(len) = others.mend(env, &opened.store, at).await else { break };
+            let Some(len) = others.mend(&opened.store, at).await else { break };
             (at.0, mended) = (at.0 + len as u64, true);
         }
     }

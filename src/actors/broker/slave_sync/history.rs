@@ -2,14 +2,15 @@
 //!
 //! The check runs on each new connection, because another store may answer at the master's address than a moment ago.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use anyhow::{bail, ensure, Result};
 
 use crate::actors::ha::{FollowState, HaState};
+use crate::actors::locking::lock;
 use crate::env::Canary;
-use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
+use crate::net::{ConnectionHandle, OwnedConnection, Remote, RemoteLimits};
 use crate::proto::body::{from_slice, HaRuntimeInfo};
 use crate::proto::remoting::{request, response, Command};
 use crate::store::epoch::Epochs;
@@ -19,14 +20,48 @@ const RESPONSE_LIMIT: Duration = Duration::from_secs(3);
 const COMPARISON_LIMIT: Duration = Duration::from_secs(3);
 const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
-/// A connection to the master at `address` over which tables may be copied. `limit` is for connecting.
-pub(super) async fn connect_to_master(ha: &HaState, address: &str, limit: Duration) -> Result<OwnedConnection> {
+/// A connection to a master, over which tables may be copied.
+pub(super) struct MasterConnection {
+    ha: HaState,
+    remote: Remote,
+    /// The last connection that has passed the check.
+    checked: Mutex<Weak<OwnedConnection>>,
+}
+
+impl MasterConnection {
+    /// `limit` is for connecting.
+    pub(super) fn new(ha: &HaState, address: &str, limit: Duration) -> MasterConnection {
+        let remote = Remote::new(ha.env(), address, RemoteLimits::connect_within(limit));
+        MasterConnection { ha: ha.clone(), remote, checked: Mutex::default() }
+    }
+
+    pub(super) fn address(&self) -> &str {
+        self.remote.address()
+    }
+
+    /// The connection, and whether it is a new one.
+    pub(super) async fn open(&self) -> Result<(Arc<OwnedConnection>, bool)> {
+        let connection = self.remote.connection().await.map_err(anyhow::Error::msg)?;
+        let is_new = !lock(&self.checked).ptr_eq(&Arc::downgrade(&connection));
+        if is_new {
+            check_history(&self.ha, &connection).await.inspect_err(|_| self.close())?;
+            *lock(&self.checked) = Arc::downgrade(&connection);
+        }
+        Ok((connection, is_new))
+    }
+
+    /// After a request has failed.
+    pub(super) fn close(&self) {
+        self.remote.disconnect();
+    }
+}
+
+async fn check_history(ha: &HaState, connection: &ConnectionHandle) -> Result<()> {
     let (env, store) = (ha.env(), ha.store());
-    let connection = OwnedConnection(connect(env, address, Arc::new(NoRequests), limit).await?);
     let until = env.clock.monotonic() + COMPARISON_LIMIT;
     // An empty log fits any master.
     while store.end() > store.min() && !env.canary(Canary::TablesBeforeHistory) {
-        let theirs = epochs_of_master(ha, &connection).await?;
+        let theirs = epochs_of_master(ha, connection).await?;
         let (own, following) = (ha.epochs(), ha.following());
         let is_known = match theirs.filter(|_| own.last().is_some()) {
             Some(theirs) => own.shares_one_with(&theirs),
@@ -42,7 +77,7 @@ pub(super) async fn connect_to_master(ha: &HaState, address: &str, limit: Durati
         ensure!(env.clock.monotonic() < until, "this log is not yet known to be a copy of the master's");
         env.clock.sleep(LOOK_AGAIN_AFTER).await;
     }
-    Ok(connection)
+    Ok(())
 }
 
 /// `None` of an Apache master.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail, Context, Result};
 use futures::future::select;
 
-use super::history::connect_to_master;
+use super::history::MasterConnection;
 use crate::access::{sealed, Table};
 use crate::actors::ha::HaState;
 use crate::actors::security::Upstream;
@@ -99,7 +99,7 @@ impl Copying {
 
     async fn over_one_connection(&self, trouble: &mut Trouble) -> Result<()> {
         let Node { env, access, role, .. } = &*self.node;
-        let connection = connect_to_master(&self.ha, &self.master, CONNECT_LIMIT).await?;
+        let (connection, _) = MasterConnection::new(&self.ha, &self.master, CONNECT_LIMIT).open().await?;
         let mut revision = None;
         loop {
             let header = WaitAccessChange { broker_id: role.broker_id() as i64, revision };

@@ -17,7 +17,7 @@ use anyhow::Result;
 use futures::future::{select, Either};
 
 use self::fetch::{Fetch, Fetched, Refusal};
-use super::history::connect_to_master;
+use super::history::MasterConnection;
 use super::{users, MetadataSyncArguments, RELEASE_LOOK};
 use crate::actors::failover::{Failover, Standing};
 use crate::actors::security::Upstream;
@@ -27,7 +27,6 @@ use crate::broker::table_copy::Question;
 use crate::broker::Effect;
 use crate::env::Millis;
 use crate::net::watched::Changes;
-use crate::net::OwnedConnection;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
@@ -71,7 +70,7 @@ struct Session {
     source: Source,
     round: u64,
     question: Question,
-    connection: Option<OwnedConnection>,
+    master: MasterConnection,
     rests_until: Millis,
     /// Where the own log began when the master last told of its expired queues.
     numbered_at: Option<PhysicalOffset>,
@@ -139,7 +138,7 @@ impl Mirror {
             source: source.clone(),
             round,
             question: Question { id, start, epoch, ..Question::default() },
-            connection: None,
+            master: MasterConnection::new(&self.parts.replication.ha, &address, CONNECT_LIMIT),
             rests_until: node.now(),
             numbered_at: None,
         };
@@ -147,7 +146,10 @@ impl Mirror {
         while let Some(fetched) = self.unless_left(&source, round, self.ask(&mut session)).await {
             let (outcome, pause) = match fetched {
                 Ok(fetched) => (self.take_and_save(&mut session, fetched).await, RETRY_ANEW),
-                Err(error) if session.connection.is_none() => (Err(error), RETRY_ANEW),
+                Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_question) => {
+                    session.master.close();
+                    (Err(error), RETRY_ANEW)
+                }
                 Err(error) if failures < QUIET_FAILURES => (Err(error), RETRY_SOON),
                 Err(error) => (Err(error), RETRY_LATER),
             };
@@ -168,11 +170,8 @@ impl Mirror {
     }
 
     async fn ask(&self, session: &mut Session) -> Result<Fetched> {
-        let MetadataSyncArguments { node, log, replication, .. } = &self.parts;
-        let connection = match session.connection.take().filter(|connection| !connection.is_closed()) {
-            Some(connection) => connection,
-            None => connect_to_master(&replication.ha, &session.source.address, CONNECT_LIMIT).await?,
-        };
+        let MetadataSyncArguments { node, log, .. } = &self.parts;
+        let (connection, _) = session.master.open().await?;
         let (rests_until, own_min) = (session.rests_until, log.store.min());
         session.question.rest_ms = rests_until.since(node.now());
         let fetch =
@@ -181,12 +180,9 @@ impl Mirror {
             Either::Left((fetched, _)) => fetched,
             Either::Right((_, fetch)) => fetch.await,
         };
-        match &fetched {
-            Ok(fetched) if fetched.expired.is_some() => session.numbered_at = Some(own_min),
-            Err(error) if !error.downcast_ref::<Refusal>().is_some_and(Refusal::is_of_question) => return fetched,
-            _ => {}
+        if fetched.as_ref().is_ok_and(|fetched| fetched.expired.is_some()) {
+            session.numbered_at = Some(own_min);
         }
-        session.connection = Some(connection);
         fetched
     }
 

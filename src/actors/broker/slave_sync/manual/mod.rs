@@ -14,6 +14,7 @@ use std::time::Duration;
 use ractor::ActorRef;
 
 use self::poll::{poll, Copied};
+use super::history::MasterConnection;
 use super::{users, MetadataSyncArguments, MetadataSyncMessage, RELEASE_LOOK};
 use crate::actors::broker::timed::ApacheProgress;
 use crate::broker::log_progress::{HeldProgress, LogProgress};
@@ -21,16 +22,17 @@ use crate::broker::metadata_sync::{rest_ms, Marks, ASK_EVERY_MS, RETRY_MS};
 use crate::broker::offsets::Teller;
 use crate::broker::Effect;
 use crate::env::Canary;
-use crate::net::OwnedConnection;
 use crate::proto::body::DeletedTopics;
 use crate::proto::PhysicalOffset;
 use crate::store::Trouble;
 
+/// How long a connection attempt may take.
+const CONNECT_LIMIT: Duration = Duration::from_secs(3);
+
 pub(super) struct Poller {
     arguments: MetadataSyncArguments,
-    master: Option<String>,
+    master: Option<Arc<MasterConnection>>,
     round: u64,
-    connection: Option<OwnedConnection>,
     /// How far the tables are that were taken over last.
     seen: Option<Marks>,
     /// The process of the master that they came from.
@@ -53,7 +55,6 @@ impl Poller {
             arguments,
             master: None,
             round: 0,
-            connection: None,
             seen: None,
             incarnation: None,
             timed: None,
@@ -66,7 +67,7 @@ impl Poller {
     }
 
     pub(super) fn follow(&mut self, myself: &ActorRef<MetadataSyncMessage>, address: String) {
-        if self.master.as_ref() == Some(&address) {
+        if self.master.as_ref().is_some_and(|master| master.address() == address) {
             return;
         }
         if self.arguments.node.failover.is_some() {
@@ -76,10 +77,11 @@ impl Poller {
         }
         tracing::info!(master = address, "copying topics, groups and offsets from the master");
         users::copy_from(&self.arguments.node, self.arguments.replication.ha.clone(), address.clone());
-        if self.master.replace(address).is_some() {
+        let master = MasterConnection::new(&self.arguments.replication.ha, &address, CONNECT_LIMIT);
+        if self.master.replace(Arc::new(master)).is_some() {
             self.master_is_away();
         }
-        (self.connection, self.seen, self.timed) = (None, None, None);
+        (self.seen, self.timed) = (None, None);
         self.release_last(myself);
         self.round += 1;
         self.on_poll_due(myself, self.round);
@@ -90,7 +92,7 @@ impl Poller {
         if !self.arguments.node.env.canary(Canary::StaleOffsetsPushed) {
             self.round += 1;
         }
-        (self.master, self.connection, self.seen) = (None, None, None);
+        (self.master, self.seen) = (None, None);
         self.keep_timed().await;
     }
 
@@ -100,13 +102,13 @@ impl Poller {
     }
 
     pub(super) fn on_poll_due(&mut self, myself: &ActorRef<MetadataSyncMessage>, round: u64) {
-        let Some(address) = self.master.clone().filter(|_| round == self.round) else { return };
+        let Some(master) = self.master.clone().filter(|_| round == self.round) else { return };
         let MetadataSyncArguments { node, log, replication, .. } = &self.arguments;
         let (node, log, replication) = (Arc::clone(node), Arc::clone(log), Arc::clone(replication));
-        let seen = self.seen;
-        let (connection, numbered_at, myself) = (self.connection.take(), self.numbered_at, myself.clone());
+        let (seen, numbered_at, myself) = (self.seen, self.numbered_at, myself.clone());
         ractor::concurrency::spawn(async move {
-            let outcome = poll(&node, &log, &replication, &address, connection, seen, numbered_at).await.map(Box::new);
+            let outcome = poll(&node, &log, &replication, &master, seen, numbered_at).await;
+            let outcome = outcome.map(Box::new).inspect_err(|_| master.close());
             // An actor that is gone means that the broker is stopping.
             let _ = myself.cast(MetadataSyncMessage::Asked { round, outcome });
         });
@@ -183,7 +185,6 @@ impl Poller {
     /// Returns how long to rest.
     async fn take_over(&mut self, copied: Copied) -> Duration {
         let Copied {
-            connection,
             marks,
             connected,
             took,
@@ -261,7 +262,7 @@ impl Poller {
             replication.group.change(|own| *own = group).await;
         }
         replication.has_copied_tables.store(true, Ordering::Release);
-        (self.seen, self.incarnation, self.connection) = (marks, incarnation, Some(connection));
+        (self.seen, self.incarnation) = (marks, incarnation);
         match marks {
             Some(_) => Duration::from_millis(rest_ms(took.as_millis() as u64)),
             None => Duration::from_millis(ASK_EVERY_MS),

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use crate::actors::broker::slave_sync::history::connect_to_master;
+use crate::actors::broker::slave_sync::history::MasterConnection;
 use crate::actors::broker::timed::ApacheProgress;
 use crate::actors::state::{Log, Node, Replication};
 use crate::broker::log_progress::{take_transactions, LogProgress};
 use crate::broker::metadata_sync::{Marks, Tables, HAS_MODES, HOLD_MS};
 use crate::ha::group::ReplicaGroup;
-use crate::net::{ConnectionHandle, OwnedConnection};
+use crate::net::ConnectionHandle;
 use crate::proto::body::modes::RequestModes;
 use crate::proto::body::{
     from_slice, to_vec, ConsumerOffsetSerializeWrapper, DeletedTopics, ExpiredQueues, KvTable,
@@ -19,16 +19,12 @@ use crate::proto::remoting::requests::{MetadataMarks, Standing};
 use crate::proto::remoting::{own_request, request, response, Command};
 use crate::proto::PhysicalOffset;
 
-/// How long a connection attempt may take.
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 /// How long the answer to a question for changes may take, and how long a table.
 const WAIT_LIMIT: Duration = Duration::from_millis(HOLD_MS as u64 + 5_000);
 const TABLE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The tables that one poll of the master fetched.
 pub struct Copied {
-    /// Serves the next question.
-    pub(super) connection: OwnedConnection,
     /// How far the master's tables were when it answered; `None` of an Apache master.
     pub(super) marks: Option<Marks>,
     /// The connection was made for this question.
@@ -54,17 +50,11 @@ pub(super) async fn poll(
     node: &Node,
     log: &Log,
     replication: &Replication,
-    address: &str,
-    connection: Option<OwnedConnection>,
+    master: &MasterConnection,
     seen: Option<Marks>,
     numbered_at: Option<PhysicalOffset>,
 ) -> anyhow::Result<Copied> {
-    let known = connection.filter(|connection| !connection.is_closed());
-    let connected = known.is_none();
-    let connection = match known {
-        Some(connection) => connection,
-        None => connect_to_master(&replication.ha, address, CONNECT_LIMIT).await?,
-    };
+    let ((connection, connected), address) = (master.open().await?, master.address());
     let clock = &*node.env.clock;
     // A new member that copies before its group is adopted has no id for the master to remember.
     let broker_id = if node.member().is_some() { 0 } else { node.role.broker_id() as i64 };
@@ -109,7 +99,6 @@ pub(super) async fn poll(
     let deleted = table(node, &connection, marks.is_some() && wanted.topics, own_request::GET_DELETED_TOPICS).await?;
     let took = clock.monotonic().saturating_sub(begun);
     Ok(Copied {
-        connection,
         marks,
         connected,
         took,
