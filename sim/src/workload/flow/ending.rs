@@ -33,7 +33,7 @@ const MARGIN: Duration = Duration::from_secs(10);
 /// The longest that a lost lease or lock hides a message.
 const LEASE: Duration = Duration::from_secs(60);
 
-/// How long after a fault a client may need to reach the master again (docs/replication.md, "What clients see").
+/// How long after a fault a client may need to reach the master again (docs/failover.md, "What clients see").
 fn finds_master_within(via: Via, plan: &Plan) -> Duration {
     // A connection from the time of wrong names can lead to the silent NameServer a second time.
     let polls = 2 + u32::from(plan.faults.iter().any(|timed| timed.fault.kind().name == "stale_names"));
