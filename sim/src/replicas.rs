@@ -29,7 +29,8 @@ pub(crate) const LOG: &str = "/data/store/commitlog";
 /// How often an operator looks at slaves.
 const OPERATOR_ROUND: Duration = Duration::from_secs(10);
 
-/// Every slave's log becomes its master's, byte for byte, within `limit`. Nothing may be sent meanwhile.
+/// Every slave's log becomes its master's, byte for byte, within `limit`. Nothing may be sent meanwhile. Slaves get
+/// 60 s after the faults, 3 minutes after corruption, and 30 s with failover. Expired files are exempt.
 ///
 /// # Errors
 /// The first slave of which it does not.

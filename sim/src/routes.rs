@@ -8,6 +8,7 @@ use crate::sometimes;
 use crate::stage::Bounds;
 use crate::world::NodeId;
 
+/// A connection that TCP gave up excuses a missing route.
 pub(crate) const STAYS: &str = "a route stays while its broker registers";
 
 /// How often it is looked.

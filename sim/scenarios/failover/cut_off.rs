@@ -23,8 +23,10 @@ use crate::sometimes;
 use crate::stage::Stage;
 use crate::world::{NodeId, World};
 
+/// Only `failover_cut_off` and `failover_only_controllers` check this and the next promise.
 pub(crate) const SENT_ON: &str = "a node that is cut off sends its clients on";
 const SERVES: &str = "a group that works serves all clients, also without controllers";
+/// Only `failover_forwarded` checks it.
 pub(crate) const ENDS: &str = "a forwarded call ends when its master is replaced";
 
 /// Made after the cut, so a NameServer that is cut off from the master never hears of it.

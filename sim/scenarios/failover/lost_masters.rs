@@ -96,6 +96,7 @@ pub const STUCK: Scenario = Scenario {
     play: |world, plan| outlast(world, plan).boxed_local(),
 };
 
+/// Only `failover_stuck` checks it.
 const GOES_ON: &str = "sends go on while a master is stuck";
 /// The controllers leave a stuck master in place for up to 10 s. The rest is for the promotion and the routes.
 const REPLACED_WITHIN: Duration = Duration::from_secs(15);

@@ -24,7 +24,9 @@ use crate::scenarios::{Scenario, Verdict};
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
+/// Only `failover_owed` checks it.
 pub(crate) const ARRIVES: &str = "what a group is owed counts as lag, and is consumed or becomes a dead letter";
+/// Only `failover_silent_group` checks it.
 pub(crate) const AVOIDED: &str = "gRPC sends avoid a master while it is silent";
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -36,7 +36,9 @@ pub const HEARTBEATS: Scenario = Scenario {
 };
 
 const MEMBERS: usize = 4;
+/// It tolerates 13 s for the scan and a slow disk. A leave is checked 4 s later.
 const LISTED: &str = "exactly the living members are listed";
+/// It tolerates 3 s, or 18 s with `realTimeNotifyConsumerChange=false`.
 const NOTIFIED: &str = "members are notified of each change and of nothing else";
 /// A client expires this long after its last heartbeat, at the next scan.
 const EXPIRY: Duration = Duration::from_secs(120);

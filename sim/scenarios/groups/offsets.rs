@@ -50,7 +50,9 @@ pub const TOOLS: Scenario = Scenario {
 };
 
 const EXACT: &str = "an offset is the last commit that counts";
+/// Commits of the last `flushConsumerOffsetInterval` and 3 s before a crash are exempt.
 const SAVED: &str = "a restart loses only the commits of the last save interval";
+/// A held pull gets 3 s.
 const MOVED: &str = "a reset moves the group's members";
 const GROUPS: [&str; 2] = [GROUP, "shipping"];
 const QUEUES: [u32; 2] = [0, 1];

@@ -38,7 +38,9 @@ pub const PULLS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// It tolerates 250 ms.
 const HELD: &str = "a pull is held until a match or its deadline";
+/// A response may be shorter than asked.
 const READS: &str = "a pull returns exactly the matching messages";
 const ALLOWED: &str = "groups and pulls are refused exactly as configured";
 /// Member 0 subscribes to the first tag, member 1 to the second.

@@ -78,7 +78,8 @@ async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     Ok(())
 }
 
-/// Sends requests one after the other. A reply holds the number that was asked.
+/// Sends requests one after the other. A reply holds the number that was asked. During faults, a request may end with
+/// an error.
 fn ask(world: &World, cluster: &Cluster, index: usize, asked: &Arc<Mutex<Asked>>) -> madsim::task::JoinHandle<()> {
     let node = world.add_node(&format!("asker-{index}"));
     let (world, nameservers, asked) = (world.clone(), cluster.nameserver_addresses().join(";"), Arc::clone(asked));

@@ -34,6 +34,7 @@ pub const LATE: Scenario = Scenario {
 };
 
 const GROUP: &str = "ledger";
+/// Commits after the guard of 60 s are exempt.
 const NOT_UNDONE: &str = "a reset is not undone";
 
 struct Race {

@@ -127,6 +127,7 @@ fn deaf_nameserver(d: &mut Draft) {
     }
 }
 
+/// The client may fail 15 sends while no NameServer has the route.
 async fn stale_routes(world: World, plan: Arc<Plan>) -> Verdict {
     const COUNT: u64 = 100;
     let cluster = Cluster::start(&world, &plan).await;

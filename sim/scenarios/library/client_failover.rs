@@ -43,7 +43,9 @@ pub const FAILOVER: Scenario = Scenario {
 
 const STEP: &str = "the producer has used all queues";
 const IN_FLIGHT: &str = "a send to a given queue is in flight";
+/// Sends get one registration period and 51 s to return to a broker that is back.
 const SPREAD: &str = "sends are spread evenly over the queues";
+/// One attempt may fail.
 const FAILS_OVER: &str = "a send goes to another broker when one fails";
 const FIXED: &str = "a send to a given queue goes nowhere else and is not repeated in doubt";
 const AWAY: Duration = Duration::from_secs(15);

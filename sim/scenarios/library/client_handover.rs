@@ -48,7 +48,9 @@ pub const HANDOVER: Scenario = Scenario {
 
 const MEMBER_STEP: &str = "a member may die";
 const BROKER_STEP: &str = "a broker may crash";
+/// Messages sent in the 2.4 s around the change are exempt.
 const REPEATS: &str = "only what was not committed comes again";
+/// It tolerates 10 s.
 const RESET: &str = "a reset repeats exactly the messages from its target on";
 /// A notification or a lock that waits behind a save, and the second until the client tries again. The periodic rebalance,
 /// every 20 s, must not be needed.

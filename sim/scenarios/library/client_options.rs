@@ -40,6 +40,7 @@ pub const OPTIONS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// Messages may repeat after a kill.
 const EXACTLY: &str = "a consumer gets exactly the messages that its options select";
 /// The first runs a member of each group, the second only another broadcasting member.
 const MACHINES: [&str; 2] = ["member-0", "member-1"];

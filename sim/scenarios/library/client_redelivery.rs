@@ -33,6 +33,7 @@ pub const REDELIVERY: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// A message may be 3 s late, or 2 ms early.
 const SCHEDULE: &str = "a failed message comes back on schedule";
 const LETTERS: &str = "exactly the hopeless messages are dead letters";
 /// Further apart than [`DISK_SLACK`], so that a wrong level shows.

@@ -92,6 +92,7 @@ async fn grows(world: World, plan: Arc<Plan>) -> Verdict {
     Ok(())
 }
 
+/// The client gets 36 s to drop the silent broker.
 async fn nsr_6_a_silent_broker_leaves_all_routes_in_time(world: World, plan: Arc<Plan>) -> Verdict {
     let cluster = Cluster::start(&world, &plan).await;
     routes_are_true(&cluster, Bounds::of(&plan).registered).await?;

@@ -35,7 +35,8 @@ pub const SEEK: Scenario = Scenario {
 
 /// Messages sent meanwhile.
 const COUNT: u64 = 90;
-/// What a group's place has to be after a seek.
+/// What a group's place has to be after a seek. It tolerates 10 s, and one commit period if the queue had another
+/// owner.
 const MOVED: &str = "a group is where it was told to be";
 /// A member has committed again after this long.
 const COMMITTED: Duration = Duration::from_secs(6);

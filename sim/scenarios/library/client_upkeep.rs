@@ -46,6 +46,7 @@ pub const UNTOLD: Scenario = Scenario {
 };
 
 const KEPT: &str = "a healthy member keeps its connection and its locks";
+/// It tolerates 0.5 s.
 const ENDS: &str = "no call outlives its lock";
 const STEP: &str = "the member is at work";
 /// Longer than the broker waits for a heartbeat, with its scan.

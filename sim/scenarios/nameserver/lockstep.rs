@@ -41,6 +41,7 @@ pub const MODEL: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// The time between a broker's timeout and the next scan is exempt.
 const NAME: &str = "a NameServer answers as its reference model";
 /// Settings that an operator also changes by request.
 const SWITCHES: [&str; 6] = [

@@ -149,7 +149,8 @@ impl Client {
         is_done
     }
 
-    /// A power cut at this moment would leave the file, or its backup if the next save is under way.
+    /// A power cut at this moment would leave the file, or its backup if the next save is under way. Requests without a
+    /// response are exempt.
     fn check_durable(&self, key: &str) {
         let drive = self.world.disk(self.nameserver);
         if KV_FILES.iter().all(|path| drive.peek_durable(Path::new(path), 0, 1).is_none()) {

@@ -41,6 +41,7 @@ impl Silence {
         self.during.end + GIVING_UP + RETRY + LOOK_EVERY + unnoticed
     }
 
+    /// The broker gets one more period to return if the NameServer lost the connection. Other scenarios allow more.
     fn judge(&self, at: Duration, is_named: bool) -> Verdict {
         let Range { start, end } = self.during;
         // The broker was last heard within one period before the silence.

@@ -14,6 +14,8 @@ use crate::cluster::{Cluster, BROKER_PORT};
 use crate::kit::requests;
 use crate::scenarios::Verdict;
 
+/// Routes get 3 s after a broker's restart. After a NameServer's restart or a cut, they get one registration period and
+/// 25 s.
 const MATCH: &str = "routes match the brokers' topics";
 
 /// What one broker has acknowledged.

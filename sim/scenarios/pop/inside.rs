@@ -10,9 +10,9 @@ use crate::kit::replication::slaves::started;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 
-/// INV-POP-7.
+/// INV-POP-7. They are compared once a run, without consumers. Deadlines are exempt.
 pub(crate) const REPLAYED: &str = "a replay of the POP journal equals memory";
-/// INV-POP-10.
+/// INV-POP-10. It is checked once a run.
 pub(crate) const BOUNDED: &str = "POP state follows what is open";
 
 /// Longer than the journal's tick, which rewrites old States.

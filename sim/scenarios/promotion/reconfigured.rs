@@ -121,6 +121,7 @@ async fn stale(world: World, plan: Arc<Plan>) -> Verdict {
     end_without_loss(&cluster, &plan).await
 }
 
+/// Slaves get 20 s to follow the newer master.
 async fn same_address(world: World, plan: Arc<Plan>) -> Verdict {
     let (cluster, mut random) = (begin_in_sync(&world, &plan).await?, world.random("reconfigured"));
     let (workload, watch) = (Workload::start(&cluster, &plan), OneMaster::watch(&cluster));

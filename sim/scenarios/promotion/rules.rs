@@ -39,7 +39,9 @@ pub const RULES: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// A forced promotion is exempt.
 const REFUSED: &str = "a promotion that may lose messages is refused";
+/// It tolerates 200 ms.
 const TAKES_OVER: &str = "a promoted slave takes over at once";
 const STAYS: &str = "a promotion survives a power cut";
 const BEHIND: &str = "behind";
@@ -47,6 +49,7 @@ const AHEAD: &str = "ahead";
 const FOLLOW: &str = "both slaves follow";
 const SENT: &str = "messages were sent";
 
+/// A slave whose promotion was refused gets 4 s to follow again.
 async fn play(world: World, plan: Arc<Plan>) -> Verdict {
     let (mut cluster, mut random) = (calm::begin(&world, &plan).await?, world.random("rules"));
     let (mut script, first) = (Script::begin(&world, &plan), random.below(2) as usize);

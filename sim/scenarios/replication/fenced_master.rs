@@ -29,6 +29,7 @@ pub const FENCED: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// Slaves that do not respond at the master's start do not count.
 const FENCES: &str = "a master that has lost confirmed messages takes no more";
 const COPIED: &str = "both slaves have the log";
 

@@ -31,6 +31,7 @@ pub const FLOW_CONTROL: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// It tolerates a burst of one second, and 0.5 s at the end.
 const PACED: &str = "a slave gets the log at the configured rate";
 const BURST: &str = "a burst begins";
 

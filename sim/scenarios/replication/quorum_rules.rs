@@ -49,9 +49,11 @@ pub const RULES: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// This checker and the next two tolerate 200 ms.
 const RESPONSE: &str = "a SYNC_MASTER responds as its quorum dictates";
 const IN_SYNC: &str = "the in-sync set follows the slaves' reports";
 const VISIBLE: &str = "consumers see exactly what is confirmed";
+/// It tolerates one heartbeat interval.
 const SILENCE: &str = "an HA connection ends after 20 s of silence, and only then";
 
 const ROUND: &str = "a round begins";

@@ -38,6 +38,7 @@ pub const PULLS: Scenario = Scenario {
 };
 
 const SAFE: &str = "a slave shows nothing that its master may lose";
+/// The 4 s after the master goes or returns are exempt.
 const RULES: &str = "a slave responds to pulls as its settings say";
 const SENDS: &str = "sends begin";
 const PULLED: &str = "the slave was read";

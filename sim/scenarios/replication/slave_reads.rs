@@ -40,6 +40,7 @@ pub const READS: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// Offsets beyond the slave's queue are exempt.
 const STAYS: &str = "what is committed at a slave stays";
 /// A broker that serves again has asked its slaves, which takes no longer than this.
 const SERVES_WITHIN: Duration = Duration::from_secs(30);

@@ -44,7 +44,9 @@ pub const TABLES: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// The 4 s after a slave's return are exempt.
 const COPIED: &str = "a slave has each change of its master's tables in time";
+/// Changes within the last save interval are exempt.
 const KEPT: &str = "a slave saves the tables that it has copied";
 const SLAVE: &str = "broker-0-slave-1";
 const ROUND: &str = "a round begins";

@@ -62,8 +62,10 @@ pub const NEIGHBOURS: Scenario = Scenario {
     play: |world, plan| neighbours(world, plan).boxed_local(),
 };
 
+/// Only `cold_cache` and `cold_neighbours` check this and the next promise. No broker restarts in them.
 pub(crate) const NEVER_BLOCKED: &str = "no thread that serves connections waits for the device";
 pub(crate) const WARM_WAITS: &str = "a warm request waits for no cold read";
+/// Only `cold_neighbours` checks this and the next promise.
 pub(crate) const SIDE_BY_SIDE: &str = "the reads of one pull run side by side";
 pub(crate) const SHARED: &str = "connections share the device fairly";
 const SERVED: &str = "cold requests are served";

@@ -26,6 +26,7 @@ pub const WINDOW: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// The 50 ms around the window's end are exempt.
 const EXACT: &str = "a key is known for its window and no longer";
 /// A response takes less than this.
 const MARGIN_MS: i64 = 50;

@@ -40,6 +40,7 @@ pub const RULES: Scenario = Scenario {
     play: |world, plan| play(world, plan).boxed_local(),
 };
 
+/// `retention_rules` checks this and the next two promises.
 const IN_TIME: &str = "retention deletes in time";
 const FOLLOW: &str = "queues and index follow retention";
 const REFUSED: &str = "sends are refused only while the disk is too full";

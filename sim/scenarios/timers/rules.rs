@@ -48,7 +48,9 @@ pub const FAR: Scenario = Scenario {
     play: |world, plan| far(world, plan).boxed_local(),
 };
 
+/// Only `send_rules` checks it.
 const RESPONSE: &str = "a send gets its documented response";
+/// Only `send_rules` and `timers_far` check it.
 const AS_SENT: &str = "a message comes once, as it was sent, at its time";
 
 const DAY_MS: i64 = 24 * 3_600_000;

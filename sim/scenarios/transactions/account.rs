@@ -7,7 +7,9 @@ use crate::history::Message;
 use crate::scenarios::Verdict;
 
 const ENDS_ONCE: &str = "a transaction ends once in the log";
+/// A retried half message may restart the count.
 const COUNTED: &str = "back-checks are counted";
+/// The file is looked at every 100 ms.
 pub(super) const PROGRESS: &str = "transaction progress is behind the durable log";
 
 /// A record of the commit log that concerns a transaction.

@@ -7,8 +7,11 @@ use crate::checkers::Violation;
 use crate::kit::transactions::sellers::Talk;
 use crate::scenarios::Verdict;
 
+/// Runs that move a broker's clock are exempt.
 const NOT_EARLY: &str = "back-checks are not early";
+/// The 12 s after a fault are exempt. So are poor networks, swarms and the library's producer, also from the next two.
 const IN_TIME: &str = "back-checks come once a round";
+/// Transactions within 32 s of a fault are exempt from this checker and the next.
 const HEARD: &str = "only back-checks that are sent count";
 const NEEDED: &str = "a decided transaction is not checked";
 

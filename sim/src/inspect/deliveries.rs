@@ -14,8 +14,13 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::world::{NodeId, World};
 
+/// Clusters with slaves are exempt from all three checkers. A clock fault while a message waits excuses an early
+/// delivery. A late one is excused by any earlier clock fault, disk waits and errors, pauses, a full disk, and a move
+/// to the timer.
 pub(crate) const PUNCTUAL: &str = "due messages are written on time";
+/// Disk errors and a full disk excuse a wrong order.
 pub(crate) const IN_ORDER: &str = "due messages keep their order";
+/// A repetition is also excused by disk errors, pauses, and a stop whose last fsync takes over 2 s.
 pub(crate) const REPEATED: &str = "a delivery is repeated only after a crash";
 
 /// A delay level that has caught up sleeps for 100 ms.

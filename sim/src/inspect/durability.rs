@@ -11,7 +11,7 @@ use crate::history::{Event, Message, Timed};
 use crate::ledger::Record;
 use crate::scenarios::Verdict;
 
-/// The promise of SYNC_FLUSH.
+/// The promise of SYNC_FLUSH. With slaves, any member's copy counts.
 pub(crate) const DURABLE_FIRST: &str = "nothing is acknowledged or consumed before it is durable";
 
 /// Records by the message that they are about. A recall is about the message that it names.

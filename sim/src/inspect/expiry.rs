@@ -6,7 +6,7 @@ use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::scenarios::Verdict;
 
-/// The promise.
+/// The promise. Only `disk_too_small` checks it.
 pub const OLDEST_GO: &str = "only the oldest messages expire";
 
 /// Of one broker: no acknowledged message is gone while one is kept that was acknowledged before it was sent, and not all

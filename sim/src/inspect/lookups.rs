@@ -2,7 +2,7 @@
 
 use crate::checkers::Violation;
 
-/// The promise.
+/// The promise. Disks that a fault has corrupted are exempt.
 pub const LOOKED_UP: &str = "what is stored can be looked up";
 
 /// A record as a broker has shown it.

@@ -41,7 +41,7 @@ pub(super) async fn stop(world: &World, brokers: &[NodeId]) -> Result<Vec<NodeId
     }
 }
 
-/// The check has nothing to say of a stopped broker's store but notes.
+/// The check has nothing to say of a stopped broker's store but notes. Disks that a fault has corrupted are exempt.
 pub(super) fn is_sound(world: &World, plan: &Plan, node: NodeId) -> Verdict {
     sometimes!("a store was checked at the end of a run");
     let config = plan.config().expect("a plan that was read or drawn has good settings");

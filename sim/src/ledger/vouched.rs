@@ -20,11 +20,14 @@ use crate::scenarios::Verdict;
 use crate::sometimes;
 
 /// Checkpoint, queue table, delay progress, timer log and the removal of `abort` or of a segment all state that
-/// something is on the disk. Recovery believes them.
+/// something is on the disk. Recovery believes them. Exempt: the queue entries of a segment that a fault has removed,
+/// and a delivered copy that several waiting records could have. The removal of a segment is not judged at slaves, nor
+/// by its moved messages under forced cleaning.
 pub(crate) const VOUCHED: &str = "what a file vouches for is durable";
-/// Under SYNC_FLUSH at once, under ASYNC_FLUSH within `flushIntervalCommitLog`.
+/// Under SYNC_FLUSH at once, under ASYNC_FLUSH within `flushIntervalCommitLog`. Exempt: time spent waiting for the
+/// disk, pauses, and a process that met a disk error or had its settings changed.
 pub(crate) const SYNCED_IN_TIME: &str = "the log is synced in time";
-/// INV-RET-1.
+/// INV-RET-1. Slaves are exempt, and so is a broker whose settings were changed.
 pub(crate) const NEEDLESS: &str = "retention deletes nothing needlessly";
 
 /// For group commit and the rounding of timers.

@@ -12,7 +12,8 @@ use crate::checkers::Violation;
 use crate::history::{Event, Message};
 use crate::world::{NodeId, World};
 
-/// The checker's name.
+/// Messages are exempt if they were sent before a promotion, a change of the quorum, or a lost or swapped disk. Under
+/// ASYNC_FLUSH, so are those before a power cut or a failed fsync. A disk that lied or rotted counts as a copy.
 pub(crate) const ON_QUORUM: &str = "what a SYNC_MASTER confirms is on enough replicas";
 
 /// The checker of one cluster.

@@ -7,6 +7,7 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::ledger::Record;
 
+/// A request that spans an election is exempt. POP at a SYNC_MASTER needs one copy.
 pub(crate) const SAFE: &str = "a response comes once its record is safe";
 /// The topic of the POP journal.
 pub(crate) const POP_JOURNAL: &str = "rmq_sys_pop";

@@ -16,6 +16,7 @@ use crate::scenarios::Verdict;
 use crate::world::NodeId;
 use crate::{sometimes, workload};
 
+/// Masters get 20 s.
 pub(crate) const GOES_ON: &str = "a healthy majority goes on while a fault lasts";
 const CARRIED_OUT: &str = "an administrator's request is carried out";
 

@@ -16,6 +16,7 @@ use crate::stage::failover::checkers::TABLES;
 use crate::stage::lasting::Phase;
 use crate::stage::{Bounds, Stage};
 
+/// A name with a failed change is exempt.
 const ROUTED: &str = "routes match the brokers' topics";
 /// Resets move groups within its first queue.
 const TOPIC: &str = "ledger";

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
+/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
+/// With failover, it exempts a forced election, and records that faults took from every member of the in-sync set.
 const NAME: &str = "nothing is read above the confirmed position";
 
 /// What a consumer got is at the end where it was: it was never shown something that a crash could still take away.

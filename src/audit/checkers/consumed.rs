@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::Violation;
 use crate::audit::history::{Event, Message, Place};
 
-/// `group` consumed every message that was acknowledged, from its queue or from the retry queue.
+/// `group` consumed every message that was acknowledged, from its queue or from the retry queue. The simulator gives it
+/// 5 s after a hand-over, and 180 s after a storm.
 pub fn everything_consumed(history: &[Event], group: &str) -> Result<(), Violation> {
     let consumed: BTreeSet<Message> = consumed_by(history, group).map(|(message, _)| message).collect();
     match acknowledged(history).find(|(message, _)| !consumed.contains(message)) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::Event;
 
+/// Each attempt to hand a message back may store one copy.
 const NAME: &str = "failed messages end as dead letters";
 
 #[derive(Default)]

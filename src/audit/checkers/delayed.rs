@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Timed};
 
+/// A send that ASYNC_FLUSH lost is exempt. A lost delivery is no excuse.
 const NAME: &str = "delayed messages are kept and on time";
 /// Brokers count whole milliseconds of their own clock.
 const PRECISION: Duration = Duration::from_millis(1);

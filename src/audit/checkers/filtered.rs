@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Violation;
 use crate::audit::history::Event;
 
+/// A message may come more than once.
 const NAME: &str = "a filtered group gets exactly what matches";
 
 /// A group and whether it wants a message.

@@ -6,6 +6,9 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Place, Timed};
 
+/// Under ASYNC_FLUSH, the simulator exempts exactly the records that were not on the device at a power cut or a failed
+/// fsync. It also exempts the loss of two disks of a SYNC_MASTER's group. With failover, it exempts a forced election,
+/// and records that faults took from every member of the in-sync set.
 const NAME: &str = "acknowledged messages are kept";
 const SYNCED: &str = "what is old enough to be synced is kept";
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::{Event, Message};
 
+/// Sends without an acknowledgement are exempt.
 const NAME: &str = "messages of a key keep their order";
 
 /// A message is consumed for the first time only when every message of its key has been that was acknowledged before it was

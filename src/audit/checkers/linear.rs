@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::Violation;
 use crate::audit::history::Event;
 
+/// Requests without a response may or may not have taken effect.
 const NAME: &str = "registers are linearizable";
 /// Operations on one register at most: a history for this checker is a short one.
 const OPERATIONS_MAX: usize = 128;

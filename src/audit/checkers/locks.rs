@@ -41,7 +41,7 @@ pub fn one_lock_holder(history: &[Timed]) -> Result<(), Violation> {
 }
 
 /// After all faults have ended, every queue that was ever locked is granted to somebody within `limit`, and again within
-/// every further `limit` until the history ends: whoever holds it renews it.
+/// every further `limit` until the history ends: whoever holds it renews it. The simulator's limit is 90 s.
 pub fn locks_come_free(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = history.iter().rposition(|(_, event)| matches!(event, Event::Healed)) else { return Ok(()) };
     let (began, ended) = (history[healed].0, history.last().map_or(Duration::ZERO, |(at, _)| *at));

@@ -29,7 +29,7 @@ pub fn topics_kept(history: &[Event]) -> Result<(), Violation> {
 type Clients<'a> = BTreeMap<&'a Arc<str>, (bool, Duration)>;
 
 /// Whoever asks a broker for a group's members is told of no stranger, and of nobody who left longer than `limit` ago.
-/// After all faults have ended and `limit` later, everybody is told of who is there.
+/// After all faults have ended and `limit` later, everybody is told of who is there. The simulator's limit is 30 s.
 pub fn members_true(history: &[Timed], limit: Duration) -> Result<(), Violation> {
     let healed = history.iter().rev().find(|(_, event)| matches!(event, Event::Healed)).map(|(at, _)| *at);
     let mut groups: BTreeMap<&Arc<str>, Clients<'_>> = BTreeMap::new();

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place, Queue};
 
+/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
 const NAME: &str = "offsets are dense and unique";
 
 /// At the end each queue holds its messages with consecutive offsets; and no offset ever named two messages, whoever was

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
+/// Delayed and handed-back messages are exempt, because they have a second copy.
 const NAME: &str = "messages are stored once";
 
 /// No message lies in two places. Every attempt to send is a message of its own here, so a client's retry is no excuse.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::audit::history::{Event, Queue};
 
+/// Under ASYNC_FLUSH, the simulator exempts the records that were not on the device at a power cut or a failed fsync.
 const NAME: &str = "a queue keeps the order of its sends";
 
 /// A message that was acknowledged before another one of its queue was begun has the smaller offset.

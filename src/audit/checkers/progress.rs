@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::Violation;
 use crate::audit::history::{Event, Queue, Timed};
 
+/// The simulator exempts commits of the last 5 or 10 s before a crash.
 const NAME: &str = "offsets are what was committed";
 
 #[derive(Default)]

@@ -11,7 +11,7 @@ fn healed(history: &[Timed]) -> Option<Duration> {
 }
 
 /// A message that was acknowledged after the last fault reaches every one of `groups` within `limit`, though nobody
-/// asks again: whoever waits is told.
+/// asks again: whoever waits is told. The simulator's limit is 1 s for the library, and 2 s for a raw consumer.
 pub fn delivered_soon(history: &[Timed], groups: &[&str], limit: Duration) -> Result<(), Violation> {
     let Some(healed) = healed(history) else { return Ok(()) };
     let ended = history.last().map_or(Duration::ZERO, |(at, _)| *at);

@@ -7,6 +7,7 @@ use super::Violation;
 use crate::audit::history::{Event, Timed};
 use crate::proto::message::names;
 
+/// A send or recall that ASYNC_FLUSH lost is exempt from these checkers. A lost delivery is no excuse.
 const KEPT: &str = "timed messages are kept";
 const ONCE: &str = "timed messages come once";
 const EARLY: &str = "timed messages are not early";

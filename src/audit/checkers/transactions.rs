@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Violation;
 use crate::audit::history::{Event, Place};
 
+/// Under ASYNC_FLUSH two things are exempt: an acknowledgement that is younger than one flush at a power cut, and the
+/// offset at which a consumer saw a message.
 const NAME: &str = "a transaction takes effect exactly as first decided";
 
 /// What a run leaves standing.

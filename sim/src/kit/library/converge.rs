@@ -15,7 +15,10 @@ use crate::kit::peer::Peer;
 use crate::scenarios::Verdict;
 use crate::world::World;
 
+/// Members get 5 s, 15 s more with batched notifications, and 31 s more for a dead member's locks. After a storm they
+/// get 180 s. Consistent hashing may be uneven.
 const SHARED: &str = "queues are shared evenly, with one owner each";
+/// Members get 6 s, 41 s after a broker's crash, and 180 s after a storm.
 const COMMITTED: &str = "what is consumed is committed";
 
 /// Repeats `check` until it passes. The last failure counts once `limit` is over.

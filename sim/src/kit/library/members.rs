@@ -98,7 +98,7 @@ impl Member {
         world.run_program(node);
     }
 
-    /// Stops the member in order. It must end in time, whatever the brokers do.
+    /// Stops the member in order. It must end in time, whatever the brokers do. It gets 60 s.
     pub async fn stop(&mut self, world: &World) {
         let (deadline, is_asked) = (world.now() + STOP_LIMIT, world.ask_to_stop(self.node));
         while is_asked && !world.has_stopped(self.node) {

@@ -45,7 +45,7 @@ pub fn key_of(message: u64) -> u64 {
     message % 7
 }
 
-/// So many of 1,000 messages are sent in the order of their keys.
+/// So many of 1,000 messages are sent in the order of their keys. A send may end 200 ms after its timeout.
 fn produce_partly_in_order(
     world: &World,
     cluster: &Cluster,

@@ -29,7 +29,7 @@ pub(crate) async fn begin(world: &World, plan: &Plan) -> Result<Cluster, Violati
     Ok(cluster)
 }
 
-/// Within `limit` every slave has reported the master's whole log.
+/// Within `limit` every slave has reported the master's whole log. A slave that is back gets 4 s.
 pub(crate) async fn all_caught_up(cluster: &Cluster, limit: Duration) -> Verdict {
     let behind = || async {
         let status = replication_at(cluster, cluster.brokers[0]).await.unwrap_or_default();

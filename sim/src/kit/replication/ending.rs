@@ -63,7 +63,8 @@ fn is_all_consumed(cluster: &Cluster, plan: &Plan, history: &[Timed]) -> bool {
     })
 }
 
-/// Within `limit` every slave has its master's log, byte for byte, and the epochs of that log.
+/// Within `limit` every slave has its master's log, byte for byte, and the epochs of that log. The epochs on a disk
+/// that lied about an fsync are exempt.
 pub(crate) async fn slaves_are_copies(cluster: &Cluster, limit: Duration) -> Verdict {
     let world = &cluster.world;
     logs_become_equal(cluster, limit).await?;

@@ -37,7 +37,8 @@ async fn keep_sending(cluster: Cluster, node: NodeId) {
     }
 }
 
-/// One such send, to the topic that has the broker's name and that no history tells of.
+/// One such send, to the topic that has the broker's name and that no history tells of. A send that began before a
+/// promotion's response is exempt.
 pub(crate) async fn send_once(cluster: &Cluster, node: NodeId) {
     let term = cluster.masters(0).term();
     let is_acknowledged = send_to(cluster, node, &cluster.broker_name(0)).await == Some(response::SUCCESS);

@@ -34,7 +34,9 @@ pub(crate) const WORKING: &str = "clients work";
 /// The step at which a promotion has been answered.
 pub(crate) const PROMOTED: &str = "a slave was promoted";
 
+/// A restart of the slave excuses it, and so does a promoted master.
 const NEVER_BACK: &str = "no offset goes back at a slave";
+/// Slaves get 60 s for that.
 const SAME: &str = "slaves have their master's tables";
 /// How long one request may take.
 const LIMIT: Duration = Duration::from_secs(2);

@@ -336,6 +336,7 @@ struct Answers {
 }
 
 impl Answers {
+    /// The back-checks that the library's producer gets are not compared with what was sent.
     fn answer(&self, question: &Command) -> Option<Command> {
         let ext = question.ext_fields().ok()?;
         let header = CheckTransactionState::decode(&ext).ok()?;

@@ -7,9 +7,12 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
+/// Requests without a response are exempt.
 pub(crate) const STORED: &str = "a topic holds what was sent, committed and not recalled, once";
+/// Exempt: a resized topic, and faults with two groups, where a key moves to the other one.
 pub(crate) const KEYED: &str = "a key keeps its queue and its order";
 pub(crate) const DELIVERED: &str = "a group gets only what is due and matches";
+/// The lag may be too high until the end.
 pub(crate) const TRUE_LAG: &str = "the lag counts every message that is owed";
 
 /// Broker, queue and offset.

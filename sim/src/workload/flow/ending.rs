@@ -23,8 +23,12 @@ use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Via};
 
+/// Clients get 25 s. Remoting clients get two route polls more, or three after wrong names. gRPC clients get their
+/// keep-alive more.
 pub(crate) const SENDS: &str = "sends go on in the documented time";
+/// Deliveries get 10 s more than sends, and ordered ones one lease more.
 pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
+/// Messages get two leases more than deliveries.
 pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);

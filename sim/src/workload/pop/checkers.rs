@@ -8,25 +8,26 @@ use crate::checkers::Violation;
 use crate::history::Message;
 use crate::scenarios::Verdict;
 
-/// INV-POP-1.
+/// INV-POP-1. Exempt: expired messages, and offsets that the successor of an ASYNC_MASTER has copied.
 pub(crate) const ACCOUNTED: &str = "every POP message is open, acknowledged or dead";
-/// INV-POP-2.
+/// INV-POP-2. In a FIFO queue, an ack behind an open message of its batch is exempt.
 pub(crate) const ACKED: &str = "an acknowledged message does not come again";
-/// INV-POP-3.
+/// INV-POP-3. It tolerates 2 ms, and 1 s across a promotion.
 pub(crate) const INVISIBLE: &str = "a leased message is invisible";
 /// INV-POP-4.
 pub(crate) const HANDLE: &str = "a handle acts only on its own delivery";
-/// INV-POP-5.
+/// INV-POP-5. A receive without a response may use up one attempt. So may one that its forwarding broker gave up.
 pub(crate) const ATTEMPTS: &str = "attempts are counted, and end in one dead letter";
 /// INV-POP-6.
 pub(crate) const FIFO: &str = "a FIFO queue has one batch out, from its oldest open message";
-/// INV-POP-8.
+/// INV-POP-8. Exempt: a power cut under ASYNC_FLUSH, and the loss of an ASYNC_MASTER.
 pub(crate) const CONFIRMED: &str = "only confirmed messages are leased";
-/// INV-POP-9.
+/// INV-POP-9. Only `pop_calm` checks it.
 pub(crate) const PROMPT: &str = "a waiting receive gets a message at once";
-/// INV-POP-9.
+/// INV-POP-9. The group gets 120 s.
 pub(crate) const DRAINED: &str = "a healed POP group ends with nothing open";
-/// What a story expects of one request.
+/// What a story expects of one request. Only scenarios that go step by step check it. `pop_reset` exempts a slave that
+/// restarted before it had copied the offsets.
 pub(crate) const DOCUMENTED: &str = "a POP request gets its documented response";
 
 const WAKES_WITHIN: Duration = Duration::from_millis(100);

@@ -26,6 +26,7 @@ use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 use crate::world::NodeId;
 
+/// A slave that the acknowledgement names as lacking the change is exempt from this checker and the next.
 pub(crate) const RIGHTS: &str = "nothing is stored or read without the right";
 pub(crate) const GRANTED: &str = "a granted right holds";
 

@@ -21,6 +21,7 @@ use crate::stage::failover::RECOVERY;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
 
+/// It is checked once the servers have settled.
 const DOCUMENTED: &str = "a gRPC call gets its documented response";
 const BROKER: &str = "broker-0";
 /// Of every group here.

@@ -29,29 +29,33 @@ use crate::world::NodeId;
 
 /// INV-FO-1.
 pub const ONE_MASTER: &str = "an epoch has one master";
-/// INV-FO-2.
+/// INV-FO-2. Exempt: a start whose machine has lost data since, and a disk with bit rot.
 pub const TRUSTED: &str = "a trusted member has all that was confirmed";
-/// INV-FO-3. The checkers of histories judge it too.
+/// INV-FO-3. The checkers of histories judge it too. Exempt: a forced election, and records that faults took from every
+/// member of the set.
 pub const INHERITED: &str = "a new master has all that was confirmed";
-/// INV-FO-4.
+/// INV-FO-4. It has the exemptions of INV-FO-2.
 pub const FENCED: &str = "an old master confirms nothing that its successor lacks";
 /// INV-FO-5.
 pub const COUNTED: &str = "a master counts the whole in-sync set";
-/// INV-FO-6.
+/// INV-FO-6. A forced election is exempt.
 pub const MINIMUM: &str = "no shrink goes below minInSyncReplicas";
-/// INV-FO-7.
+/// INV-FO-7. A forced election and an adoption are exempt.
 pub const ELECTED: &str = "only force elects outside the rules";
-/// INV-FO-7.
+/// INV-FO-7. Exempt: messages that were not synced at that member, or that lie behind a hole that a crash has left in
+/// its log.
 pub const PARKED: &str = "what a forced election cuts is quarantined";
-/// INV-FO-8.
+/// INV-FO-8. Only scenarios and workloads that change tables check it. Workloads exempt a name with a failed change,
+/// and a reset whose response says that it stopped at offset 0.
 pub const TABLES: &str = "an acknowledged change of a table survives";
-/// INV-FO-9.
+/// INV-FO-9. Entries that a later leader may have cut are exempt.
 pub const VOTERS: &str = "a voter remembers what it has answered";
-/// INV-FO-10.
+/// INV-FO-10. If no trusted member is left and one of the set is gone for good, the run forces an election and counts
+/// from there.
 pub const LIVELY: &str = "a group recovers by itself";
-/// Decision 5: the loss of a slave is no reason to elect.
+/// Decision 5: the loss of a slave is no reason to elect. Only `failover_slave` checks it.
 pub const STAYS: &str = "a healthy master stays";
-/// NameServers follow the elections.
+/// NameServers follow the elections. They get 15 s.
 pub const ONE_ROUTE: &str = "routes name the elected master";
 
 /// What the checkers have seen of one broker.
