@@ -53,7 +53,7 @@ pub const VOTERS: &str = "a voter remembers what it has answered";
 /// INV-FO-10. If no trusted member is left and one of the set is gone for good, the run forces an election and counts
 /// from there.
 pub const LIVELY: &str = "a group recovers by itself";
-/// Decision 5: the loss of a slave is no reason to elect. Only `failover_slave` checks it.
+/// The loss of a slave is no reason to elect. Only `failover_slave` checks it.
 pub const STAYS: &str = "a healthy master stays";
 /// NameServers follow the elections. They get 15 s.
 pub const ONE_ROUTE: &str = "routes name the elected master";
