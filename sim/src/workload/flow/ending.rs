@@ -23,8 +23,12 @@ use crate::stage::lasting::Phase;
 use crate::workload::pop::checkers;
 use crate::workload::{Consumes, Via};
 
+/// Clients get 25 s. Remoting clients get two route polls more, or three after wrong names. gRPC clients get their
+/// keep-alive more.
 pub(crate) const SENDS: &str = "sends go on in the documented time";
+/// Deliveries get 10 s more than sends, and ordered ones one lease more.
 pub(crate) const DELIVERIES: &str = "deliveries go on in the documented time";
+/// Messages get two leases more than deliveries.
 pub(crate) const FINISHED: &str = "every owed message ends as consumed or as a dead letter";
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -33,7 +37,7 @@ const MARGIN: Duration = Duration::from_secs(10);
 /// The longest that a lost lease or lock hides a message.
 const LEASE: Duration = Duration::from_secs(60);
 
-/// How long after a fault a client may need to reach the master again (docs/replication.md, "What clients see").
+/// How long after a fault a client may need to reach the master again (docs/failover.md, "What clients see").
 fn finds_master_within(via: Via, plan: &Plan) -> Duration {
     // A connection from the time of wrong names can lead to the silent NameServer a second time.
     let polls = 2 + u32::from(plan.faults.iter().any(|timed| timed.fault.kind().name == "stale_names"));
