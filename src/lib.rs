@@ -55,6 +55,10 @@ pub mod audit;
 )]
 pub mod client;
 #[cfg(feature = "tokio")]
+mod admin;
+#[cfg(feature = "tokio")]
+mod http;
+#[cfg(feature = "tokio")]
 #[doc(hidden)]
 pub mod cli;
 mod compat;

@@ -5,9 +5,9 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgAction, Args, Command, CommandFactory, Error, FromArgMatches};
 
-use super::connect::ClusterArgs;
-use super::console::choose_log_format;
-use super::show::ListArgs;
+use super::support::connect::ClusterArgs;
+use super::support::output::choose_log_format;
+use super::support::show::ListArgs;
 use super::{mqadmin, Cli};
 
 /// Stands for every command in [`OTHER_WORDS`].

@@ -1,63 +1,30 @@
-//! The commands of the one binary.
+//! The command line of the one binary: parses it, and runs the command. No folder below imports this file.
 
-mod acl;
 mod arguments;
-mod audit;
 mod bench;
-mod cluster;
-mod connect;
-mod console;
-mod context;
-mod dlq;
-mod fail;
-mod generate;
-mod group;
-mod hosted;
-mod http;
-mod login;
-mod message;
+mod commands;
 mod mqadmin;
-mod offset;
-mod promote;
-mod secure;
-mod send;
 mod serve;
-mod serve_addresses;
-mod serve_enforced;
-mod serve_grpc;
-mod serve_own_name;
-mod serve_peers;
-mod settings;
-mod show;
-#[cfg(feature = "tokio")]
-mod signals;
-mod store_check;
-mod store_parked;
-mod tail;
-mod topic;
-mod trace;
-mod txn;
-mod user;
+mod support;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 
-use self::console::tell;
-use self::http::HttpArgs;
-use self::serve_addresses::AddressArgs;
-use self::serve_peers::PeersArgs;
-use self::settings::Given;
-
-/// Something was refused or not found.
-pub const EXIT_REFUSED: u8 = 1;
-/// The command line is wrong (clap uses the same number).
-pub const EXIT_USAGE: u8 = 2;
-/// A server is unreachable or did not answer in time.
-pub const EXIT_UNREACHABLE: u8 = 3;
-/// A bug of ours.
-pub const EXIT_BUG: u8 = 70;
+use self::commands::{
+    acl, audit, broker, cluster, context, dlq, generate, group, message, offset, send, store, tail, topic, txn, user,
+};
+use self::serve::addresses::AddressArgs;
+pub use self::serve::args::{BrokerArgs, NameserverArgs, UpArgs};
+use self::serve::grpc::GrpcArgs;
+use self::serve::peers::PeersArgs;
+use self::serve::settings::Given;
+use self::serve::{console, secure};
+use self::support::output::{self, tell};
+pub use self::support::{EXIT_BUG, EXIT_REFUSED, EXIT_UNREACHABLE, EXIT_USAGE};
+use crate::admin::failure;
+pub use crate::admin::failure::UsageError;
+use crate::http::HttpArgs;
 
 /// `build.rs` finds the commit.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("METAQ_COMMIT"), ")");
@@ -87,7 +54,7 @@ const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("META
 /// NAMESRV_ADDR=127.0.0.1:9876
 #[derive(Debug, Parser)]
 #[command(name = "metaq", version = VERSION, verbatim_doc_comment, arg_required_else_help = true)]
-#[command(mut_subcommands = console::with_log_format)]
+#[command(mut_subcommands = output::with_log_format)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -112,7 +79,7 @@ enum Command {
         #[command(flatten)]
         addresses: AddressArgs,
         #[command(flatten)]
-        grpc: serve_grpc::GrpcArgs,
+        grpc: GrpcArgs,
         #[command(flatten)]
         http: HttpArgs,
     },
@@ -140,11 +107,11 @@ enum Command {
         #[command(flatten)]
         addresses: AddressArgs,
         #[command(flatten)]
-        grpc: serve_grpc::GrpcArgs,
+        grpc: GrpcArgs,
         #[command(flatten)]
         http: HttpArgs,
     },
-    Console(http::ConsoleArgs),
+    Console(console::ConsoleArgs),
     Send(send::SendArgs),
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats, brokers
@@ -168,96 +135,24 @@ enum Command {
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
     /// Inspect a store's files: check, parked
-    Store(store_check::StoreArgs),
+    Store(store::StoreArgs),
     Mqadmin(mqadmin::MqadminArgs),
     Completions(generate::CompletionsArgs),
     Man(generate::ManArgs),
 }
 
-/// Arguments of `metaq up`.
-#[derive(Debug, Args)]
-pub struct UpArgs {
-    /// Data directory; created if missing and kept across restarts
-    #[arg(long, value_name = "DIR", default_value = "./metaq-data")]
-    pub data: PathBuf,
-    /// NameServer listen address (default: 127.0.0.1:9876 if the broker is on loopback, otherwise 0.0.0.0:9876)
-    #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:9876", hide_default_value = true)]
-    pub nameserver: String,
-    /// Broker listen address, whose host is also advertised to clients. The VIP channel of old clients uses this port -
-    /// 2
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:10911")]
-    pub broker: String,
-    /// Slaves to start in the same process. Slave N listens on the broker's port + 10 × N and keeps its data in
-    /// `slave-N` in the data directory
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u16).range(0..=9))]
-    pub slaves: u16,
-    /// Set a broker.conf or namesrv.conf key; repeatable
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub set: Vec<String>,
-}
-
-/// Arguments of `metaq nameserver`.
-#[derive(Debug, Args)]
-pub struct NameserverArgs {
-    /// Settings file with RocketMQ's namesrv.conf keys
-    #[arg(short = 'c', long = "config", alias = "configFile", value_name = "FILE")]
-    pub config: Option<PathBuf>,
-    /// Listen address (default: `bindAddress` and `listenPort`, which default to 0.0.0.0:9876)
-    #[arg(long, value_name = "HOST:PORT")]
-    pub listen: Option<String>,
-    /// Parent of the `namesrv` data directory (default: ./metaq-data if it has NameServer files, otherwise $HOME)
-    #[arg(long, value_name = "DIR", default_value = "./metaq-data", hide_default_value = true)]
-    pub data: PathBuf,
-    /// Set a namesrv.conf key; repeatable, overrides the file
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub set: Vec<String>,
-    /// Print all settings with their values and exit
-    #[arg(short = 'p', long, alias = "printConfigItem")]
-    pub print: bool,
-}
-
-/// Arguments of `metaq broker`.
-#[derive(Debug, Args)]
-#[command(args_conflicts_with_subcommands = true)]
-pub struct BrokerArgs {
-    /// Administer running brokers; without a subcommand, start a broker
-    #[command(subcommand)]
-    pub command: Option<promote::BrokerCommand>,
-    /// Settings file with RocketMQ's broker.conf keys
-    #[arg(short = 'c', long = "config", alias = "configFile", value_name = "FILE")]
-    pub config: Option<PathBuf>,
-    /// NameServer addresses, separated by `;` (default: `namesrvAddr`, then NAMESRV_ADDR)
-    #[arg(short = 'n', long = "namesrv", alias = "namesrvAddr", value_name = "HOST:PORT")]
-    pub nameservers: Option<String>,
-    /// Store directory (default: `storePathRootDir`, then ./store if it holds a store, then $HOME/store)
-    #[arg(long, value_name = "DIR")]
-    pub data: Option<PathBuf>,
-    /// Listen address (default: `bindAddress` and `listenPort`, which default to 0.0.0.0:10911)
-    #[arg(long, value_name = "HOST:PORT")]
-    pub listen: Option<String>,
-    /// 0 for the master of this brokerName, any other id for a slave; sets brokerId and brokerRole
-    #[arg(long, value_name = "ID")]
-    pub broker_id: Option<u64>,
-    /// Set a broker.conf key; repeatable, overrides the file
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub set: Vec<String>,
-    /// Print all settings with their values and exit
-    #[arg(short = 'p', long, alias = "printConfigItem")]
-    pub print: bool,
-}
-
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
     let cli = arguments::parse(std::env::args_os()).unwrap_or_else(|error| error.exit());
-    let outcome = run(cli).and_then(|code| console::all_written().map(|()| code));
+    let outcome = run(cli).and_then(|code| output::all_written().map(|()| code));
     match outcome {
         Ok(code) => code,
         Err(error) => {
-            tell!("error: {}", fail::story(&error));
-            for hint in fail::hints(&error) {
+            tell!("error: {}", failure::story(&error));
+            for hint in failure::hints(&error) {
                 tell!("hint: {hint}");
             }
-            ExitCode::from(fail::exit_code(&error))
+            ExitCode::from(support::exit_code(&error))
         }
     }
 }
@@ -269,12 +164,12 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             serve::up(args, &peers, &secure, grpc, http)
         }
         Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
-        Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => promote::run(command),
+        Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => broker::run(command),
         Command::Broker { mut args, failover, enable_proxy, addresses, grpc, http } => {
             addresses.add_to(&mut args.set);
             serve::broker(args, failover, grpc.on_by_default(enable_proxy), http)
         }
-        Command::Console(args) => http::run_console(args),
+        Command::Console(args) => console::run(args),
         Command::Send(args) => send::run(args),
         Command::Tail(args) => tail::run(args),
         Command::Topic(args) => topic::run(args),
@@ -290,7 +185,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Context(args) => context::run(args),
         Command::Audit(args) => audit::run(args),
         Command::Bench(args) => bench::run(args),
-        Command::Store(args) => store_check::run(args),
+        Command::Store(args) => store::run(args),
         Command::Mqadmin(args) => {
             let words = mqadmin::translate(args)?;
             run(Cli::parse_from(std::iter::once("metaq".to_owned()).chain(words)))
@@ -299,11 +194,6 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Man(args) => generate::man(args, Cli::command()),
     }
 }
-
-/// The command line asks for what cannot be.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct UsageError(pub String);
 
 #[cfg(test)]
 mod reference;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use clap::{Arg, Args, Command, CommandFactory};
 
-use super::connect::ClusterArgs;
-use super::show::{ConfirmArgs, ListArgs};
+use super::support::connect::ClusterArgs;
+use super::support::show::ConfirmArgs;
 use super::Cli;
 use crate::env::{real, OpenMode};
 
@@ -39,7 +39,7 @@ fn check(name: &str, committed: &str, generated: &str) {
 fn commands_page() -> String {
     let mut root = Cli::command();
     root.build();
-    let mut common = ConfirmArgs::augment_args(ListArgs::augment_args(ClusterArgs::augment_args(Command::new(""))));
+    let mut common = ConfirmArgs::augment_args(ClusterArgs::augment_args(Command::new("")));
     common.build();
     let common: Vec<String> = arguments(&common).map(row).collect();
 

@@ -89,6 +89,11 @@ impl NameServerSettings {
         Ok(())
     }
 
+    /// Whether a change of `key` by request takes effect at once.
+    pub(crate) fn is_live(key: &str) -> bool {
+        super::rows::OF_NAME_SERVER.get(key).is_some_and(|row| row.is_live)
+    }
+
     /// True if no request may change `key`.
     pub fn protects(&self, key: &str) -> bool {
         let listed = || self.config_black_list.split(';').any(|listed| listed.trim() == key);

@@ -70,7 +70,7 @@ static OF_BROKER: LazyLock<Rows> = LazyLock::new(|| {
     rows
 });
 
-static OF_NAME_SERVER: LazyLock<Rows> = LazyLock::new(|| {
+pub(super) static OF_NAME_SERVER: LazyLock<Rows> = LazyLock::new(|| {
     let mut rows = Rows::new();
     add::<NameServerSettings>(&mut rows, NameServerSettings::ROWS);
     add::<ControllerConfig>(&mut rows, ControllerConfig::ROWS);

@@ -14,7 +14,7 @@ use super::measured::grouped;
 use super::restart::Restart;
 use super::target::Target;
 use super::work::{Bench, Extent, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::env::real::{self, process};
 
 /// The topic of both brokers.

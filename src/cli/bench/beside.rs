@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::{json, Value};
 
 use super::measured::{grouped, median, Measured};
-use crate::cli::console::say;
+use crate::cli::support::output::say;
 
 /// How fast work goes here and, in the same rounds, there.
 pub struct Beside {

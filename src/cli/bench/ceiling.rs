@@ -12,7 +12,7 @@ use super::markdown::TableRow;
 use super::measured::{grouped, median, span, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 
 /// The probe's log, a sparse file: more than a run writes, so that the probe overwrites nothing.
 const PROBE_BYTES: u64 = 256 << 30;

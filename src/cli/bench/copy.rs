@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{bail, Context, Result};
 use clap::Args;
 
-use crate::cli::console::say;
+use crate::cli::support::output::say;
 use crate::env::real::poll::{Acceptor, Poller, Socket};
 use crate::env::{real, Clock, Disk, File, OpenMode};
 

@@ -13,7 +13,7 @@ use super::consume::AtEnd;
 use super::measured::{grouped, Measured};
 use super::target::Target;
 use super::work::{Bench, Extent, Pulls, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::client::ClientOptions;
 use crate::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction};
 use crate::env::real::{self, process};

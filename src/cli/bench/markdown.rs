@@ -1,6 +1,6 @@
 //! Results as rows of the table in docs/performance.md.
 
-use crate::cli::console::say;
+use crate::cli::support::output::say;
 
 /// One row; cells that do not apply stay empty.
 #[derive(Default)]

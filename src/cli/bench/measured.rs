@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{json, Value};
 
 use super::histogram::Histogram;
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 
 /// Counts of one load over one span of time.
 #[derive(Clone, Default)]

@@ -50,9 +50,9 @@ use self::table::{Format, Table};
 use self::target::Target;
 use self::wire::Wire;
 use self::work::{Bench, Extent, Pulls, Sends};
-use crate::cli::console::{say, tell};
-use crate::cli::login::LoginArgs;
-use crate::cli::show::seconds_f64;
+use crate::admin::text::seconds_f64;
+use crate::cli::support::login::LoginArgs;
+use crate::cli::support::output::{say, tell};
 use crate::env::real::{self, process};
 
 /// Measure a broker's throughput and latency

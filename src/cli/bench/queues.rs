@@ -16,7 +16,7 @@ use super::measured::{grouped, span, Measured};
 use super::restart::Restart;
 use super::target::Target;
 use super::work::{Bench, Extent, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::env::real::{self, process};
 use crate::proto::remoting::response;
 

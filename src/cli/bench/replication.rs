@@ -17,7 +17,7 @@ use super::measured::{median, span};
 use super::target::{call, Target};
 use super::wire::Wire;
 use super::work::{Bench, Extent, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::env::real::poll::Poller;
 use crate::env::real::{self, process};
 use crate::proto::body::{from_slice, KvTable};

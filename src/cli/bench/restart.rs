@@ -8,7 +8,7 @@ use serde_json::{json, Value};
 
 use super::local::{DataFolder, Ground, PrivateBroker};
 use super::measured::span;
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::env::real::process;
 
 /// A stop, a start after it, and a start after a crash.

@@ -13,7 +13,8 @@ use super::measured::{median, Measured};
 use super::wire::Wire;
 use super::work::{Bench, Extent, Pulls, Sends};
 use super::{ceiling, Common};
-use crate::cli::show::{Cell, JsonArg, ListArgs, Listing, Screen};
+use crate::admin::record;
+use crate::cli::support::show::{JsonArg, ListArgs};
 use crate::client::{Client, ClientOptions, Credentials, TlsOptions};
 use crate::env::real::{self, poll::Acceptor};
 use crate::proto::body::access::{AclInfo, EntryInfo, PolicyInfo, UserInfo};
@@ -51,14 +52,7 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
     let extent = Extent { messages: common.messages.or(Some(ROUND_MESSAGES)), ..common.extent(1.0) };
     let sends = |connections, in_flight| Sends { connections, in_flight, size: common.size, batch: 1, rate: None };
     let pulls = Pulls { connections: 1, in_flight: 4, groups: 1, records: 32, at_end: AtEnd::Again };
-    let columns = [
-        ("work", "WORK"),
-        ("with", "WITH"),
-        ("messagesPerSecond", "MSG/S"),
-        ("ratio", "OF PLAIN"),
-        ("serverMicros", "SERVER µS/MSG"),
-    ];
-    let mut listing = Listing::new(&columns, "");
+    let mut rows = Vec::new();
     for (work, sends) in [("pull", None), ("send 1 × 64", Some(sends(1, 64))), ("send 64 × 1", Some(sends(64, 1)))] {
         let measure = |target| -> Result<Measured> {
             let measured = match sends {
@@ -76,16 +70,25 @@ pub(super) fn run(bench: &Bench, common: &Common) -> Result<()> {
             let of = |figure: &dyn Fn(&[Measured]) -> f64| {
                 median(&mut rounds.iter().map(|round| figure(round)).collect::<Vec<_>>())
             };
-            listing.push(vec![
-                Cell::text(work),
-                Cell::text(with),
-                Cell::Number(of(&|round| round[at].rate()) as i64),
-                Cell::Rate(of(&|round| round[at].rate() / round[0].rate())),
-                Cell::Rate(of(&|round| round[at].server_micros().unwrap_or(0.0))),
-            ]);
+            rows.push(Cost {
+                work,
+                with,
+                messages_per_second: of(&|round| round[at].rate()) as i64,
+                ratio: of(&|round| round[at].rate() / round[0].rate()),
+                server_micros: of(&|round| round[at].server_micros().unwrap_or(0.0)),
+            });
         }
     }
-    Screen::new().list(&listing, &ListArgs { json: JsonArg { json: common.json }, format: None })
+    ListArgs { json: JsonArg { json: common.json }, format: None }.print(rows)
+}
+
+record! {
+    Cost, "";
+    work: &'static str, "WORK";
+    with: &'static str, "WITH";
+    messages_per_second: i64, "MSG/S";
+    ratio: f64, "OF PLAIN";
+    server_micros: f64, "SERVER µS/MSG";
 }
 
 /// Does `work` while another thread fetches `/metrics` at once and then every second.

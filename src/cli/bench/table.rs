@@ -11,7 +11,7 @@ use super::local::{Ground, PrivateBroker};
 use super::markdown::TableRow;
 use super::measured::{grouped, median, span, Measured};
 use super::work::{wait, Bench, Extent, Sends};
-use crate::cli::console::{say, tell};
+use crate::cli::support::output::{say, tell};
 use crate::env::real::process;
 
 /// How long an idle broker is watched.

@@ -10,9 +10,10 @@ use futures::future::join_all;
 use serde_json::json;
 
 use super::measured::Measured;
-use crate::cli::connect::{run as run_on, Cluster, ClusterArgs};
-use crate::cli::console::{say, tell};
-use crate::cli::show::seconds_f64;
+use crate::admin::text::seconds_f64;
+use crate::admin::Cluster;
+use crate::cli::support::connect::ClusterArgs;
+use crate::cli::support::output::{say, tell};
 use crate::client::{LocalTransaction, Message, TransactionProducer};
 
 /// Arguments of `metaq bench transactions`.
@@ -39,7 +40,7 @@ pub struct TransactionsArgs {
 
 /// Runs `metaq bench transactions`.
 pub fn run(args: TransactionsArgs) -> Result<ExitCode> {
-    run_on(&args.cluster.clone(), |cluster| measure(cluster, args))
+    args.cluster.clone().run(|cluster| measure(cluster, args))
 }
 
 async fn measure(cluster: Cluster, args: TransactionsArgs) -> Result<ExitCode> {

@@ -17,10 +17,10 @@ pub use self::missing::why_missing;
 use self::options::*;
 use self::servers::ServerCommand;
 use self::words::{quoted, Words};
-use super::connect::{run as run_on, ClusterArgs};
-use super::console::tell;
-use super::fail::Failure;
-use super::show::TIME_DIGITS_MIN;
+use crate::admin::text::TIME_DIGITS_MIN;
+use crate::admin::Failure;
+use crate::cli::support::connect::ClusterArgs;
+use crate::cli::support::output::tell;
 
 /// Run a command with the name and options of RocketMQ's `mqadmin`
 ///
@@ -187,7 +187,7 @@ impl Mqadmin {
 }
 
 fn refuse_several_clusters(nameservers: Option<String>) -> Result<ExitCode> {
-    run_on(&ClusterArgs::all_at(nameservers)?, |cluster| async move {
+    ClusterArgs::all_at(nameservers)?.run(|cluster| async move {
         let names: Vec<_> = cluster.admin.clusters().await?.cluster_addr_table.into_keys().collect();
         if names.len() > 1 {
             let failure = Failure::usage(format!("the NameServers know several clusters: {}", names.join(", ")));

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 
 use super::options::Brokers;
 use super::words::Words;
-use crate::cli::cluster::target::{ALL, NAMESERVERS};
+use crate::admin::brokers::target::{ALL, NAMESERVERS};
 
 #[derive(Debug, Subcommand)]
 #[command(rename_all = "camelCase")]

@@ -1,7 +1,7 @@
 //! One of our own command lines, built word by word.
 
 use super::options::Brokers;
-use crate::cli::console;
+use crate::admin::text;
 
 /// A command line: options first, so that names may look like options.
 pub struct Words {
@@ -57,5 +57,5 @@ impl Words {
 }
 
 pub fn quoted(words: &[String]) -> String {
-    words.iter().map(|word| console::quoted(word)).collect::<Vec<_>>().join(" ")
+    words.iter().map(|word| text::quoted(word)).collect::<Vec<_>>().join(" ")
 }

@@ -13,7 +13,7 @@ use crate::cli::bench::local::{DataFolder, PrivateBroker};
 use crate::cli::bench::measured::grouped;
 use crate::cli::bench::target::Target;
 use crate::cli::bench::work::{Extent, Sends, GROUP};
-use crate::cli::console::tell;
+use crate::cli::support::output::tell;
 use crate::env::real::process::files;
 
 /// They alternate in the log message by message. Neighbours read the first.

@@ -24,8 +24,8 @@ use super::markdown::TableRow;
 use super::measured::{span, Measured};
 use super::target::Target;
 use super::work::{in_flight, producer, Bench, Extent, Sends};
-use crate::cli::console::{say, tell};
-use crate::cli::show::seconds_f64;
+use crate::admin::text::seconds_f64;
+use crate::cli::support::output::{say, tell};
 use crate::env::real;
 
 /// The producer's own topic.

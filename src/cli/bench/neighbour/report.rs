@@ -5,7 +5,7 @@ use serde_json::{json, Value};
 use super::{Neighbour, Turn};
 use crate::cli::bench::markdown::TableRow;
 use crate::cli::bench::measured::{grouped, median, span};
-use crate::cli::console::say;
+use crate::cli::support::output::say;
 
 /// The target: a p99 within so many times the control's,
 const RATIO_MAX: f64 = 2.0;

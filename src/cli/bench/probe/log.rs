@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::cli::console::tell;
+use crate::cli::support::output::tell;
 use crate::env::real::process;
 use crate::env::{Disk, File, Mapping, Millis, OpenMode};
 use crate::proto::message::record::{MAGIC_V1, OVERHEAD_V1};

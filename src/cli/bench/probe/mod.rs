@@ -16,7 +16,7 @@ use clap::Args;
 
 use self::head::{unescape, Head};
 use self::log::{Log, Message};
-use crate::cli::console::say;
+use crate::cli::support::output::say;
 use crate::env::real::poll::{Acceptor, Poller, Socket};
 use crate::env::{real, Clock, Millis};
 use crate::proto::remoting::{frame, request, RawFrame};

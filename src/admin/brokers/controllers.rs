@@ -1,0 +1,113 @@
+//! The NameServers that elect masters.
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::client::Controllers;
+use crate::config::controller::check_peer;
+use crate::proto::controller::{ControllerChange, ControllerReport};
+
+#[derive(Debug, Args)]
+pub struct ControllersArgs {
+    /// Add the controller of the NameServer at this address
+    #[arg(long, value_name = "HOST:PORT", value_parser = address, conflicts_with = "remove")]
+    add: Option<String>,
+    /// Remove the controller at this address
+    #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+    remove: Option<String>,
+}
+
+fn address(text: &str) -> Result<String, String> {
+    check_peer(text).map(|()| text.to_owned())
+}
+
+record! {
+    Controller, "no NameServer runs a controller";
+    address: String, "ADDRESS";
+    /// `leader`, `voter`, `learner`, or `peer` before the first start.
+    role: &'static str, "ROLE";
+    id: Option<u64>, "ID";
+    /// `up`, `down` or `unknown`.
+    state: &'static str, "STATE";
+}
+
+pub async fn list(cluster: Cluster) -> Result<Vec<Controller>> {
+    let Some(all) = cluster.admin.controllers().await? else { return Ok(Vec::new()) };
+    if let Some(trouble) = if all.have_majority() { all.overview.trouble.clone() } else { Some(no_majority(&all)) } {
+        cluster.closing_note(format!("warning: {trouble}"));
+    }
+    let controllers = all.overview.controllers.iter().map(|controller| Controller {
+        address: controller.address.clone(),
+        role: role(&all, controller),
+        id: Some(controller.id).filter(|id| *id != 0),
+        state: all.reaches(controller).map_or("unknown", |reached| if reached { "up" } else { "down" }),
+    });
+    Ok(controllers.collect())
+}
+
+record! {
+    PlannedController, "";
+    /// `add` or `remove`.
+    change: &'static str, "CHANGE";
+    address: String, "ADDRESS";
+    voters: usize, "VOTERS THEN";
+}
+
+/// Its result is the controllers afterwards.
+pub async fn change(cluster: Cluster, args: ControllersArgs) -> Result<Plan<Vec<PlannedController>, Vec<Controller>>> {
+    let adds = args.add.is_some();
+    let Some(address) = args.add.or(args.remove) else { return Ok(Plan::without_change(list(cluster))) };
+    let all = cluster.admin.controllers().await?.ok_or_else(no_controller)?;
+    let leader = leader(&cluster, &all)?.to_owned();
+    if !adds && all.overview.controllers.iter().all(|controller| controller.address != address) {
+        let failure = Failure::refused(format!("there is no controller at {address}"));
+        return Err(failure.hint(format!("list them with {}", cluster.command("cluster controllers"))).into());
+    }
+    let voters = all.voters().filter(|voter| voter.address != address).count() + usize::from(adds);
+    let (verb, done) = if adds { ("add", "added") } else { ("remove", "removed") };
+    let changes = vec![PlannedController { change: verb, address: address.clone(), voters }];
+    let what = format!("{verb} the controller at {address}; elections then need {} of {voters}", voters / 2 + 1);
+    Ok(Plan::new(what, changes, async move {
+        let change = if adds { ControllerChange::Add } else { ControllerChange::Remove };
+        cluster.admin.change_controllers(&leader, &change(address.to_owned())).await?;
+        note!(cluster, "{done} the controller at {address}");
+        note!(cluster, "note: restart the other nodes with the new list, one at a time, and give it to the clients");
+        list(cluster).await
+    }))
+}
+
+pub(super) fn role(all: &Controllers, controller: &ControllerReport) -> &'static str {
+    match controller.votes {
+        _ if all.is_leader(controller) => "leader",
+        true => "voter",
+        false if controller.id == 0 => "peer",
+        false => "learner",
+    }
+}
+
+/// Why nothing can be elected, and what helps.
+pub(super) fn no_majority(all: &Controllers) -> String {
+    let listed: Vec<&str> = all.overview.controllers.iter().map(|controller| controller.address.as_str()).collect();
+    let why = match (&all.overview.trouble, all.voters().count()) {
+        (Some(trouble), _) => format!("{} reports: {trouble}", all.asked),
+        (None, 0) => format!("the first start needs all of {}", listed.join(", ")),
+        (None, voters) => format!("{} of {} have to run", voters / 2 + 1, listed.join(", ")),
+    };
+    format!("no controller leads a majority, so no master can be elected; {why}")
+}
+
+pub(super) fn no_controller() -> Failure {
+    Failure::refused("no NameServer runs a controller")
+        .hint("automatic failover needs NameServers that run with `--peers`")
+}
+
+/// The address that takes orders.
+pub(super) fn leader<'a>(cluster: &Cluster, all: &'a Controllers) -> Result<&'a str, Failure> {
+    if all.have_majority() {
+        return Ok(&all.asked);
+    }
+    let hint =
+        format!("an election takes up to 3 s; {} shows which NameServers respond", cluster.command("cluster health"));
+    Err(Failure::unreachable(no_majority(all)).hint(hint))
+}

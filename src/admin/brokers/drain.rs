@@ -1,0 +1,138 @@
+//! Takes a broker out of producers' routes, and puts it back.
+//!
+//! A drained broker is one whose `brokerPermission` lacks the write bit. The broker saves that setting and applies it to
+//! every registration, so no NameServer has to remember anything. The slaves get the bit too, so that the next master has it.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use clap::Args;
+
+use super::target::{self, Target};
+use crate::admin::text::words;
+use crate::admin::{note, Cluster, Failure};
+use crate::config::properties;
+use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::remoting::request;
+
+const KEY: &str = "brokerPermission";
+/// How long NameServers may take to hear of the change.
+const ROUTE_LIMIT: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Args)]
+pub struct DrainArgs {
+    /// Broker name, or its master's address
+    broker: String,
+    /// Change only the NameServers' routes, as `mqadmin wipeWritePerm` and `addWritePerm` do. A restart or a topic change
+    /// undoes that
+    #[arg(long)]
+    routes_only: bool,
+}
+
+pub async fn drain(cluster: Cluster, args: DrainArgs) -> Result<()> {
+    let members = members(&cluster, &args.broker).await?;
+    let name = &members[0].name;
+    if args.routes_only {
+        cluster.admin.set_routes_writable(name, false).await?;
+        note!(cluster, "the routes to {name} are read-only until it or a NameServer restarts, or its topics change");
+        cluster.hint("undo it with", &words!("broker undrain {} --routes-only", name));
+        return Ok(());
+    }
+    let was_writable = set_group_writable(&cluster, &members, false).await?;
+    note!(
+        cluster,
+        "{name} {}: producers stop sending to it when they refresh their routes, by default within 30 s",
+        if was_writable { "is drained" } else { "was drained already" }
+    );
+    note!(
+        cluster,
+        "note: this is saved as {KEY} and lasts across restarts, unless --set or the environment sets that key"
+    );
+    if !routes_show(&cluster, name, false).await {
+        note!(cluster, "warning: the routes do not show the change yet");
+    }
+    let brokers = cluster.admin.all_clusters().await?.broker_addr_table;
+    let own_cluster = brokers.get(name).map(|broker| &broker.cluster);
+    if brokers.values().filter(|broker| Some(&broker.cluster) == own_cluster).count() == 1 {
+        note!(cluster, "warning: its cluster has no other broker, so sends will fail");
+    }
+    cluster.hint("consumers go on; see what they have left with", &words!("broker lag {}", name));
+    cluster.hint("undo it with", &words!("broker undrain {}", name));
+    Ok(())
+}
+
+pub async fn undrain(cluster: Cluster, args: DrainArgs) -> Result<()> {
+    let members = members(&cluster, &args.broker).await?;
+    let name = &members[0].name;
+    if args.routes_only {
+        cluster.admin.set_routes_writable(name, true).await?;
+        note!(
+            cluster,
+            "the routes to {name} are readable and writable for all topics, until it restarts or its topics change"
+        );
+        return Ok(());
+    }
+    let was_writable = set_group_writable(&cluster, &members, true).await?;
+    if was_writable {
+        note!(cluster, "{name} was not drained");
+    } else {
+        note!(
+            cluster,
+            "{name} takes sends again: producers find it when they refresh their routes, by default within 30 s"
+        );
+    }
+    if !routes_show(&cluster, name, true).await {
+        note!(cluster, "warning: the routes still show it as read-only");
+        cluster.hint("if only its routes were drained, use", &words!("broker undrain {} --routes-only", name));
+    }
+    Ok(())
+}
+
+/// The registered processes of one broker name, in the order of their ids; at least one.
+async fn members(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
+    let members = target::brokers(cluster, word, true).await?;
+    let first = &members[0];
+    if first.name == word || first.address == word && first.id == Some(0) {
+        return Ok(members);
+    }
+    let failure = Failure::usage(format!("`{word}` is neither a broker name nor a master's address"));
+    Err(failure.hint(format!("list the brokers with {}", cluster.command("cluster list"))).into())
+}
+
+fn master(members: &[Target]) -> Result<&Target, Failure> {
+    let missing = || Failure::unreachable(format!("broker `{}` has no master", members[0].name));
+    members.first().filter(|first| first.id == Some(0)).ok_or_else(missing)
+}
+
+/// Returns whether the master was writable. Only slaves with failover take the bit from their master by themselves.
+async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: bool) -> Result<bool> {
+    let was_writable = set_writable(cluster, master(members)?, writable).await?;
+    for slave in &members[1..] {
+        if let Err(error) = set_writable(cluster, slave, writable).await {
+            note!(cluster, "warning: the slave at {} was not checked: {error}", slave.address);
+        }
+    }
+    Ok(was_writable)
+}
+
+/// Changes the write bit alone. Returns whether it was set.
+async fn set_writable(cluster: &Cluster, broker: &Target, writable: bool) -> Result<bool> {
+    let settings = properties::parse(&broker.settings(cluster).await?);
+    let before = settings.iter().find(|(key, _)| key == KEY).and_then(|(_, value)| value.parse::<i32>().ok());
+    let before = before.with_context(|| format!("{} does not report its {KEY}", broker.address))?;
+    let after = if writable { before | WRITE } else { before & !WRITE };
+    if after != before {
+        let text = format!("{KEY}={after}\n");
+        cluster.admin.change_with(&broker.address, request::UPDATE_BROKER_CONFIG, text.into_bytes()).await?;
+    }
+    Ok(is_writable(before))
+}
+
+/// Waits for the route of the topic that every broker has under its own name. Without that topic there is nothing to see.
+async fn routes_show(cluster: &Cluster, name: &str, writable: bool) -> bool {
+    let shows = async || {
+        let queues = cluster.admin.route(name).await.map(|route| route.queue_datas).unwrap_or_default();
+        queues.iter().all(|queues| queues.broker_name != name || is_writable(queues.perm) == writable)
+    };
+    cluster.until(ROUTE_LIMIT, shows).await
+}

@@ -1,0 +1,192 @@
+//! What is well in a cluster, and what is not.
+
+mod compare;
+mod differences;
+mod failover;
+mod findings;
+mod margin;
+mod reach;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use clap::Args;
+use futures::future::{join4, join_all};
+use futures::stream::{self, StreamExt};
+
+pub(super) use self::differences::differing_users;
+use self::findings::Finding;
+pub use self::findings::State;
+use self::reach::Reach;
+use super::seats::find_cut_off;
+use super::{survey_of, Broker, Survey};
+use crate::admin::text::count;
+use crate::admin::{record, Cluster};
+use crate::client::{Controllers, Error};
+use crate::proto::body::unrouted::UnroutedBroker;
+use crate::proto::body::{BrokerData, ClusterInfo};
+
+/// Brokers that are asked at a time: a dead host takes a whole timeout.
+const PROBES_MAX: usize = 32;
+
+#[derive(Debug, Args)]
+pub struct HealthArgs {
+    /// Fail if fewer broker processes are registered, masters and slaves together
+    #[arg(long, value_name = "N")]
+    pub expect_brokers: Option<usize>,
+}
+
+/// Why a broker with this runtime information fails the check, whatever the state of the others.
+pub fn own_failure(runtime: BTreeMap<String, String>) -> Option<String> {
+    // Without the others, a slave would be found to have no master.
+    let (cluster, name, address) = Default::default();
+    let broker = Broker { cluster, name, id: 0, address, state: Ok(runtime), replication: None, seat: None };
+    let (state, what) = findings::of_registered(&broker, &[], None);
+    (state == State::Failed).then_some(what)
+}
+
+record! {
+    /// One finding.
+    HealthCheck, "";
+    state: State, "STATE";
+    /// `nameserver`, `controller`, `replicas`, `broker` or `cluster`.
+    kind: &'static str, "KIND";
+    /// The broker name, if it is about one.
+    name: Option<String>, "NAME";
+    address: String, "ADDRESS";
+    what: String, "DETAILS";
+}
+
+impl HealthCheck {
+    fn new(kind: &'static str, name: Option<&str>, address: &str, (state, what): Finding) -> HealthCheck {
+        HealthCheck { state, kind, name: name.map(str::to_owned), address: address.to_owned(), what }
+    }
+}
+
+/// What each NameServer says of the brokers.
+type Answers = [(String, Result<ClusterInfo, Error>)];
+
+/// Bad health is a result, not a failure.
+pub async fn check(cluster: &Cluster, args: &HealthArgs) -> Vec<HealthCheck> {
+    let answers = cluster.admin.each_nameserver().await;
+    let responding: Vec<&str> = answers.iter().filter(|(_, answer)| answer.is_ok()).map(|(at, _)| &**at).collect();
+    let controllers = if responding.is_empty() { None } else { cluster.admin.controllers().await.ok().flatten() };
+    let best = best_informed(&answers, controllers.as_ref());
+    let table = best.map(|info| info.broker_addr_table.clone()).unwrap_or_default();
+    let mut survey = survey_of(cluster, table, controllers).await;
+    let (reach, differences, (), warnings) = join4(
+        Reach::ask(cluster, &responding, survey.controllers.as_ref()),
+        differences::find(cluster, &survey.all),
+        find_cut_off(cluster, &survey.all, &mut survey.unlisted),
+        join_all(responding.iter().map(|address| cluster.admin.nameserver_warning(address))),
+    )
+    .await;
+
+    let mut rows = nameserver_rows(&answers, best, survey.controllers.as_ref());
+    for (row, warning) in rows.iter_mut().filter(|row| responding.contains(&&*row.address)).zip(warnings) {
+        if let Ok(Some(warning)) = warning {
+            (row.state, row.what) = (row.state.max(State::Warning), format!("{}; {warning}", row.what));
+        }
+    }
+    rows.extend(surveyed_rows(&survey, &reach));
+    rows.extend(unrouted_rows(cluster, &survey).await);
+    rows.extend(differences);
+    if let Some(expected) = args.expect_brokers.filter(|expected| survey.all.len() < *expected) {
+        let what = format!("{} of {expected} expected brokers are registered", survey.all.len());
+        rows.push(HealthCheck::new("cluster", None, "-", (State::Failed, what)));
+    }
+    rows
+}
+
+/// Masters and slaves.
+fn processes(info: &ClusterInfo) -> usize {
+    info.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum()
+}
+
+/// A NameServer that is cut off still names a deposed master, and one that has just started does not know all brokers yet.
+fn best_informed<'a>(answers: &'a Answers, controllers: Option<&Controllers>) -> Option<&'a ClusterInfo> {
+    let deposed = |info: &ClusterInfo| {
+        let is_deposed = |(name, broker): &(&String, &BrokerData)| {
+            let elected = controllers.and_then(|all| all.managed(name)?.0.master_member());
+            elected.zip(broker.broker_addrs.get(&0)).is_some_and(|(elected, routed)| elected.address != *routed)
+        };
+        info.broker_addr_table.iter().filter(is_deposed).count()
+    };
+    let known = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
+    known.rev().max_by_key(|info| (processes(info) > 0, Reverse(deposed(info)), processes(info)))
+}
+
+fn nameserver_rows(
+    answers: &Answers,
+    best: Option<&ClusterInfo>,
+    controllers: Option<&Controllers>,
+) -> Vec<HealthCheck> {
+    // A cluster with failover is made to run without one of its nodes.
+    let if_one_fails = if controllers.is_some_and(Controllers::have_majority) { State::Warning } else { State::Failed };
+    let finding = |answer: &Result<ClusterInfo, Error>| match answer {
+        Err(error) => (if_one_fails, error.to_string()),
+        Ok(info) if processes(info) == 0 => (State::Failed, "no broker is registered".to_owned()),
+        Ok(info) => {
+            let registered = format!("{} registered", count(processes(info) as i64, "broker"));
+            match best == Some(info) {
+                true => (State::Ok, registered),
+                false => (State::Warning, format!("{registered}; differs from other NameServers")),
+            }
+        }
+    };
+    answers.iter().map(|(address, answer)| HealthCheck::new("nameserver", None, address, finding(answer))).collect()
+}
+
+/// The controllers, the groups, and the brokers that routes or controllers know.
+fn surveyed_rows(Survey { all, unlisted, controllers }: &Survey, reach: &Reach) -> Vec<HealthCheck> {
+    let mut rows = Vec::new();
+    if let Some(controllers) = controllers {
+        for (address, finding) in failover::of_controllers(controllers, reach) {
+            rows.push(HealthCheck::new("controller", None, address, finding));
+        }
+        for (name, report) in &controllers.overview.groups {
+            let finding = failover::of_group(controllers, name, report, all);
+            rows.extend(finding.map(|finding| HealthCheck::new("replicas", Some(name), "-", finding)));
+        }
+    }
+    for broker in all {
+        let thin = margin::of_sync_master(broker);
+        rows.extend(thin.map(|what| HealthCheck::new("replicas", Some(&broker.name), "-", (State::Warning, what))));
+    }
+    let controller = controllers.as_ref().map(|controllers| controllers.asked.as_str());
+    for broker in all {
+        let finding = findings::of_registered(broker, all, controller);
+        rows.push(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding));
+    }
+    for member in unlisted {
+        rows.push(HealthCheck::new(
+            "broker",
+            Some(&member.name),
+            &member.address,
+            failover::of_unlisted(member, controller),
+        ));
+    }
+    rows
+}
+
+/// The brokers that NameServers remember outside their routes.
+async fn unrouted_rows(cluster: &Cluster, Survey { all, unlisted, controllers }: &Survey) -> Vec<HealthCheck> {
+    let mut unrouted = cluster.admin.unrouted_brokers().await;
+    // The controllers know better who is missing from their groups.
+    let is_managed = |name: &str| controllers.as_ref().is_some_and(|controllers| controllers.managed(name).is_some());
+    unrouted.retain(|it| {
+        !(it.lost && is_managed(&it.broker_name)) && unlisted.iter().all(|member| member.address != it.address)
+    });
+    unrouted.retain(|unrouted| all.iter().all(|broker| broker.address != unrouted.address));
+    let probe = async |unrouted: UnroutedBroker| {
+        let UnroutedBroker { address, broker_id: id, broker_name: name, cluster: of, lost } = unrouted;
+        let state = cluster.admin.broker_state(&address).await;
+        let broker = Broker { cluster: of, name, id, address, state, replication: None, seat: None };
+        let finding = findings::of_unrouted(&broker, lost, all)?;
+        Some(HealthCheck::new("broker", Some(&broker.name), &broker.address, finding))
+    };
+    stream::iter(unrouted).map(probe).buffered(PROBES_MAX).collect::<Vec<_>>().await.into_iter().flatten().collect()
+}

@@ -1,0 +1,180 @@
+//! Compares each slave with its master, and each master with the first of its cluster. [`compare`] judges.
+//!
+//! Tables are read only where their digests are not equal, and of the consumer groups only one page.
+
+use std::collections::BTreeMap;
+
+use futures::future::join;
+use futures::stream::{self, StreamExt};
+
+use super::compare::{self, Settings, Side, Table, INNER_CREDENTIALS};
+use super::findings::State;
+use super::{HealthCheck, PROBES_MAX};
+use crate::admin::brokers::Broker;
+use crate::admin::text::words;
+use crate::admin::Cluster;
+use crate::broker::admin::digests;
+use crate::broker::admin::health::FENCED;
+use crate::config::properties;
+
+/// Of a broker's consumer groups, this much is read: about 1,200 of them.
+const GROUPS_BYTES: usize = 512 << 10;
+
+/// A broker that has told its settings.
+struct Known<'a> {
+    broker: &'a Broker,
+    settings: Settings,
+}
+
+/// A table that brokers should agree on.
+#[derive(Clone, Copy)]
+enum Subject {
+    Users,
+    Groups,
+}
+
+/// One warning for each broker and subject that differs.
+pub async fn find(cluster: &Cluster, all: &[Broker]) -> Vec<HealthCheck> {
+    // Only metaq's brokers say whether they are fenced. Apache's have other keys and defaults.
+    let comparable: Vec<&Broker> = all.iter().filter(|broker| broker.text(FENCED).is_some()).collect();
+    if comparable.len() < 2 {
+        return Vec::new();
+    }
+    let asked = stream::iter(comparable).map(|broker| Known::ask(cluster, broker)).buffered(PROBES_MAX);
+    let known: Vec<Known<'_>> = asked.collect::<Vec<_>>().await.into_iter().flatten().collect();
+
+    let (mut rows, mut clusters) = (Vec::new(), BTreeMap::<&str, Vec<&Known<'_>>>::new());
+    for master in known.iter().filter(|it| it.broker.id == 0) {
+        let slaves: Vec<_> =
+            known.iter().filter(|it| it.broker.name == master.broker.name && it.broker.id != 0).collect();
+        rows.extend(of_slaves(cluster, master, &slaves).await);
+        clusters.entry(&master.broker.cluster).or_default().push(master);
+    }
+    for masters in clusters.values() {
+        rows.extend(of_masters(cluster, masters[0], &masters[1..]).await);
+    }
+    rows
+}
+
+/// The users that differ between the two brokers at these addresses, in words.
+pub async fn differing_users(cluster: &Cluster, [one, other]: [&str; 2]) -> Option<String> {
+    let (ours, theirs) = join(users_at(cluster, one), users_at(cluster, other)).await;
+    compare::tables([
+        Side { label: one, digest: None, table: ours.as_ref() },
+        Side { label: other, digest: None, table: theirs.as_ref() },
+    ])
+}
+
+async fn of_slaves(cluster: &Cluster, master: &Known<'_>, slaves: &[&Known<'_>]) -> Vec<HealthCheck> {
+    let name = &master.broker.name;
+    let row = |slave: &Known<'_>, what| {
+        HealthCheck::new("replicas", Some(name), &slave.broker.address, (State::Warning, what))
+    };
+    let mut rows = Vec::new();
+    for slave in slaves {
+        if let Some(keys) = compare::settings([&master.settings, &slave.settings], compare::is_group_key) {
+            let set = words!("`metaq cluster config set {} --slaves KEY=VALUE`", name);
+            let step = format!("run {set}, or edit their settings files");
+            rows.push(row(slave, format!("settings differ between the master and this slave: {keys}; {step}")));
+        }
+    }
+    for (at, users) in Subject::Users.differences(cluster, master, slaves).await {
+        let slave = slaves[at];
+        let step = if slave.is_on("aclEnable") {
+            "give both the same plain_acl.yml"
+        } else if slave.has_inner_credentials() {
+            "the slave's log says why it does not copy them"
+        } else {
+            "without inner credentials a slave does not catch up: stop the member that is behind, and give it the other's \
+             config/access.json"
+        };
+        rows.push(row(slave, format!("users or rights differ between the master and this slave: {users}; {step}")));
+    }
+    rows
+}
+
+async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<HealthCheck> {
+    let row = |other: &Known<'_>, subject: &str, found: &str, step: &str| {
+        let what = format!("{subject} differ between {} and {}: {found}; {step}", first.broker.name, other.broker.name);
+        HealthCheck::new("cluster", None, "-", (State::Warning, what))
+    };
+    let mut rows = Vec::new();
+    for other in others {
+        let keys = compare::settings([&first.settings, &other.settings], compare::is_cluster_key);
+        let step = "run `metaq cluster config set all --slaves KEY=VALUE`, or edit their settings files";
+        rows.extend(keys.map(|keys| row(other, "settings", &keys, step)));
+    }
+    for (at, groups) in Subject::Groups.differences(cluster, first, others).await {
+        let step = "set each on all brokers with `metaq group create NAME --replace` and its options";
+        rows.push(row(others[at], "consumer groups", &groups, step));
+    }
+    for (at, users) in Subject::Users.differences(cluster, first, others).await {
+        let step = "`metaq acl list` shows who has which rights; add a user with \
+                    `metaq user create NAME --broker BROKER --new-secret-file FILE`";
+        rows.push(row(others[at], "users or rights", &users, step));
+    }
+    rows
+}
+
+impl<'a> Known<'a> {
+    async fn ask(cluster: &Cluster, broker: &'a Broker) -> Option<Known<'a>> {
+        let text = cluster.admin.broker_settings(&broker.address).await.ok()?;
+        Some(Known { broker, settings: properties::parse(&text).into_iter().collect() })
+    }
+
+    fn is_on(&self, key: &str) -> bool {
+        self.settings.get(key).is_some_and(|value| value == "true")
+    }
+
+    fn has_inner_credentials(&self) -> bool {
+        INNER_CREDENTIALS.iter().any(|key| self.settings.get(*key).is_some_and(|value| !value.is_empty()))
+    }
+}
+
+impl Subject {
+    /// The index of each of `others` that differs from `first`, and in what.
+    async fn differences(self, cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>]) -> Vec<(usize, String)> {
+        let digest = self.digest(first);
+        let suspects: Vec<usize> =
+            (0..others.len()).filter(|at| digest.is_none() || self.digest(others[*at]) != digest).collect();
+        if suspects.is_empty() {
+            return Vec::new();
+        }
+        let (ours, mut found) = (self.read(cluster, first).await, Vec::new());
+        for at in suspects {
+            let (other, theirs) = (others[at], self.read(cluster, others[at]).await);
+            let labels = match first.broker.name == other.broker.name {
+                true => ["the master", "this slave"],
+                false => [first.broker.name.as_str(), other.broker.name.as_str()],
+            };
+            let names = compare::tables([
+                Side { label: labels[0], digest, table: ours.as_ref() },
+                Side { label: labels[1], digest: self.digest(other), table: theirs.as_ref() },
+            ]);
+            found.extend(names.map(|names| (at, names)));
+        }
+        found
+    }
+
+    fn digest<'a>(self, of: &Known<'a>) -> Option<&'a str> {
+        of.broker.text(match self {
+            Subject::Users => digests::USERS,
+            Subject::Groups => digests::GROUPS,
+        })
+    }
+
+    async fn read(self, cluster: &Cluster, of: &Known<'_>) -> Option<Table> {
+        match self {
+            Subject::Users => users_at(cluster, &of.broker.address).await,
+            Subject::Groups => {
+                let (groups, read_to) = cluster.admin.first_groups_at(&of.broker.address, GROUPS_BYTES).await.ok()?;
+                Some(Table::of_groups(groups, read_to, of.is_on("autoCreateSubscriptionGroup")))
+            }
+        }
+    }
+}
+
+async fn users_at(cluster: &Cluster, address: &str) -> Option<Table> {
+    let (users, acls) = cluster.admin.users_at(address).await.ok()?;
+    Some(Table::of_users(&users, &acls))
+}

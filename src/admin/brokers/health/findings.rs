@@ -1,0 +1,152 @@
+//! What is wrong with one broker.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::json;
+
+use super::failover;
+use crate::admin::brokers::Broker;
+use crate::admin::record::Cell;
+use crate::admin::text::words;
+use crate::broker::admin::health::{ERROR_PREFIX, FENCED, FREE_OF_ENOUGH, WARNING_PREFIX};
+use crate::client::Error;
+
+/// Disks fuller than this get a warning: cleaning begins there.
+const DISK_WARNS: f64 = 0.75;
+/// Writes stop at 0.9.
+const DISK_FAILS: f64 = 0.88;
+/// Forced cleaning holds the free space just above `diskSpaceEnoughBytes`, so the warning begins at this multiple of it.
+const FREE_WARNS: f64 = 1.25;
+/// Writes stop at half of `diskSpaceEnoughBytes`.
+const FREE_FAILS: f64 = 0.7;
+/// An index that is so far behind does not catch up.
+const BEHIND_WARNS: f64 = 64.0 * 1024.0 * 1024.0;
+
+/// How one thing is, from good to bad.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "HealthState")]
+pub enum State {
+    Ok,
+    Warning,
+    #[serde(rename = "FAILED")]
+    Failed,
+}
+
+impl From<State> for Cell {
+    fn from(state: State) -> Cell {
+        json!(state).as_str().into()
+    }
+}
+
+/// A state and its reason.
+pub type Finding = (State, String);
+
+/// The worst state of a registered broker, and all reasons, the worst first. `controller` is the one that was asked.
+pub fn of_registered(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Finding {
+    let table = match &broker.state {
+        Ok(table) => table,
+        Err(error) if is_spare(broker) => return (State::Warning, error.to_string()),
+        Err(error) => return (State::Failed, error.to_string()),
+    };
+    let reported = |prefix: &'static str, state: State| {
+        table.iter().filter(move |(key, _)| key.starts_with(prefix)).map(move |(_, what)| (state, what.clone()))
+    };
+    let mut findings: Vec<Finding> =
+        reported(ERROR_PREFIX, State::Failed).chain(reported(WARNING_PREFIX, State::Warning)).collect();
+    if broker.text("brokerActive") == Some("false") {
+        findings.push((State::Failed, "does not accept messages".to_owned()));
+    }
+    let disk = broker.number("commitLogDiskRatio").unwrap_or(0.0);
+    let percent = format!("disk {:.0}% full", disk * 100.0);
+    let free = broker.number(FREE_OF_ENOUGH).unwrap_or(0.0);
+    if disk >= DISK_FAILS && free < FREE_FAILS {
+        findings.push((State::Failed, format!("{percent}: writes stop soon, or have stopped")));
+    } else if disk >= DISK_WARNS && free < 1.0 {
+        findings.push((State::Warning, format!("{percent}: old messages are deleted early")));
+    } else if disk >= DISK_WARNS && free < FREE_WARNS {
+        findings.push((State::Warning, format!("{percent}: little more than diskSpaceEnoughBytes is free")));
+    }
+    if let Some(behind) = broker.number("dispatchBehindBytes").filter(|behind| *behind >= BEHIND_WARNS) {
+        findings.push((State::Warning, format!("the index is {behind:.0} bytes behind")));
+    }
+    findings.extend(replication(broker, all, controller));
+    if broker.seat.is_none() {
+        findings.extend(missing_slaves(broker, all));
+    }
+    findings.extend(parked(broker));
+    findings.sort_by_key(|(state, _)| std::cmp::Reverse(*state));
+    let Some((worst, _)) = findings.first() else { return (State::Ok, percent) };
+    (*worst, findings.iter().map(|(_, what)| what.as_str()).collect::<Vec<_>>().join("; "))
+}
+
+/// Whether it is a slave whose loss the controllers deal with, and whose silence is not a lack of rights.
+fn is_spare(broker: &Broker) -> bool {
+    broker.seat.as_ref().is_some_and(|seat| !seat.is_master) && !matches!(broker.state, Err(Error::Refused { .. }))
+}
+
+/// The state of a broker that is in no route; `None` for one that was replaced and has stopped. `lost`: it vanished
+/// without unregistering.
+pub fn of_unrouted(broker: &Broker, lost: bool, all: &[Broker]) -> Option<Finding> {
+    let holder = all.iter().find(|other| other.name == broker.name && other.id == broker.id);
+    let role = if broker.id == 0 { "master".to_owned() } else { format!("slave {}", broker.id) };
+    // Without a slave every message is still served; without a master nothing is stored.
+    let if_missing = if broker.id == 0 { State::Failed } else { State::Warning };
+    let is_fenced = broker.text(FENCED) == Some("true");
+    Some(match (&broker.state, holder) {
+        (Err(_), None) if lost => {
+            let forget = words!("`metaq cluster forget {}`", broker.address);
+            (if_missing, format!("{role} is down and did not unregister: start it, or retire it with {forget}"))
+        }
+        (Err(_), _) => return None,
+        (Ok(_), Some(holder)) if is_fenced => {
+            (State::Warning, format!("fenced: {} is the master now; restart this one as a slave", holder.address))
+        }
+        (Ok(_), None) if is_fenced => {
+            (State::Failed, "fenced, and no other master is registered: see its log".to_owned())
+        }
+        (Ok(_), Some(holder)) => {
+            let what = format!("second {role} of this name: {} has the same brokerName and brokerId", holder.address);
+            (State::Failed, what)
+        }
+        (Ok(_), None) => (if_missing, format!("{role} runs but is not registered: clients cannot find it")),
+    })
+}
+
+/// What is not well about a master's slaves, or about a slave.
+fn replication(broker: &Broker, all: &[Broker], controller: Option<&str>) -> Option<Finding> {
+    if broker.id == 0 {
+        let (needed, in_sync) = (broker.number("haNodesNeeded")?, broker.number("haNodesInSync")?);
+        let what = format!("sends need {needed:.0} replicas, but only {in_sync:.0} in sync");
+        return (needed > in_sync).then_some((State::Failed, what));
+    }
+    if let Some(why) = broker.replication.as_ref().and_then(|state| state.ha_client_runtime_info.refusal.clone()) {
+        return Some((State::Failed, why));
+    }
+    if let Some(seat) = &broker.seat {
+        return failover::of_slave(seat, controller);
+    }
+    let Some(master) = all.iter().find(|other| other.id == 0 && other.name == broker.name) else {
+        let promote = words!("`metaq broker promote {}`", broker.name);
+        return Some((State::Failed, format!("has no master: start it, or run {promote}")));
+    };
+    // What an Apache master tells of its slaves names none.
+    master.number("haNodesInSync")?;
+    match broker.at_master(all) {
+        None => Some((State::Failed, "is not replicating from its master".to_owned())),
+        Some(slave) if !slave.in_sync => Some((State::Warning, format!("{} bytes behind its master", slave.diff))),
+        Some(_) => None,
+    }
+}
+
+/// The slaves that a master remembers and that are not registered.
+fn missing_slaves(master: &Broker, all: &[Broker]) -> Vec<Finding> {
+    let is_missing = |id: &i64| !all.iter().any(|other| other.name == master.name && other.id == *id);
+    let missing = master.slave_ids(all).into_iter().filter(is_missing);
+    missing.map(|id| (State::Warning, format!("slave {id} is missing"))).collect()
+}
+
+fn parked(broker: &Broker) -> Option<Finding> {
+    broker.replication.as_ref()?.parked_files.filter(|files| *files > 0)?;
+    Some((State::Warning, "has quarantined messages truncated from its log: see `metaq store parked`".to_owned()))
+}

@@ -1,0 +1,138 @@
+//! Creates or replaces many topics or groups with one request to each master.
+
+mod entry;
+mod file;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::{Args, ValueEnum};
+use serde_json::{json, Value};
+
+use self::entry::Entry;
+use crate::admin::text::count;
+use crate::admin::{record, Cluster, Failure, Plan};
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+
+#[derive(Debug, Args)]
+pub struct ImportArgs {
+    /// What the file holds
+    #[arg(value_enum)]
+    kind: Kind,
+    /// A JSON array of RocketMQ's TopicConfig or SubscriptionGroupConfig objects; omitted fields get their defaults
+    file: PathBuf,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    Topics,
+    Groups,
+}
+
+record! {
+    ImportedEntry, "";
+    name: String, "NAME";
+    changes: String, "CHANGES";
+}
+
+/// Its result has a line for each entry that was replaced.
+pub async fn import(cluster: Cluster, args: ImportArgs) -> Result<Plan<Vec<ImportedEntry>, Vec<String>>> {
+    match args.kind {
+        Kind::Topics => import_all::<TopicConfig>(cluster, &args).await,
+        Kind::Groups => import_all::<SubscriptionGroupConfig>(cluster, &args).await,
+    }
+}
+
+/// What one master has, and what it gets.
+struct Master<T> {
+    name: String,
+    address: String,
+    old: BTreeMap<String, T>,
+    new: Vec<T>,
+}
+
+async fn import_all<T: Entry + 'static>(
+    cluster: Cluster,
+    args: &ImportArgs,
+) -> Result<Plan<Vec<ImportedEntry>, Vec<String>>> {
+    let entries: Vec<T> = file::read(&cluster, &args.file)?;
+    let masters = prepare(&cluster, &entries).await?;
+    let (mut changes, mut replaced) = (Vec::new(), Vec::new());
+    for (index, entry) in entries.iter().enumerate() {
+        let change = describe(&masters, index);
+        if change != NEW && change != UNCHANGED {
+            replaced.push(format!("{} {}: {change}", T::NOUN, entry.name()));
+        }
+        changes.push(ImportedEntry { name: entry.name().to_owned(), changes: change });
+    }
+    let counted = count(entries.len() as i64, T::NOUN);
+    Ok(Plan::new(format!("create or replace {counted}{}", cluster.place()), changes, async move {
+        for master in &masters {
+            cluster.admin.change_with(&master.address, T::REQUEST, T::body(master.new.clone())).await?;
+            for (new, old) in master.new.iter().filter_map(|new| Some((new, master.old.get(new.name())?))) {
+                new.finish(&cluster, &master.name, old).await?;
+            }
+        }
+        cluster.closing_note(format!("created or replaced {counted} on {}", count(masters.len() as i64, "broker")));
+        Ok(replaced)
+    }))
+}
+
+/// Checks the entries against every master, before any is changed.
+async fn prepare<T: Entry>(cluster: &Cluster, entries: &[T]) -> Result<Vec<Master<T>>> {
+    let mut masters = Vec::new();
+    for broker in cluster.admin.brokers().await? {
+        let name = broker.broker_name.clone();
+        let Some(address) = cluster.admin.master_if_any(&name).await? else { continue };
+        let old =
+            T::all_on(cluster, &broker).await.with_context(|| format!("cannot list the {}s of {name}", T::NOUN))?;
+        let mut new = entries.to_vec();
+        for entry in &mut new {
+            entry.check(cluster, &name, old.get(entry.name())).await?;
+        }
+        masters.push(Master { name, address, old, new });
+    }
+    if masters.is_empty() {
+        let failure = Failure::unreachable("no broker has a master");
+        return Err(failure.hint(cluster.command("cluster health") + " shows what to do").into());
+    }
+    Ok(masters)
+}
+
+const NEW: &str = "new";
+const UNCHANGED: &str = "none";
+
+/// What becomes of the entry at `index`. Brokers are named if they differ.
+fn describe<T: Entry>(masters: &[Master<T>], index: usize) -> String {
+    let on = |master: &Master<T>| {
+        let new = &master.new[index];
+        match master.old.get(new.name()).map(|old| differences(old, new)) {
+            None => NEW.to_owned(),
+            Some(fields) if fields.is_empty() => UNCHANGED.to_owned(),
+            Some(fields) => fields.join(", "),
+        }
+    };
+    let mut changes: Vec<_> = masters.iter().map(on).collect();
+    if changes.iter().all(|change| *change == changes[0]) {
+        return changes.swap_remove(0);
+    }
+    masters
+        .iter()
+        .zip(changes)
+        .map(|(master, change)| format!("{}: {change}", master.name))
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+/// `FIELD OLD -> NEW` for each field that changes. Attributes that `new` does not name stay.
+fn differences<T: Entry>(old: &T, new: &T) -> Vec<String> {
+    let (old, new) = (json!(old), json!(new));
+    let fields = new.as_object().into_iter().flatten().filter(|(key, _)| *key != "attributes");
+    let attributes = new["attributes"].as_object().into_iter().flatten().map(|(signed, value)| {
+        let (sign, key) = signed.split_at(1);
+        (key, &old["attributes"][key], if sign == "+" { value } else { &Value::Null })
+    });
+    let all = fields.map(|(key, value)| (key.as_str(), &old[key], value)).chain(attributes);
+    all.filter(|(_, old, new)| old != new).map(|(key, old, new)| format!("{key} {old} -> {new}")).collect()
+}

@@ -1,0 +1,105 @@
+//! Where the import of topics differs from that of groups.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use serde::de::DeserializeOwned;
+use serde::Serialize;
+
+use crate::admin::groups::change::{check_ranges, refuse_system_group};
+use crate::admin::topics::order::repin;
+use crate::admin::topics::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::{note, Cluster};
+use crate::proto::body::{
+    to_vec, BrokerData, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfig, TopicConfigList,
+};
+use crate::proto::remoting::request;
+
+/// The settings of a topic or a group.
+pub trait Entry: Clone + Serialize + DeserializeOwned {
+    const NOUN: &str;
+    const REQUEST: i32;
+
+    fn name(&self) -> &str;
+
+    fn attributes(&mut self) -> &mut BTreeMap<String, String>;
+
+    fn body(entries: Vec<Self>) -> Vec<u8>;
+
+    async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>>;
+
+    /// Applies the rules of `update` for a broker that has `old`.
+    async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()>;
+
+    /// What `update` does once a broker has replaced `old`.
+    async fn finish(&self, _cluster: &Cluster, _broker: &str, _old: &Self) -> Result<()> {
+        Ok(())
+    }
+}
+
+impl Entry for TopicConfig {
+    const NOUN: &str = "topic";
+    const REQUEST: i32 = request::UPDATE_AND_CREATE_TOPIC_LIST;
+
+    fn name(&self) -> &str {
+        &self.topic_name
+    }
+
+    fn attributes(&mut self) -> &mut BTreeMap<String, String> {
+        &mut self.attributes
+    }
+
+    fn body(topic_config_list: Vec<Self>) -> Vec<u8> {
+        to_vec(&TopicConfigList { topic_config_list })
+    }
+
+    async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>> {
+        Ok(cluster.admin.topics_on(broker).await?)
+    }
+
+    async fn check(&mut self, cluster: &Cluster, broker: &str, old: Option<&Self>) -> Result<()> {
+        let kept = Backlog::keep(cluster, broker, old.map_or(0, |old| old.read_queue_nums), self).await?;
+        warn_of_unread_queues(cluster, broker, self);
+        if !kept.is_empty() {
+            let topic = self.name();
+            note!(cluster, "note: the removed queues of {topic} on {broker} stay readable: {kept}; import again once they are drained");
+        }
+        Ok(())
+    }
+
+    async fn finish(&self, cluster: &Cluster, broker: &str, old: &Self) -> Result<()> {
+        if self.write_queue_nums != old.write_queue_nums {
+            repin(cluster, self.name(), &[(broker.to_owned(), self.write_queue_nums)].into()).await?;
+        }
+        Ok(())
+    }
+}
+
+impl Entry for SubscriptionGroupConfig {
+    const NOUN: &str = "group";
+    const REQUEST: i32 = request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST;
+
+    fn name(&self) -> &str {
+        &self.group_name
+    }
+
+    fn attributes(&mut self) -> &mut BTreeMap<String, String> {
+        &mut self.attributes
+    }
+
+    fn body(group_config_list: Vec<Self>) -> Vec<u8> {
+        to_vec(&SubscriptionGroupList { group_config_list })
+    }
+
+    async fn all_on(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, Self>> {
+        Ok(cluster.admin.groups_on(broker).await?)
+    }
+
+    async fn check(&mut self, _: &Cluster, _: &str, old: Option<&Self>) -> Result<()> {
+        // An export lists the system's groups too.
+        if old.is_some_and(|old| !super::differences(old, self).is_empty()) {
+            refuse_system_group(self.name())?;
+        }
+        check_ranges(self)
+    }
+}

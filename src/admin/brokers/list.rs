@@ -1,0 +1,103 @@
+//! The registered brokers, and the members of groups with failover that are absent.
+
+use anyhow::Result;
+
+use super::seats::{find_cut_off, Seat, Unlisted};
+use super::{survey, Broker, Survey, SyncState};
+use crate::admin::{record, Cluster, NoArgs};
+
+record! {
+    /// A broker process. One that is not in the routes has neither an id nor a role, and no figures.
+    #[derive(Default)]
+    BrokerProcess, "no broker is registered";
+    cluster: Option<String>, "CLUSTER";
+    broker: String, "BROKER";
+    id: Option<i64>, "ID";
+    /// `master` or `slave`.
+    role: Option<&'static str>, "ROLE";
+    /// With failover. Unlike `id`, it stays when the member becomes the master.
+    member_id: Option<u64>, "MEMBER";
+    epoch: Option<i32>, "EPOCH";
+    in_set: Option<bool>, "";
+    doubted: Option<bool>, "";
+    /// Whom an election in its group waits for.
+    awaited: Option<String>, "";
+    address: String, "ADDRESS";
+    /// For eyes: of a master `1 of 2`; of a slave `yes`, `no`, `doubted` or `learner`.
+    in_sync: Option<String>, "IN SYNC";
+    /// Of a master.
+    slaves_in_sync: Option<i64>, "";
+    slaves: Option<i64>, "";
+    /// Of a slave.
+    is_in_sync: Option<bool>, "";
+    lag_bytes: Option<i64>, "";
+    lag_millis: Option<i64>, "";
+    lag: Option<String>, "LAG";
+    version: Option<String>, "VERSION";
+    in_per_second: Option<f64>, "IN/S";
+    out_per_second: Option<f64>, "OUT/S";
+    /// `up`, `no access`, `does not answer`, `joining`, `cut off` or `down`.
+    state: &'static str, "STATE";
+}
+
+pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<BrokerProcess>> {
+    let Survey { all, mut unlisted, controllers } = survey(&cluster).await?;
+    find_cut_off(&cluster, &all, &mut unlisted).await;
+    let registered = all.iter().map(|broker| registered(broker, &all));
+    let mut rows: Vec<_> = registered.chain(unlisted.into_iter().map(absent)).collect();
+    rows.sort_by(|one, other| one.broker.cmp(&other.broker));
+    let groups = controllers.map(|controllers| controllers.overview.groups).unwrap_or_default();
+    for row in &mut rows {
+        row.awaited = groups.get(&row.broker).and_then(|report| report.awaited.clone());
+    }
+    Ok(rows)
+}
+
+fn seated(seat: Option<&Seat>) -> BrokerProcess {
+    BrokerProcess {
+        member_id: seat.map(|seat| seat.id),
+        epoch: seat.map(|seat| seat.epoch),
+        in_set: seat.map(|seat| seat.in_set),
+        doubted: seat.map(|seat| seat.is_doubted),
+        ..BrokerProcess::default()
+    }
+}
+
+fn registered(broker: &Broker, all: &[Broker]) -> BrokerProcess {
+    let SyncState { in_sync, slaves_in_sync, slaves, is_in_sync, lag_bytes, lag_millis, lag } = broker.sync_state(all);
+    BrokerProcess {
+        cluster: Some(broker.cluster.clone()),
+        broker: broker.name.clone(),
+        id: Some(broker.id),
+        role: Some(if broker.id == 0 { "master" } else { "slave" }),
+        address: broker.address.clone(),
+        in_sync,
+        slaves_in_sync,
+        slaves,
+        is_in_sync,
+        lag_bytes,
+        lag_millis,
+        lag,
+        version: broker.text("brokerVersionDesc").map(str::to_owned),
+        in_per_second: broker.number("putTps"),
+        out_per_second: broker.number("getTransferredTps"),
+        state: if broker.state.is_ok() { "up" } else { broker.silence() },
+        ..seated(broker.seat.as_ref())
+    }
+}
+
+fn absent(Unlisted { cluster, name, address, seat, is_joining, is_cut_off }: Unlisted) -> BrokerProcess {
+    BrokerProcess {
+        cluster,
+        broker: name,
+        address,
+        in_sync: Some(seat.as_ref().map_or("no", Seat::in_sync).to_owned()),
+        is_in_sync: Some(false),
+        state: match (is_joining, is_cut_off) {
+            (true, _) => "joining",
+            (false, true) => "cut off",
+            (false, false) => "down",
+        },
+        ..seated(seat.as_ref())
+    }
+}

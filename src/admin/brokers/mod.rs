@@ -1,0 +1,211 @@
+//! Brokers and NameServers: whether they are well, what they do, and orders to them.
+
+pub mod clean;
+pub mod controllers;
+pub mod drain;
+pub mod forget;
+pub mod health;
+pub mod import;
+pub mod inspect;
+pub mod kv;
+pub mod list;
+pub mod orders;
+pub mod promote;
+mod seats;
+pub mod settings;
+pub mod stats;
+pub mod target;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::Future;
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::Result;
+use futures::future::{select, Either};
+
+use self::seats::{Seat, Unlisted};
+use crate::admin::text::{size, span};
+use crate::admin::Cluster;
+use crate::broker::admin::health::KNOWN_SLAVES;
+use crate::client::Controllers;
+use crate::proto::body::{BrokerData, HaConnectionRuntimeInfo, HaRuntimeInfo};
+use crate::proto::remoting::response;
+
+/// How long a server that the controllers do not reach gets to show that it runs.
+const SIGN_OF_LIFE_LIMIT: Duration = Duration::from_millis(1_500);
+
+/// A broker process.
+struct Broker {
+    cluster: String,
+    name: String,
+    id: i64,
+    address: String,
+    /// Its own words, or why there are none.
+    state: Result<BTreeMap<String, String>, crate::client::Error>,
+    /// How replication stands there, if it tells.
+    replication: Option<HaRuntimeInfo>,
+    /// In a group with automatic failover.
+    seat: Option<Seat>,
+}
+
+impl Broker {
+    fn text(&self, key: &str) -> Option<&str> {
+        self.state.as_ref().ok()?.get(key).map(String::as_str)
+    }
+
+    /// Why it has no state to show.
+    fn silence(&self) -> &'static str {
+        match self.state {
+            Err(crate::client::Error::Refused { code: response::NO_PERMISSION, .. }) => "no access",
+            _ => "does not answer",
+        }
+    }
+
+    /// The first of the numbers under a key: rates are those of 10 s, 1 min and 10 min.
+    fn number(&self, key: &str) -> Option<f64> {
+        self.text(key)?.split_whitespace().next()?.parse().ok()
+    }
+
+    /// What its master says of a slave.
+    fn at_master<'a>(&self, all: &'a [Broker]) -> Option<&'a HaConnectionRuntimeInfo> {
+        let master = all.iter().find(|other| other.id == 0 && other.name == self.name && self.id != 0)?;
+        let slaves = &master.replication.as_ref()?.ha_connection_info;
+        // An Apache master knows only where a slave comes from.
+        let same_host = |slave: &&HaConnectionRuntimeInfo| host(&slave.addr) == host(&self.address);
+        let same = slaves.iter().find(|slave| slave.broker_id == Some(self.id));
+        same.or_else(|| slaves.iter().filter(|slave| slave.broker_id.is_none()).find(same_host))
+    }
+
+    /// Of a master: the ids of the slaves that are registered or that it remembers.
+    fn slave_ids(&self, all: &[Broker]) -> BTreeSet<i64> {
+        let known = self.text(KNOWN_SLAVES).unwrap_or_default().split(',').filter_map(|id| id.parse().ok());
+        let registered = all.iter().filter(|other| self.id == 0 && other.name == self.name).map(|other| other.id);
+        known.chain(registered).filter(|id| *id != 0).collect()
+    }
+
+    /// Of a master: how many slaves are in sync, and how many there should be.
+    fn slave_counts(&self, all: &[Broker]) -> Option<[i64; 2]> {
+        if let Some(seat) = &self.seat {
+            return (self.id == 0).then_some(seat.slaves);
+        }
+        let state = self.replication.as_ref().filter(|_| self.id == 0)?;
+        Some([i64::from(state.in_sync_slave_nums), self.slave_ids(all).len() as i64])
+    }
+
+    fn sync_state(&self, all: &[Broker]) -> SyncState {
+        let (counts, at_master) = (self.slave_counts(all), self.at_master(all));
+        let is_in_sync = self.seat.as_ref().map_or(at_master.is_some_and(|slave| slave.in_sync), Seat::is_trusted);
+        let in_sync = match &self.seat {
+            _ if self.id == 0 => counts.map(|[in_sync, slaves]| format!("{in_sync} of {slaves}")),
+            Some(seat) => Some(seat.in_sync().to_owned()),
+            None => Some(if is_in_sync { "yes" } else { "no" }.to_owned()),
+        };
+        let lag_bytes = at_master.map(|slave| slave.diff).filter(|bytes| *bytes >= 0);
+        SyncState {
+            in_sync,
+            slaves_in_sync: counts.map(|[in_sync, _]| in_sync),
+            slaves: counts.map(|[_, slaves]| slaves),
+            is_in_sync: (self.id != 0).then_some(is_in_sync),
+            lag_bytes,
+            lag_millis: at_master.and_then(|slave| slave.behind_millis),
+            lag: at_master.map(|slave| lag_text(lag_bytes, slave.behind_millis)),
+        }
+    }
+}
+
+/// The fields of a broker's record that say who is in sync, and how far a slave is behind.
+struct SyncState {
+    in_sync: Option<String>,
+    slaves_in_sync: Option<i64>,
+    slaves: Option<i64>,
+    is_in_sync: Option<bool>,
+    lag_bytes: Option<i64>,
+    lag_millis: Option<i64>,
+    lag: Option<String>,
+}
+
+/// What the brokers and the controllers say.
+struct Survey {
+    /// The brokers of the routes.
+    all: Vec<Broker>,
+    unlisted: Vec<Unlisted>,
+    controllers: Option<Controllers>,
+}
+
+async fn survey(cluster: &Cluster) -> Result<Survey> {
+    let table = cluster.admin.clusters().await?.broker_addr_table;
+    // Whether the NameServers respond is known from the request for the table.
+    Ok(survey_of(cluster, table, cluster.admin.controllers().await.ok().flatten()).await)
+}
+
+async fn survey_of(cluster: &Cluster, table: BTreeMap<String, BrokerData>, controllers: Option<Controllers>) -> Survey {
+    let mut all = ask_brokers(cluster, table).await;
+    let unlisted = controllers.as_ref().map_or_else(Vec::new, |controllers| seats::assign(controllers, &mut all));
+    Survey { all, unlisted, controllers }
+}
+
+async fn ask_brokers(cluster: &Cluster, table: BTreeMap<String, BrokerData>) -> Vec<Broker> {
+    let mut brokers = Vec::new();
+    for (name, data) in table {
+        for (id, address) in data.broker_addrs {
+            let state = cluster.admin.broker_state(&address).await;
+            // RocketMQ before 5.0 does not know the question.
+            let replication = cluster.admin.replication(&address).await.ok();
+            let (cluster, name) = (data.cluster.clone(), name.clone());
+            brokers.push(Broker { cluster, name, id, address, state, replication, seat: None });
+        }
+    }
+    brokers
+}
+
+/// Whether the server responds to `request` soon, if only with a refusal.
+async fn responds<T>(cluster: &Cluster, request: impl Future<Output = Result<T, crate::client::Error>>) -> bool {
+    let request = pin!(request);
+    let outcome = select(request, cluster.env.clock.sleep(SIGN_OF_LIFE_LIMIT)).await;
+    matches!(outcome, Either::Left((Ok(_) | Err(crate::client::Error::Refused { .. }), _)))
+}
+
+/// The name and the master's address of a broker that is called by its name or, as Apache's tools do, by an address.
+///
+/// # Errors
+/// If there is no such broker.
+pub async fn master(cluster: &Cluster, broker: &str) -> Result<(String, String)> {
+    let table = cluster.admin.clusters().await?.broker_addr_table;
+    if let Some(address) = table.get(broker).and_then(|data| data.broker_addrs.get(&0)) {
+        return Ok((broker.to_owned(), address.clone()));
+    }
+    let has_it = |data: &&BrokerData| data.broker_addrs.get(&0).is_some_and(|address| address == broker);
+    if let Some(data) = table.values().find(has_it) {
+        return Ok((data.broker_name.clone(), broker.to_owned()));
+    }
+    Err(cluster.no_broker(broker, table.keys()).into())
+}
+
+fn host(address: &str) -> &str {
+    address.trim_start_matches('/').rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+/// `0 B`, or `1.5 KiB, 2 s`; REP-7: what is not known is said so.
+fn lag_text(bytes: Option<i64>, millis: Option<i64>) -> String {
+    match (bytes, millis) {
+        (None, _) => "unknown".to_owned(),
+        (Some(bytes @ 0), _) | (Some(bytes), None) => size(bytes),
+        (Some(bytes), Some(millis)) => format!("{}, {}", size(bytes), span(millis)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{lag_text, size};
+
+    #[test]
+    fn sizes() {
+        assert_eq!(lag_text(None, None), "unknown");
+        assert_eq!(
+            (lag_text(Some(0), Some(0)), lag_text(Some(1536), Some(2000))),
+            ("0 B".into(), "1.5 KiB, 2s".into())
+        );
+        assert_eq!((size(12), size(1536), size(5 << 30)), ("12 B".into(), "1.5 KiB".into(), "5.0 GiB".into()));
+    }
+}

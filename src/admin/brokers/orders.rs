@@ -1,0 +1,224 @@
+//! Orders for a group whose master the controllers elect: promote, forget, and back to promotion by hand.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::clean::BrokerAddress;
+use super::controllers::{leader, no_controller};
+use super::health::differing_users;
+use super::promote::{Candidates, PromoteArgs};
+use crate::admin::text::{size, words};
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::client::Controllers;
+use crate::config::keys::nearest;
+use crate::proto::controller::{Group, GroupReport, Order};
+
+/// How long a new master may take to appear in the routes.
+const ROUTE_LIMIT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Args)]
+pub struct GroupArgs {
+    /// Broker name (brokerName)
+    broker: String,
+}
+
+#[derive(Debug, Args)]
+pub struct MemberArgs {
+    /// The member, as the MEMBER column of `metaq cluster list` shows it
+    #[arg(long, value_name = "ID")]
+    id: u64,
+    #[command(flatten)]
+    of: GroupArgs,
+}
+
+record! {
+    /// A member of a group with failover.
+    MemberLog, "nothing";
+    broker: String, "BROKER";
+    id: u64, "MEMBER";
+    address: String, "ADDRESS";
+    /// Where its log ends; null while it is down.
+    log_end: Option<u64>, "";
+    log: Option<String>, "LOG END";
+}
+
+/// For a group that the controllers manage or are about to adopt.
+pub(super) async fn promote(cluster: Cluster, all: Controllers, args: PromoteArgs) -> Result<Plan<Candidates>> {
+    let (name, leader) = (args.broker.clone(), leader(&cluster, &all)?.to_owned());
+    let wanted = args.id.map(u64::try_from).transpose().map_err(|_| Failure::usage("an id cannot be negative"))?;
+    let (id, (what, changes)) = match all.managed(&name) {
+        Some((group, report)) => choose(&cluster, group, report, wanted, &args)?,
+        None => (wanted, adoption(&all.overview.groups[&name], &args)?),
+    };
+    if let Some(((group, report), id)) = all.managed(&name).zip(id) {
+        warn_of_other_users(&cluster, group, report, id).await;
+    }
+    Ok(Plan::new(what, changes, async move { elect(&cluster, &leader, &name, id, args.force).await }))
+}
+
+async fn elect(cluster: &Cluster, leader: &str, name: &str, id: Option<u64>, force: bool) -> Result<()> {
+    let group = cluster.admin.order(leader, &Order::Promote { name: name.to_owned(), id, force }).await?;
+    let Some((id, master)) = group.master.zip(group.master_member()) else {
+        let failure = Failure::unreachable(format!("{name} has no master yet"));
+        return Err(failure.hint(format!("{} says who is awaited", cluster.command("cluster health"))).into());
+    };
+    note!(cluster, "member {id} at {} is the master of {name}, in epoch {}", master.address, group.epoch);
+    if force && group.unsure_epoch == group.epoch {
+        note!(
+            cluster,
+            "warning: it may lack acknowledged messages; members that have them quarantine them when they rejoin"
+        );
+    }
+    let is_routed = async || {
+        let table = cluster.admin.clusters().await.unwrap_or_default().broker_addr_table;
+        table.get(name).and_then(|data| data.broker_addrs.get(&0)) == Some(&master.address)
+    };
+    if !cluster.until(ROUTE_LIMIT, is_routed).await {
+        note!(cluster, "warning: the routes do not show it yet");
+    }
+    Ok(())
+}
+
+/// Without inner credentials, member `id` may have missed changes of users.
+async fn warn_of_other_users(cluster: &Cluster, group: &Group, report: &GroupReport, id: u64) {
+    let Some(master) = group.master.filter(|master| report.living.contains_key(master)) else { return };
+    let addresses = [master, id].map(|id| group.members[&id].address.as_str());
+    if let Some(users) = differing_users(cluster, addresses).await {
+        note!(
+            cluster,
+            "warning: member {id} has other users or rights than the master, and its own will be in force: {users}"
+        );
+    }
+}
+
+/// The member to promote, and the plan. With `None` the controllers compare the logs.
+fn choose(
+    cluster: &Cluster,
+    group: &Group,
+    report: &GroupReport,
+    wanted: Option<u64>,
+    args: &PromoteArgs,
+) -> Result<(Option<u64>, (String, Candidates))> {
+    let name = &args.broker;
+    let is_ready = |id: &u64| {
+        let is_running = report.living.get(id).is_some_and(|report| report.ready);
+        is_running && group.master != Some(*id) && group.members.get(id).is_some_and(|member| !member.learner)
+    };
+    let ready: Vec<u64> = group.members.keys().copied().filter(is_ready).collect();
+    let best = group.trusted().filter(is_ready).max_by_key(|id| (report.living[id].end, Reverse(*id)));
+    let refusal = match wanted {
+        Some(id) if group.master == Some(id) => Some(format!("member {id} is the master of {name} already")),
+        Some(id) if !group.members.contains_key(&id) => Some(format!("{name} has no member {id}")),
+        Some(id) if !is_ready(&id) => Some(format!("member {id} of {name} is down, is starting, or is a learner")),
+        None if ready.is_empty() => Some(format!("no slave of {name} is running")),
+        _ => None,
+    };
+    if let Some(refusal) = refusal {
+        return Err(Failure::refused(refusal).hint(list_hint(cluster)).into());
+    }
+    let chosen = wanted.or(best);
+    let who = match chosen {
+        Some(id) => format!("member {id} at {}", group.members[&id].address),
+        None => "the running member with the newest log".to_owned(),
+    };
+    let mut what = format!("make {who} the master of {name}");
+    if !chosen.is_some_and(|id| group.trusts(id)) {
+        if !args.force {
+            let failure = Failure::refused(format!("{who} is not known to have every acknowledged message"));
+            let wait =
+                report.awaited.as_ref().map_or("wait until it is in sync".to_owned(), |it| format!("start {it}"));
+            return Err(failure.hint(format!("{wait}; `--force` promotes anyway and can lose such messages")).into());
+        }
+        what += ", and lose the acknowledged messages that it lacks";
+    } else if args.force {
+        what += " at once, so that sends under way fail";
+    }
+    let ids = chosen.map_or(ready, |id| vec![id]);
+    Ok((chosen, (what, Candidates::Members(members(name, group, report, ids)))))
+}
+
+fn adoption(report: &GroupReport, args: &PromoteArgs) -> Result<(String, Candidates)> {
+    let (name, awaited) = (&args.broker, report.awaited.as_deref().unwrap_or("one more time-out"));
+    if !args.force {
+        let failure = Failure::refused(format!("the controllers have not adopted {name} yet: they wait for {awaited}"));
+        let hint = "start the missing brokers with failover; `--force` goes on without them and the messages that only they have";
+        return Err(failure.hint(hint).into());
+    }
+    let applicant = |address: &String| BrokerAddress { broker: name.clone(), address: address.clone() };
+    let what =
+        format!("elect a master of {name} without waiting for {awaited}, and lose what only absent brokers have");
+    Ok((what, Candidates::Applicants(report.applicants.iter().map(applicant).collect())))
+}
+
+pub async fn forget(cluster: Cluster, MemberArgs { id, of: args }: MemberArgs) -> Result<Plan<Vec<MemberLog>>> {
+    let (name, all) = (&args.broker, cluster.admin.controllers().await?.ok_or_else(no_controller)?);
+    let (leader, (group, report)) = (leader(&cluster, &all)?, managed(&cluster, &all, name)?);
+    let Some(member) = group.members.get(&id) else {
+        return Err(Failure::refused(format!("{name} has no member {id}")).hint(list_hint(&cluster)).into());
+    };
+    if report.living.contains_key(&id) {
+        return Err(Failure::refused(format!("member {id} of {name} is running")).hint("stop it first").into());
+    }
+    if group.set.contains(&id) {
+        let failure =
+            Failure::refused(format!("member {id} is in the in-sync set of {name}, and may have the only other copy"));
+        return Err(failure.hint("start a new member; this one leaves the set once that one is in sync").into());
+    }
+    let (changes, leader, name, address) =
+        (members(name, group, report, [id]), leader.to_owned(), name.clone(), member.address.clone());
+    Ok(Plan::new(format!("remove member {id} at {address} from {name}"), changes, async move {
+        cluster.admin.order(&leader, &Order::Forget { name: name.clone(), id }).await?;
+        note!(cluster, "{name} has forgotten member {id} at {address}");
+        Ok(())
+    }))
+}
+
+pub async fn manual(cluster: Cluster, args: GroupArgs) -> Result<Plan<Vec<MemberLog>>> {
+    let (name, all) = (&args.broker, cluster.admin.controllers().await?.ok_or_else(no_controller)?);
+    let (leader, (group, report)) = (leader(&cluster, &all)?, managed(&cluster, &all, name)?);
+    let what = format!("end automatic failover for {name}; its members keep their present roles");
+    let changes = members(name, group, report, group.members.keys().copied());
+    let (leader, name, report) = (leader.to_owned(), name.clone(), report.clone());
+    Ok(Plan::new(what, changes, async move {
+        let group = cluster.admin.order(&leader, &Order::Manual { name: name.clone() }).await?;
+        note!(cluster, "{name} is back to promotion by hand; its members save their present roles");
+        for (id, member) in group.members.iter().filter(|(id, _)| !report.living.contains_key(id)) {
+            note!(
+                cluster,
+                "warning: member {id} at {} is down; start it once more with failover, to learn of this",
+                member.address
+            );
+        }
+        note!(
+            cluster,
+            "hint: restart each without `--failover`, the slaves first; for `up`, add `--set enableFailover=false`"
+        );
+        Ok(())
+    }))
+}
+
+fn managed<'a>(cluster: &Cluster, all: &'a Controllers, name: &str) -> Result<(&'a Group, &'a GroupReport), Failure> {
+    all.managed(name).ok_or_else(|| {
+        let failure = Failure::refused(format!("the controllers do not manage `{name}`"));
+        let others = all.overview.groups.keys().map(String::as_str).filter(|other| all.managed(other).is_some());
+        match nearest(name, others) {
+            Some(near) => failure.hint(words!("did you mean `{}`?", near)),
+            None => failure.hint(list_hint(cluster)),
+        }
+    })
+}
+
+fn list_hint(cluster: &Cluster) -> String {
+    format!("the MEMBER column of {} has the ids of groups with failover", cluster.command("cluster list"))
+}
+
+fn members(name: &str, group: &Group, report: &GroupReport, ids: impl IntoIterator<Item = u64>) -> Vec<MemberLog> {
+    let member = |id| {
+        let (address, log_end) = (group.members[&id].address.clone(), report.living.get(&id).map(|report| report.end));
+        MemberLog { broker: name.to_owned(), id, address, log_end, log: log_end.map(|end| size(end as i64)) }
+    };
+    ids.into_iter().map(member).collect()
+}

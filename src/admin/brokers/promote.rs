@@ -1,0 +1,165 @@
+//! A slave becomes the master.
+
+use anyhow::Result;
+use clap::Args;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::clean::BrokerAddress;
+use super::orders::{self, MemberLog};
+use crate::admin::record::Listing;
+use crate::admin::text::size;
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::client::Error;
+use crate::proto::body::BrokerData;
+use crate::store::epoch::Lineage;
+
+#[derive(Debug, Args)]
+pub struct PromoteArgs {
+    /// Broker name (brokerName)
+    pub broker: String,
+    /// The slave's brokerId or member id (default: the slave with the newest log)
+    #[arg(long, value_name = "ID")]
+    pub id: Option<i64>,
+    /// Promote even if the master responds, or another slave is unreachable or has a newer log, or this one is not in the
+    /// in-sync set. Acknowledged messages may be lost
+    #[arg(long)]
+    pub force: bool,
+}
+
+record! {
+    /// A slave of a group without failover.
+    SlaveLog, "nothing";
+    broker: String, "BROKER";
+    id: i64, "ID";
+    address: String, "ADDRESS";
+    log_end: i64, "";
+    log: String, "LOG END";
+}
+
+/// Who may become the master.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub enum Candidates {
+    Slaves(Vec<SlaveLog>),
+    Members(Vec<MemberLog>),
+    /// Of a group that the controllers have not adopted yet.
+    Applicants(Vec<BrokerAddress>),
+}
+
+impl From<Candidates> for Listing {
+    fn from(candidates: Candidates) -> Listing {
+        match candidates {
+            Candidates::Slaves(slaves) => slaves.into(),
+            Candidates::Members(members) => members.into(),
+            Candidates::Applicants(applicants) => applicants.into(),
+        }
+    }
+}
+
+/// How many slaves are asked to become the master, if another one turns out to have more of the log each time.
+const TRIES: usize = 3;
+
+/// A slave that answers.
+#[derive(Clone)]
+struct Slave {
+    id: i64,
+    address: String,
+    log: Lineage,
+}
+
+pub async fn promote(cluster: Cluster, args: PromoteArgs) -> Result<Plan<Candidates>> {
+    if let Some(all) = cluster.admin.controllers().await? {
+        let is_applying = all.overview.groups.get(&args.broker).is_some_and(|report| !report.applicants.is_empty());
+        if is_applying || all.managed(&args.broker).is_some() {
+            return orders::promote(cluster, all, args).await;
+        }
+    }
+    let table = cluster.admin.clusters().await?.broker_addr_table;
+    let data = table.get(&args.broker).cloned().ok_or_else(|| cluster.no_broker(&args.broker, table.keys()))?;
+    let master = data.broker_addrs.get(&0);
+    if let Some(address) = master {
+        if cluster.admin.replication(address).await.is_ok() && !args.force {
+            let failure = Failure::refused(format!("the master of {} is still responding at {address}", args.broker));
+            return Err(failure.hint("stop it first: with two masters, acknowledged messages can be lost").into());
+        }
+    }
+    let chosen = choose(&slaves(&cluster, &data).await, &args)?.clone();
+    let (id, address, log_end) = (chosen.id, chosen.address.clone(), chosen.log.end().0 as i64);
+    let what = format!("promote slave {id} at {address} to master of {}", args.broker);
+    let slave = SlaveLog { broker: args.broker.clone(), id, address, log_end, log: size(log_end) };
+    Ok(Plan::new(what, Candidates::Slaves(vec![slave]), promote_slave(cluster, args, data, chosen)))
+}
+
+async fn promote_slave(cluster: Cluster, args: PromoteArgs, data: BrokerData, mut chosen: Slave) -> Result<()> {
+    let mut tries = 1;
+    loop {
+        // The slave may not have heard yet that the master is gone; here it was looked at.
+        let refused = match cluster.admin.promote(&chosen.address, true, args.force).await {
+            Ok(end) => {
+                let Slave { id, address, .. } = chosen;
+                note!(cluster, "slave {id} at {address} is the master of {}; its log ended at {end}", args.broker);
+                note_promise(&cluster, &address).await;
+                return Ok(());
+            }
+            Err(refused) => refused,
+        };
+        // Another one may have been writing what it had got of the master when it was asked where its log ends.
+        let newest = choose(&slaves(&cluster, &data).await, &args)?.clone();
+        if newest.id == chosen.id || tries == TRIES {
+            let Error::Refused { remark, .. } = refused else { return Err(refused.into()) };
+            let hint = "start the unreachable slaves; `--force` promotes anyway and loses messages that only they have";
+            let failure = Failure::refused(&remark);
+            return Err(if remark.starts_with("AskOthers") { failure.hint(hint) } else { failure }.into());
+        }
+        note!(cluster, "slave {} was not promoted, and slave {} now has a newer log: {refused}", chosen.id, newest.id);
+        (chosen, tries) = (newest, tries + 1);
+    }
+}
+
+/// Says what the new master waits for.
+async fn note_promise(cluster: &Cluster, address: &str) {
+    match cluster.admin.replication(address).await.ok().and_then(|state| state.nodes_needed) {
+        Some(1) => note!(cluster, "it is an ASYNC_MASTER: sends wait for no slave"),
+        Some(nodes) => {
+            note!(
+                cluster,
+                "it is a SYNC_MASTER: sends succeed while {nodes} replicas are in sync, including the master"
+            )
+        }
+        None => {}
+    }
+}
+
+/// The slaves that answer.
+async fn slaves(cluster: &Cluster, data: &BrokerData) -> Vec<Slave> {
+    let mut slaves = Vec::new();
+    for (id, address) in data.broker_addrs.iter().filter(|(id, _)| **id > 0) {
+        match cluster.admin.replication(address).await {
+            Ok(state) => slaves.push(Slave { id: *id, address: address.clone(), log: Lineage::of(&state) }),
+            Err(error) => note!(cluster, "warning: slave {id} at {address} does not respond: {error}"),
+        }
+    }
+    slaves
+}
+
+/// The slave asked for, or the one whose log is newest.
+fn choose<'a>(slaves: &'a [Slave], args: &PromoteArgs) -> Result<&'a Slave> {
+    let Some(newest) = slaves.iter().max_by(|one, other| one.log.compare(&other.log).then(other.id.cmp(&one.id)))
+    else {
+        return Err(Failure::refused(format!("no slave of {} responds", args.broker)).into());
+    };
+    let Some(id) = args.id else { return Ok(newest) };
+    let Some(chosen) = slaves.iter().find(|slave| slave.id == id) else {
+        return Err(
+            Failure::not_found(format!("slave {id} of {} is not registered or does not respond", args.broker)).into()
+        );
+    };
+    if chosen.log.compare(&newest.log).is_lt() && !args.force {
+        let failure = Failure::refused(format!("slave {} has a newer log than slave {id}", newest.id));
+        return Err(failure
+            .hint("promote that slave, or use `--force` and lose the messages that this one lacks")
+            .into());
+    }
+    Ok(chosen)
+}

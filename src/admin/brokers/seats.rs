@@ -1,0 +1,116 @@
+//! Joins what the controllers know of a group's members to the brokers that are registered.
+
+use futures::future::join_all;
+
+use super::{responds, Broker};
+use crate::admin::Cluster;
+use crate::client::Controllers;
+use crate::proto::controller::{Group, GroupReport};
+
+/// A member's place in a group with automatic failover.
+#[derive(Clone, Debug)]
+pub(super) struct Seat {
+    /// Unlike the id in the routes, it stays when the member becomes the master.
+    pub id: u64,
+    pub epoch: i32,
+    pub is_master: bool,
+    pub in_set: bool,
+    pub is_doubted: bool,
+    pub is_learner: bool,
+    /// It sends heartbeats.
+    pub lives: bool,
+    /// Its heartbeats say that it does not hear from the master.
+    pub misses_master: bool,
+    /// Of the master's slaves: those that could take over, and all but learners.
+    pub slaves: [i64; 2],
+}
+
+impl Seat {
+    fn of(group: &Group, report: &GroupReport, id: u64) -> Seat {
+        let slaves = || group.members.iter().filter(|(id, member)| group.master != Some(**id) && !member.learner);
+        let in_sync = slaves().filter(|(id, _)| group.trusts(**id) && report.living.contains_key(id));
+        Seat {
+            id,
+            epoch: group.epoch,
+            is_master: group.master == Some(id),
+            in_set: group.set.contains(&id),
+            is_doubted: group.doubted.contains(&id),
+            is_learner: group.members[&id].learner,
+            lives: report.living.contains_key(&id),
+            misses_master: report.living.get(&id).is_some_and(|report| report.misses_master),
+            slaves: [in_sync.count() as i64, slaves().count() as i64],
+        }
+    }
+
+    pub fn is_trusted(&self) -> bool {
+        self.in_set && !self.is_doubted
+    }
+
+    /// For the column IN SYNC.
+    pub fn in_sync(&self) -> &'static str {
+        match self {
+            Seat { is_learner: true, .. } => "learner",
+            Seat { is_doubted: true, .. } => "doubted",
+            Seat { in_set: true, .. } => "yes",
+            _ => "no",
+        }
+    }
+}
+
+/// A broker that the controllers know and the routes do not.
+pub(super) struct Unlisted {
+    pub cluster: Option<String>,
+    pub name: String,
+    pub address: String,
+    /// `None` until its first start is committed.
+    pub seat: Option<Seat>,
+    /// It is running, and not yet in the routes.
+    pub is_joining: bool,
+    /// It responds, but its heartbeats do not arrive. Only [`find_cut_off`] sets this.
+    pub is_cut_off: bool,
+}
+
+/// Gives each registered member its seat, and returns the others.
+pub(super) fn assign(controllers: &Controllers, all: &mut [Broker]) -> Vec<Unlisted> {
+    let mut unlisted = Vec::new();
+    for (name, report) in &controllers.overview.groups {
+        let group = controllers.managed(name).map(|(group, _)| group);
+        let cluster = group.map(|group| group.cluster.clone());
+        let mut members: Vec<_> = group.iter().flat_map(|group| &group.members).collect();
+        // After a disk was wiped, two members have one address: it goes to the one that lives, else to the newer.
+        members.sort_by_key(|(id, _)| std::cmp::Reverse((report.living.contains_key(id), **id)));
+        for (id, member) in members {
+            let seat = group.map(|group| Seat::of(group, report, *id));
+            let is_free = |broker: &&mut Broker| {
+                broker.name == *name && broker.address == member.address && broker.seat.is_none()
+            };
+            match all.iter_mut().find(is_free) {
+                Some(broker) => broker.seat = seat,
+                None => {
+                    let is_joining = report.living.contains_key(id) || report.applicants.contains(&member.address);
+                    let (cluster, name, address) = (cluster.clone(), name.clone(), member.address.clone());
+                    unlisted.push(Unlisted { cluster, name, address, seat, is_joining, is_cut_off: false });
+                }
+            }
+        }
+        for address in &report.applicants {
+            if all.iter().all(|broker| broker.address != *address) && unlisted.iter().all(|it| it.address != *address) {
+                let (cluster, name, address) = (cluster.clone(), name.clone(), address.clone());
+                unlisted.push(Unlisted { cluster, name, address, seat: None, is_joining: true, is_cut_off: false });
+            }
+        }
+    }
+    unlisted.sort_by_key(|it| (it.name.clone(), it.seat.as_ref().map_or(u64::MAX, |seat| seat.id)));
+    unlisted
+}
+
+/// Asks the members that the controllers do not hear: they may be running behind a broken link.
+pub(super) async fn find_cut_off(cluster: &Cluster, all: &[Broker], unlisted: &mut [Unlisted]) {
+    // Whoever responds at the address of a wiped disk is its successor.
+    let joining = unlisted.iter().filter(|member| member.is_joining).map(|member| member.address.clone());
+    let taken: Vec<String> = all.iter().map(|broker| broker.address.clone()).chain(joining).collect();
+    let ask = async |member: &mut Unlisted| {
+        member.is_cut_off = responds(cluster, cluster.admin.broker_state(&member.address)).await;
+    };
+    join_all(unlisted.iter_mut().filter(|member| !taken.contains(&member.address)).map(ask)).await;
+}

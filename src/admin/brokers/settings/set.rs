@@ -1,0 +1,178 @@
+//! Changes settings of running servers.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::brokers::target::{self, Target};
+use crate::admin::{note, record, Cluster, Failure};
+use crate::client::Error;
+use crate::config::broker::{BrokerSettings, MOVED_TO};
+use crate::config::keys::{self, SetError};
+use crate::config::nameserver::NameServerSettings;
+use crate::config::properties;
+use crate::proto::remoting::request;
+
+#[derive(Debug, Args)]
+pub struct SetArgs {
+    /// A broker name (its master), the address of a master, slave or NameServer, `all` (every master) or `nameserver` (every
+    /// NameServer)
+    broker: String,
+    /// Keys of broker.conf or namesrv.conf with their new values
+    #[arg(value_name = "KEY=VALUE", required = true)]
+    settings: Vec<String>,
+    /// Also change the registered slaves of each master
+    #[arg(long)]
+    slaves: bool,
+}
+
+type Settings = BTreeMap<String, String>;
+
+record! {
+    ChangedSetting, "";
+    server: String, "SERVER";
+    address: String, "ADDRESS";
+    key: String, "KEY";
+    old: Option<String>, "OLD";
+    new: String, "NEW";
+    /// `now`, `restart`, `none` for an ignored key, or `unknown` at Apache's servers.
+    effect: &'static str, "EFFECT";
+}
+
+pub async fn set(cluster: Cluster, args: SetArgs) -> Result<Vec<ChangedSetting>> {
+    let changes = changes(&args.settings)?;
+    let mut targets = target::nameservers(&cluster, &args.broker).await?;
+    if targets.is_empty() {
+        targets = target::brokers(&cluster, &args.broker, args.slaves).await?;
+    }
+    // Servers ignore unknown keys, so a slip is caught here, before any server has changed.
+    let mut before = Vec::new();
+    for target in &targets {
+        let settings: Settings = properties::parse(&target.settings(&cluster).await?).into_iter().collect();
+        changes.keys().try_for_each(|key| check_known(target, &settings, key))?;
+        before.push(settings);
+    }
+    let mut rows = Vec::new();
+    for (target, before) in targets.iter().zip(&before) {
+        let remark = send(&cluster, target, &changes).await?;
+        let effects: Vec<&str> = changes.keys().map(|key| effect(target, before, key, &remark)).collect();
+        for ((key, value), effect) in changes.iter().zip(&effects) {
+            rows.push(ChangedSetting {
+                server: target.name.clone(),
+                address: target.address.clone(),
+                key: key.clone(),
+                old: before.get(key).cloned(),
+                new: keys::hidden(key, value).to_owned(),
+                effect,
+            });
+        }
+        // At once: the next server may fail.
+        note_effects(&cluster, target, &changes, &effects);
+        if let Some(address) = remark.split("; ").find_map(|part| part.strip_prefix(MOVED_TO)) {
+            note!(cluster, "warning: clients are now sent to {address}, but the broker still listens where it did");
+        }
+    }
+    Ok(rows)
+}
+
+/// The last value of each key.
+fn changes(pairs: &[String]) -> Result<Settings, Failure> {
+    let change = |pair: &String| match pair.split_once('=') {
+        Some((key, value)) if !key.trim().is_empty() => Ok((key.trim().to_owned(), value.trim().to_owned())),
+        _ => Err(Failure::usage(format!("`{}` is not KEY=VALUE", keys::shown(pair)))),
+    };
+    pairs.iter().map(change).collect()
+}
+
+/// A key is known if the server lists it, or if it is one of Apache's that metaq ignores or refuses.
+fn check_known(target: &Target, settings: &Settings, key: &str) -> Result<(), Failure> {
+    if settings.contains_key(key) {
+        return Ok(());
+    }
+    let tried = if target.is_nameserver() {
+        NameServerSettings::default().set(key, "")
+    } else {
+        BrokerSettings::default().set(key, "")
+    };
+    match tried {
+        Err(error @ SetError::UnknownKey { .. }) => {
+            Err(Failure::refused(error.to_string()).hint("nothing was changed"))
+        }
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Returns the server's remark.
+async fn send(cluster: &Cluster, target: &Target, changes: &Settings) -> Result<String> {
+    let code = if target.is_nameserver() { request::UPDATE_NAMESRV_CONFIG } else { request::UPDATE_BROKER_CONFIG };
+    let mut text = String::new();
+    changes.iter().for_each(|(key, value)| properties::write(&mut text, key, value));
+    match cluster.admin.change_with(&target.address, code, text.into_bytes()).await {
+        Err(Error::Refused { remark, .. }) if remark.contains("black list") => {
+            let what = format!(
+                "{} refused: a request cannot change paths, security settings or keys in configBlackList",
+                target.address
+            );
+            Err(Failure::refused(what).hint("change the key in the settings file and restart the server").into())
+        }
+        answer => Ok(answer?),
+    }
+}
+
+/// When a saved value counts: `now`, after a `restart`, or `none` for an ignored key. Apache's servers do not say: `unknown`.
+fn effect(target: &Target, before: &Settings, key: &str, remark: &str) -> &'static str {
+    let key_of_metaq = if target.is_nameserver() { "maxRouteEntries" } else { "halfMessagesMax" };
+    let listed = remark.split("; ").find_map(|part| part.strip_prefix("restart required for: "));
+    let needs_restart = if target.is_nameserver() {
+        // A NameServer's response does not name the keys that it reads only at its start.
+        !NameServerSettings::is_live(key)
+    } else {
+        listed.is_some_and(|keys| keys.split(", ").any(|listed| listed == key))
+    };
+    if !before.contains_key(key) || remark.contains(&format!("`{key}`")) {
+        "none"
+    } else if !before.contains_key(key_of_metaq) {
+        "unknown"
+    } else if needs_restart {
+        "restart"
+    } else {
+        "now"
+    }
+}
+
+fn note_effects(cluster: &Cluster, target: &Target, changes: &Settings, effects: &[&str]) {
+    let server = format!("{} at {}", target.name, target.address);
+    for (effect, before, behind) in [
+        ("now", "changed", "; in effect now"),
+        ("restart", "saved", "; restart the server for it to take effect"),
+        ("unknown", "saved", "; Apache RocketMQ does not say which keys need a restart"),
+        ("none", "warning: ignored", "; it has no effect there"),
+    ] {
+        let with_it = changes.keys().zip(effects).filter(|(_, of_key)| **of_key == effect);
+        let keys: Vec<&str> = with_it.map(|(key, _)| key.as_str()).collect();
+        if !keys.is_empty() {
+            note!(cluster, "{before} {} on {server}{behind}", keys.join(", "));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_nameserver_needs_a_restart_for_its_port() {
+        let nameserver = Target { name: "nameserver".into(), id: None, address: "a:1".into() };
+        let before = properties::parse(&NameServerSettings::default().to_properties()).into_iter().collect();
+        assert_eq!(["listenPort", "maxBrokers"].map(|key| effect(&nameserver, &before, key, "")), ["restart", "now"]);
+    }
+
+    #[test]
+    fn no_effect_is_promised_for_an_apache_broker() {
+        let broker = Target { name: "a".into(), id: Some(0), address: "a:1".into() };
+        let before = Settings::from([("flushDiskType".into(), "ASYNC_FLUSH".into())]);
+        assert_eq!(effect(&broker, &before, "flushDiskType", ""), "unknown");
+        assert_eq!(effect(&broker, &before, "sessionThreads", ""), "none");
+    }
+}

@@ -1,0 +1,81 @@
+//! The server processes that a command's BROKER argument means. It never leads to an address that is not in the routes or
+//! among the command's NameServers.
+
+use anyhow::Result;
+
+use super::master;
+use crate::admin::{note, Cluster, Failure};
+use crate::proto::body::BrokerData;
+
+/// Means every broker, unless one has this name.
+pub const ALL: &str = "all";
+/// Means every NameServer, unless a broker has this name.
+pub const NAMESERVERS: &str = "nameserver";
+
+/// A server process.
+pub(super) struct Target {
+    /// The broker name, or [`NAMESERVERS`].
+    pub name: String,
+    /// `None` for a NameServer.
+    pub id: Option<i64>,
+    pub address: String,
+}
+
+impl Target {
+    pub fn is_nameserver(&self) -> bool {
+        self.id.is_none()
+    }
+
+    /// The properties text of its settings.
+    pub async fn settings(&self, cluster: &Cluster) -> Result<String> {
+        Ok(match self.id {
+            Some(_) => cluster.admin.broker_settings(&self.address).await?,
+            None => cluster.admin.nameserver_settings(&self.address).await?,
+        })
+    }
+}
+
+/// The NameServers that `word` means; none if it means brokers.
+pub(super) async fn nameservers(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
+    let all = word == NAMESERVERS && !cluster.admin.all_clusters().await?.broker_addr_table.contains_key(word);
+    let meant = cluster.admin.nameservers().iter().filter(|address| all || *address == word);
+    Ok(meant.map(|address| Target { name: NAMESERVERS.to_owned(), id: None, address: address.clone() }).collect())
+}
+
+/// The process at an address, or the master of a broker name or of [`ALL`] brokers; at least one.
+pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) -> Result<Vec<Target>> {
+    let table = cluster.admin.clusters().await?.broker_addr_table;
+    let at_address = table.values().flat_map(members).find(|member| member.address == word);
+    let meant: Vec<&BrokerData> = match (table.get(word), at_address) {
+        (Some(broker), _) => vec![broker],
+        (None, Some(member)) if with_slaves && member.id == Some(0) => vec![&table[&member.name]],
+        (None, Some(member)) => return Ok(vec![member]),
+        (None, None) if word == ALL => table.values().collect(),
+        (None, None) => {
+            // It has the error with the nearest name, and succeeds only if the broker has just registered.
+            let (name, address) = master(cluster, word).await?;
+            return Ok(vec![Target { name, id: Some(0), address }]);
+        }
+    };
+    let targets: Vec<Target> =
+        meant.iter().copied().flat_map(members).filter(|member| with_slaves || member.id == Some(0)).collect();
+    if targets.is_empty() {
+        let what = meant.first().map(|broker| format!("broker `{}` has no master", broker.broker_name));
+        let failure = Failure::unreachable(what.unwrap_or_else(|| "no broker is registered".to_owned()));
+        return Err(failure.hint(format!("{} shows the brokers", cluster.command("cluster health"))).into());
+    }
+    for broker in meant.iter().filter(|broker| !broker.broker_addrs.contains_key(&0)) {
+        note!(cluster, "warning: {} has no master; repeat the command when it has one", broker.broker_name);
+    }
+    Ok(targets)
+}
+
+/// A broker's master, then its slaves.
+pub(super) fn members(broker: &BrokerData) -> impl Iterator<Item = Target> + '_ {
+    let member = |(id, address): (&i64, &String)| Target {
+        name: broker.broker_name.clone(),
+        id: Some(*id),
+        address: address.clone(),
+    };
+    broker.broker_addrs.iter().map(member)
+}

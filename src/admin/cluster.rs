@@ -1,0 +1,320 @@
+//! The cluster that an operation works with, and the caller that it works for.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::future::Future;
+use std::pin::pin;
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+use futures::future::{pending, select, Either, LocalBoxFuture};
+
+use super::text::{words, When, Zone};
+use super::Failure;
+use crate::client::{Admin, Client, ClientOptions, Error, Scope};
+use crate::config::keys::nearest;
+use crate::env::{real, Env, Millis};
+use crate::proto::body::TopicRouteData;
+
+/// Gives the caller a line at once. A warning begins with `warning: `, and a remark with `note: `.
+macro_rules! note {
+    ($cluster:expr, $($text:tt)*) => {
+        $cluster.caller().note(&format!($($text)*))
+    };
+}
+
+pub(crate) use note;
+
+/// Which brokers.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ScopeArgs {
+    /// Use only the brokers of this cluster (default: all clusters on the NameServers)
+    #[arg(long = "cluster", value_name = "NAME")]
+    only_cluster: Option<String>,
+    /// Use only this broker, given by name or address
+    #[arg(short = 'b', long = "broker", value_name = "NAME")]
+    only_broker: Option<String>,
+}
+
+/// Who runs an operation.
+pub trait Caller {
+    /// A line for people, beside the data.
+    fn note(&self, text: &str);
+
+    /// Long work on `total` things begins. The result is told how many are done, and is dropped at the end.
+    fn progress(&self, _env: &Env, _what: &'static str, _total: u64) -> Box<dyn FnMut(u64)> {
+        Box::new(drop)
+    }
+}
+
+/// How much an operation may take, and how much of its result the caller will use.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    pub time: Option<Duration>,
+    /// What it may hold for its result.
+    pub result_bytes: usize,
+    /// Of each body in a list.
+    pub listed_body_bytes: usize,
+    /// Of the messages that a plan lists.
+    pub plan_rows: usize,
+}
+
+impl Limits {
+    pub const NONE: Limits =
+        Limits { time: None, result_bytes: usize::MAX, listed_body_bytes: usize::MAX, plan_rows: usize::MAX };
+
+    /// Refuses once an operation holds more bytes for its result than it may.
+    pub fn check(self, bytes: usize) -> Result<()> {
+        if bytes <= self.result_bytes {
+            return Ok(());
+        }
+        let failure = Failure::usage(format!("the result is larger than {} MiB", self.result_bytes >> 20));
+        Err(failure
+            .hint("ask for fewer rows, shorten the bodies in a list with `bodyMax`, or use the command line")
+            .into())
+    }
+}
+
+/// How one operation reaches a cluster. Each has its own connections, because they carry its caller's credentials and address.
+pub struct Session {
+    pub nameservers: String,
+    pub options: ClientOptions,
+    pub scope: ScopeArgs,
+    /// The operation waits for brokers, so a cluster that is not registered yet is no error.
+    pub awaits_brokers: bool,
+    /// ` -n …` and the like for the commands that hints show.
+    pub hint_flags: String,
+    pub limits: Limits,
+    pub caller: Rc<dyn Caller>,
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct Cluster {
+    pub client: Client,
+    pub admin: Admin,
+    pub env: Env,
+    pub limits: Limits,
+    scope: Scope,
+    session: Rc<Session>,
+    closing_notes: Rc<RefCell<Vec<String>>>,
+}
+
+type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<()>> + 'a>;
+
+impl Session {
+    /// Runs `work` on this thread, which must be free to block.
+    pub fn run<T, F: Future<Output = Result<T>>>(self, work: impl FnOnce(Cluster) -> F) -> Result<T> {
+        let mut result = None;
+        self.run_boxed(Box::new(|cluster| Box::pin(async { work(cluster).await.map(|done| result = Some(done)) })))?;
+        Ok(result.expect("the work has succeeded"))
+    }
+
+    /// One runtime for all operations: a copy for each makes the binary a tenth larger.
+    fn run_boxed(self, work: Work<'_>) -> Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let outcome = runtime.block_on(async {
+            let (env, limits) = (real::env(), self.limits);
+            let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
+            let client = Client::within(&env, &self.nameservers, scope.clone(), self.options.clone())?;
+            let limit = limits.time.map_or_else(|| Box::pin(pending()) as _, |time| env.clock.sleep(time));
+            let (admin, session) = (client.admin(), Rc::new(self));
+            let cluster = Cluster { client, admin, env, limits, scope, session, closing_notes: Rc::default() };
+            let operation = async {
+                if !cluster.session.awaits_brokers {
+                    cluster.check_scope().await?;
+                }
+                work(cluster.clone()).await.inspect(|()| cluster.finish())
+            };
+            let outcome = match select(pin!(operation), limit).await {
+                Either::Left((outcome, _)) => outcome,
+                Either::Right(_) => Err(Failure::unreachable("the operation timed out").into()),
+            };
+            cluster.client.close().await;
+            outcome
+        });
+        // A thread that waits for a line of standard input may not keep the process alive.
+        runtime.shutdown_timeout(Duration::ZERO);
+        outcome
+    }
+}
+
+impl Cluster {
+    pub fn caller(&self) -> &dyn Caller {
+        &*self.session.caller
+    }
+
+    /// See [`Caller::progress`].
+    pub fn progress(&self, what: &'static str, total: u64) -> Box<dyn FnMut(u64)> {
+        self.caller().progress(&self.env, what, total)
+    }
+
+    /// A note that the caller gets after the data.
+    pub fn closing_note(&self, text: String) {
+        self.closing_notes.borrow_mut().push(text);
+    }
+
+    fn finish(&self) {
+        self.closing_notes.take().iter().for_each(|text| self.caller().note(text));
+        let missed = self.admin.missed_masters();
+        for broker in &missed.read_from_slave {
+            note!(
+                self,
+                "note: the master of {broker} is down; this data comes from a slave and may be a few seconds old"
+            );
+        }
+        for broker in &missed.unchanged {
+            note!(self, "warning: {broker} has no master and was not changed; repeat the command when it has one");
+        }
+    }
+
+    /// A further client of the chosen brokers, with an id of its own.
+    pub fn new_client(&self) -> Result<Client, Error> {
+        Client::within(&self.env, &self.session.nameservers, self.scope.clone(), self.session.options.clone())
+    }
+
+    /// Now.
+    pub fn now(&self) -> Millis {
+        self.env.clock.now()
+    }
+
+    /// The instant that a time of the command line means.
+    pub fn time(&self, when: When) -> Result<Millis, Failure> {
+        when.resolve(self.now(), Zone::LOCAL)
+    }
+
+    /// The same of a time from which messages are read: one far in the future is refused.
+    pub fn start_time(&self, when: When) -> Result<Millis, Failure> {
+        when.resolve_start(self.now(), Zone::LOCAL)
+    }
+
+    /// Whether `--cluster` or `--broker` leaves brokers out.
+    pub fn is_narrowed(&self) -> bool {
+        !self.scope.is_all()
+    }
+
+    /// ` in cluster …` or ` on broker …` for sentences; empty if neither was chosen.
+    pub fn place(&self) -> String {
+        match (&self.scope.broker, &self.scope.cluster) {
+            (Some(broker), _) => format!(" on broker `{broker}`"),
+            (None, Some(cluster)) => format!(" in cluster `{cluster}`"),
+            (None, None) => String::new(),
+        }
+    }
+
+    /// Refuses a cluster or a broker that is not registered.
+    async fn check_scope(&self) -> Result<()> {
+        if self.scope.is_all() {
+            return Ok(());
+        }
+        let brokers = self.admin.all_clusters().await?.broker_addr_table;
+        if brokers.values().any(|broker| self.scope.holds(broker)) {
+            return Ok(());
+        }
+        let clusters: BTreeSet<&str> = brokers.values().map(|broker| broker.cluster.as_str()).collect();
+        let (what, near) = match (self.scope.cluster.as_deref(), self.scope.broker.as_deref().unwrap_or_default()) {
+            (Some(cluster), _) if !clusters.contains(cluster) => {
+                (format!("cluster `{cluster}` is not registered"), nearest(cluster, clusters.iter().copied()))
+            }
+            (Some(cluster), broker) => (format!("broker `{broker}` is not registered in cluster `{cluster}`"), None),
+            (None, broker) => {
+                (format!("broker `{broker}` is not registered"), nearest(broker, brokers.keys().map(String::as_str)))
+            }
+        };
+        let near = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
+        Err(Failure::not_found(what)
+            .hint(format!("{near}list all with `metaq cluster list{}`", self.session.hint_flags))
+            .into())
+    }
+
+    /// A command for hints, complete; build one with arguments by `words!`.
+    /// It keeps `--cluster` and `--broker`, so that it cannot reach further than this one.
+    pub fn command(&self, command: &str) -> String {
+        let cluster = self.scope.cluster.as_ref().map_or_else(String::new, |name| words!(" --cluster {}", name));
+        let broker = self.scope.broker.as_ref().map_or_else(String::new, |name| words!(" --broker {}", name));
+        format!("`metaq {command}{cluster}{broker}{}`", self.session.hint_flags)
+    }
+
+    /// Says what to type next.
+    pub fn hint(&self, text: &str, command: &str) {
+        note!(self, "hint: {text} {}", self.command(command));
+    }
+
+    /// The same after the data.
+    pub fn closing_hint(&self, text: &str, command: &str) {
+        self.closing_note(format!("hint: {text} {}", self.command(command)));
+    }
+
+    /// The route of a topic that has to be there.
+    ///
+    /// # Errors
+    /// If it is not there, with the name that was probably meant.
+    pub async fn route(&self, topic: &str) -> Result<TopicRouteData> {
+        match self.admin.route(topic).await {
+            Err(Error::NoRoute { .. }) => Err(self.no_topic(topic).await.into()),
+            other => Ok(other?),
+        }
+    }
+
+    /// The error of a topic that is not there.
+    pub async fn no_topic(&self, topic: &str) -> Failure {
+        let known = self.admin.topics().await.unwrap_or_default();
+        let failure = Failure::not_found(format!("topic `{topic}` not found{}", self.place()));
+        let list = self.command("topic list");
+        match nearest(topic, known.iter().map(String::as_str)) {
+            Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),
+            None => failure.hint(format!(
+                "list all with {list}, or create it with {}",
+                self.command(&words!("topic create {}", topic))
+            )),
+        }
+    }
+
+    /// The error of a group that is not there.
+    pub async fn no_group(&self, group: &str) -> Failure {
+        let known = self.admin.groups().await.unwrap_or_default();
+        let failure = Failure::not_found(format!("group `{group}` not found{}", self.place()));
+        let list = self.command("group list");
+        match nearest(group, known.keys().map(String::as_str)) {
+            Some(near) => failure.hint(format!("did you mean `{near}`? list all with {list}")),
+            None => failure.hint(format!("list all with {list}")),
+        }
+    }
+
+    /// The error of a broker that is not among the `known` names.
+    pub fn no_broker<'a>(&self, broker: &str, known: impl Iterator<Item = &'a String>) -> Failure {
+        let near =
+            nearest(broker, known.map(String::as_str)).map_or_else(String::new, |it| format!("did you mean `{it}`? "));
+        let list = self.command("cluster list");
+        Failure::not_found(format!("broker `{broker}` is not registered")).hint(format!("{near}list all with {list}"))
+    }
+
+    /// The error of `topic create` or `group create`, by `kind`, for a name that the brokers in `holders` have.
+    pub async fn exists_already(&self, kind: &str, name: &str, holders: &BTreeSet<String>) -> Failure {
+        let failure = Failure::refused(format!("{kind} `{name}` already exists"));
+        let update = self.command(&words!("{} update {}", kind, name));
+        let mut others = self.admin.clusters().await.unwrap_or_default().broker_addr_table.into_keys();
+        let Some(lacking) = others.find(|broker| !holders.contains(broker)) else {
+            return failure.hint(format!("{update} changes it"));
+        };
+        let create = self.command(&words!("{} create {} --broker {}", kind, name, lacking));
+        failure
+            .hint(format!("{lacking} lacks it: add it there with {create}; {update} changes it only where it exists"))
+    }
+
+    /// Waits until something is so, at most for `limit`.
+    pub async fn until(&self, limit: Duration, mut so: impl AsyncFnMut() -> bool) -> bool {
+        let deadline = self.env.clock.monotonic() + limit;
+        loop {
+            if so().await {
+                return true;
+            }
+            if self.env.clock.monotonic() >= deadline {
+                return false;
+            }
+            self.env.clock.sleep(Duration::from_millis(100)).await;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Which dead letters.
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::messages::bodies::in_turn;
+use crate::admin::messages::refuse_blank_in;
+use crate::admin::text::When;
+use crate::admin::Cluster;
+use crate::client::Received;
+use crate::env::Millis;
+
+/// Filters of dead letters; all have to fit.
+#[derive(Clone, Debug, Default, Args)]
+pub struct FilterArgs {
+    /// Only messages dead-lettered at or after this time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub from: Option<When>,
+    /// Only messages dead-lettered before this time
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub to: Option<When>,
+    /// Only messages originally sent to this topic
+    #[arg(long)]
+    pub topic: Option<String>,
+    /// Only messages with this key
+    #[arg(short = 'k', long)]
+    pub key: Option<String>,
+    /// Only messages with this tag
+    #[arg(short = 't', long)]
+    pub tag: Option<String>,
+    /// Only the message with this msgId or offsetMsgId
+    #[arg(long)]
+    pub id: Option<String>,
+    /// Only messages whose body contains this text
+    #[arg(long, value_name = "TEXT")]
+    pub contains: Option<String>,
+}
+
+/// Filters with their times known.
+pub struct Filter {
+    args: FilterArgs,
+    from: Millis,
+    to: Millis,
+}
+
+impl FilterArgs {
+    /// Whether all dead letters fit.
+    pub fn is_empty(&self) -> bool {
+        self.from.is_none()
+            && self.to.is_none()
+            && [&self.topic, &self.key, &self.tag, &self.id, &self.contains].iter().all(|text| text.is_none())
+    }
+
+    /// With their times known.
+    pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
+        self.key.as_deref().map(refuse_blank_in).transpose()?;
+        let from = self.from.map_or(Ok(Millis(i64::MIN)), |when| cluster.start_time(when))?;
+        let to = self.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
+        Ok(Filter { from, to, args: self.clone() })
+    }
+}
+
+impl Filter {
+    /// The id that is looked for.
+    pub fn id(&self) -> Option<&str> {
+        self.args.id.as_deref()
+    }
+
+    /// Whether a message fits.
+    pub fn fits(&self, message: &Received) -> bool {
+        let args = &self.args;
+        (self.from..self.to).contains(&message.stored_at)
+            && args.topic.as_ref().is_none_or(|topic| **topic == *message.topic)
+            && args.key.as_ref().is_none_or(|key| message.keys().any(|own| own == key))
+            && args.tag.as_deref().is_none_or(|tag| message.tag() == Some(tag))
+            && args.id.as_ref().is_none_or(|id| *id == message.message_id() || *id == message.offset_message_id())
+            && args.contains.as_ref().is_none_or(|text| {
+                in_turn(|| memchr::memmem::find(&message.unpacked().body, text.as_bytes()).is_some())
+            })
+    }
+}

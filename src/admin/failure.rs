@@ -1,0 +1,195 @@
+//! What went wrong, of which kind that is, and what to try next.
+
+use std::io;
+
+use crate::client::Error;
+use crate::proto::remoting::response;
+use crate::store::OpenError;
+
+/// It gives a command's exit code, and a response's status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Refused,
+    NotFound,
+    Usage,
+    Unreachable,
+}
+
+/// The command line asks for what cannot be.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct UsageError(pub String);
+
+/// A failure that an operation explains itself.
+#[derive(Debug, thiserror::Error)]
+#[error("{what}")]
+pub struct Failure {
+    what: String,
+    hints: Vec<String>,
+    kind: Kind,
+}
+
+impl Failure {
+    /// Something was refused.
+    pub fn refused(what: impl Into<String>) -> Failure {
+        Failure { what: what.into(), hints: Vec::new(), kind: Kind::Refused }
+    }
+
+    /// Something is not there.
+    pub fn not_found(what: impl Into<String>) -> Failure {
+        Failure { what: what.into(), hints: Vec::new(), kind: Kind::NotFound }
+    }
+
+    /// The arguments ask for what cannot be.
+    pub fn usage(what: impl Into<String>) -> Failure {
+        Failure { what: what.into(), hints: Vec::new(), kind: Kind::Usage }
+    }
+
+    /// A server is unreachable or late.
+    pub fn unreachable(what: impl Into<String>) -> Failure {
+        Failure { what: what.into(), hints: Vec::new(), kind: Kind::Unreachable }
+    }
+
+    /// With what to try next.
+    pub fn hint(mut self, hint: impl Into<String>) -> Failure {
+        self.hints.push(hint.into());
+        self
+    }
+}
+
+/// An error with its causes; those that it tells itself are not told again.
+pub fn story(error: &anyhow::Error) -> String {
+    error.chain().map(ToString::to_string).fold(String::new(), |story, cause| {
+        if story.contains(&cause) {
+            story
+        } else if story.is_empty() {
+            cause
+        } else {
+            format!("{story}: {cause}")
+        }
+    })
+}
+
+pub fn kind(error: &anyhow::Error) -> Kind {
+    for cause in error.chain() {
+        if let Some(failure) = cause.downcast_ref::<Failure>() {
+            return failure.kind;
+        }
+        if cause.is::<UsageError>() {
+            return Kind::Usage;
+        }
+        if let Some(error) = cause.downcast_ref::<Error>() {
+            return client_kind(error);
+        }
+        if let Some(error) = cause.downcast_ref::<io::Error>() {
+            let unreachable = matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::TimedOut);
+            return if unreachable { Kind::Unreachable } else { Kind::Refused };
+        }
+    }
+    Kind::Refused
+}
+
+fn client_kind(error: &Error) -> Kind {
+    match error {
+        Error::Invalid(_) => Kind::Usage,
+        Error::NoNameServer { .. }
+        | Error::NoBroker { .. }
+        | Error::Unreachable { .. }
+        | Error::TimedOut { .. }
+        | Error::Disconnected { .. }
+        | Error::Busy { .. } => Kind::Unreachable,
+        _ => Kind::Refused,
+    }
+}
+
+/// What to try next, where that is known.
+pub fn hints(error: &anyhow::Error) -> Vec<String> {
+    for cause in error.chain() {
+        if let Some(failure) = cause.downcast_ref::<Failure>() {
+            return failure.hints.clone();
+        }
+        let hint = if let Some(error) = cause.downcast_ref::<OpenError>() {
+            error.hint()
+        } else if let Some(error) = cause.downcast_ref::<Error>() {
+            client_hint(error)
+        } else {
+            cause.downcast_ref::<io::Error>().and_then(|error| match error.kind() {
+                io::ErrorKind::AddrInUse => {
+                    Some("stop the process that uses this address, or choose another one (see `--help`)")
+                }
+                io::ErrorKind::ConnectionRefused => Some(NO_NAMESERVER),
+                _ => None,
+            })
+        };
+        if let Some(hint) = hint {
+            return vec![hint.to_owned()];
+        }
+    }
+    Vec::new()
+}
+
+const NO_NAMESERVER: &str = "is a NameServer running there? `metaq up` starts one with a broker; `-n HOST:PORT` or \
+                             NAMESRV_ADDR selects another";
+
+fn client_hint(error: &Error) -> Option<&'static str> {
+    match error {
+        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("certificate") => {
+            Some("`--tls-ca FILE` names the CA or the server's certificate; `--tls-cert FILE` presents your own")
+        }
+        Error::NoNameServer { reason } | Error::Unreachable { reason, .. } if reason.contains("TLS") => {
+            Some("does the server have TLS? Its log says why it closed the connection")
+        }
+        Error::NoNameServer { reason } if reason.contains("was lost") => {
+            Some("if the server requires TLS, add `--tls-ca FILE`; its log says why it closed the connection")
+        }
+        Error::NoNameServer { .. } => Some(NO_NAMESERVER),
+        Error::NoRoute { .. } => Some("`metaq topic list` shows all topics, `metaq topic create TOPIC` creates one"),
+        Error::NoBroker { .. } => {
+            Some("`metaq cluster health` shows which brokers are registered and which have no master")
+        }
+        Error::Unreachable { .. } | Error::TimedOut { .. } | Error::Disconnected { .. } => {
+            Some("`metaq cluster health` shows which brokers respond")
+        }
+        Error::Busy { .. } => Some("try again, or reduce the number of requests in flight"),
+        Error::Refused { code, remark, .. } => match *code {
+            response::NO_PERMISSION if remark.starts_with("authentication") => {
+                Some("give credentials with `--user NAME --secret-file FILE`, or save them with `metaq context create`")
+            }
+            response::NO_PERMISSION if remark.contains("lacks the right") => {
+                Some("an administrator sees why with `metaq acl check`, and grants it with `metaq acl grant`")
+            }
+            response::NO_PERMISSION if remark.contains("super user") || remark.starts_with("access denied") => None,
+            response::NO_PERMISSION => {
+                Some("`metaq topic show TOPIC` shows the permission; `topic update --perm rw` changes it")
+            }
+            response::SUBSCRIPTION_GROUP_NOT_EXIST => Some("`metaq group list` shows all groups"),
+            response::SYSTEM_ERROR if remark.contains("SQL92") => {
+                Some("SQL92 filters need `enablePropertyFilter=true` in broker.conf")
+            }
+            response::SYSTEM_BUSY => Some("the broker is busy; try again"),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::Context;
+
+    use super::*;
+    use crate::client::SendError;
+
+    #[test]
+    fn a_cause_is_told_once() {
+        let error = anyhow::Error::from(SendError::from(Error::Invalid("the body is empty".into())));
+        assert_eq!(story(&error), "the body is empty");
+        assert_eq!((kind(&error), hints(&error)), (Kind::Usage, Vec::new()));
+        let refused = io::Error::from(io::ErrorKind::ConnectionRefused);
+        let error = Err::<(), _>(refused).context("it does not work").unwrap_err();
+        assert_eq!(story(&error), "it does not work: connection refused");
+        assert_eq!(kind(&error), Kind::Unreachable);
+        let error = anyhow::Error::from(Failure::refused("no").hint("try").hint("again"));
+        assert_eq!((kind(&error), hints(&error)), (Kind::Refused, vec!["try".to_owned(), "again".to_owned()]));
+    }
+}

@@ -1,0 +1,148 @@
+//! Making and changing groups.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use clap::{ArgAction, Args};
+
+use crate::admin::text::{count, words};
+use crate::admin::{note, Cluster, Failure};
+use crate::proto::body::SubscriptionGroupConfig;
+use crate::proto::message::system::is_system_group;
+
+const RETRY_QUEUES_MAX: i64 = 1024;
+
+#[derive(Debug, Args)]
+pub struct CreateGroup {
+    /// Name: letters, digits, `_`, `-`, `%` and `|`
+    pub group: String,
+    #[command(flatten)]
+    pub settings: GroupSettings,
+    /// Overwrite the settings if the group already exists
+    #[arg(long)]
+    pub replace: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct UpdateGroup {
+    /// Consumer group
+    pub group: String,
+    #[command(flatten)]
+    pub settings: GroupSettings,
+}
+
+/// What can be said of a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
+pub struct GroupSettings {
+    /// Redeliveries of a failed message before it goes to the dead-letter queue (retryMaxTimes)
+    #[arg(short = 'r', long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
+    pub retries: Option<i32>,
+    /// Queues of the retry topic (retryQueueNums); with 0, failed messages are dropped
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..=RETRY_QUEUES_MAX))]
+    pub retry_queues: Option<i32>,
+    /// Allow the group to consume (consumeEnable)
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
+    pub consume: Option<bool>,
+    /// Allow broadcast consumption (consumeBroadcastEnable)
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
+    pub broadcast: Option<bool>,
+    /// Allow the group to start at a queue's minimum offset (consumeFromMinEnable)
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
+    pub from_min: Option<bool>,
+    /// Consume in order (consumeMessageOrderly); affects only the gRPC SDKs
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
+    pub orderly: Option<bool>,
+    /// Notify consumers when one joins or leaves, which triggers a rebalance (notifyConsumerIdsChangedEnable)
+    #[arg(long, value_name = "BOOL", action = ArgAction::Set)]
+    pub notify: Option<bool>,
+    /// Id of the broker to pull from (brokerId); 0 is the master
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i64).range(0..))]
+    pub read_from: Option<i64>,
+    /// Id of the broker to pull from while the group lags far behind (whichBrokerWhenConsumeSlowly)
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i64).range(0..))]
+    pub read_slowly_from: Option<i64>,
+}
+
+impl GroupSettings {
+    /// Changes what is named.
+    fn apply(&self, config: &mut SubscriptionGroupConfig) {
+        fn set<T: Copy>(field: &mut T, named: Option<T>) {
+            *field = named.unwrap_or(*field);
+        }
+        set(&mut config.retry_max_times, self.retries);
+        set(&mut config.retry_queue_nums, self.retry_queues);
+        set(&mut config.consume_enable, self.consume);
+        set(&mut config.consume_broadcast_enable, self.broadcast);
+        set(&mut config.consume_from_min_enable, self.from_min);
+        set(&mut config.consume_message_orderly, self.orderly);
+        set(&mut config.notify_consumer_ids_changed_enable, self.notify);
+        set(&mut config.broker_id, self.read_from);
+        set(&mut config.which_broker_when_consume_slowly, self.read_slowly_from);
+    }
+}
+
+pub async fn create(cluster: Cluster, args: CreateGroup) -> Result<()> {
+    refuse_system_group(&args.group)?;
+    if !args.replace {
+        let holders: BTreeSet<String> = cluster.admin.group_configs(&args.group).await?.into_keys().collect();
+        if !holders.is_empty() {
+            return Err(cluster.exists_already("group", &args.group, &holders).await.into());
+        }
+    }
+    let mut config = SubscriptionGroupConfig::new(&args.group);
+    args.settings.apply(&mut config);
+    cluster.admin.put_group(&config).await?;
+    note!(cluster, "created group {}{}", args.group, cluster.place());
+    cluster.hint("see its settings with", &words!("group show {}", args.group));
+    Ok(())
+}
+
+pub async fn update(cluster: Cluster, args: UpdateGroup) -> Result<()> {
+    refuse_system_group(&args.group)?;
+    if args.settings == GroupSettings::default() {
+        let failure = Failure::usage("no change was requested");
+        return Err(failure
+            .hint("pass an option such as `--retries N` or `--consume false`; `--help` lists all")
+            .into());
+    }
+    let configs = cluster.admin.group_configs(&args.group).await?;
+    if configs.is_empty() {
+        return Err(cluster.no_group(&args.group).await.into());
+    }
+    let mut changed = 0;
+    for (broker, mut config) in configs {
+        let Some(master) = cluster.admin.master_if_any(&broker).await? else { continue };
+        args.settings.apply(&mut config);
+        cluster.admin.put_group_on(&master, &config).await?;
+        changed += 1;
+    }
+    if changed == 0 {
+        return Err(Failure::unreachable(format!("no broker of group `{}` has a master", args.group)).into());
+    }
+    note!(cluster, "updated group {} on {}", args.group, count(changed, "broker"));
+    Ok(())
+}
+
+/// Refuses what the options of `group create` cannot say.
+pub fn check_ranges(config: &SubscriptionGroupConfig) -> Result<()> {
+    for (key, value, max) in [
+        ("retryMaxTimes", config.retry_max_times.into(), i64::MAX),
+        ("retryQueueNums", config.retry_queue_nums.into(), RETRY_QUEUES_MAX),
+        ("brokerId", config.broker_id, i64::MAX),
+        ("whichBrokerWhenConsumeSlowly", config.which_broker_when_consume_slowly, i64::MAX),
+    ] {
+        if !(0..=max).contains(&value) {
+            let bound = if value < 0 { "at least 0".to_owned() } else { format!("at most {max}") };
+            return Err(Failure::usage(format!("`{key}` of group `{}` must be {bound}", config.group_name)).into());
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to touch groups of RocketMQ itself.
+pub fn refuse_system_group(group: &str) -> Result<()> {
+    if is_system_group(group) {
+        return Err(Failure::refused(format!("`{group}` is a system group")).into());
+    }
+    Ok(())
+}

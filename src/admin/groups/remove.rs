@@ -1,0 +1,60 @@
+//! Deleting a group.
+
+use anyhow::Result;
+use clap::Args;
+
+use super::change::refuse_system_group;
+use super::lag::{lag_of, QueueLag};
+use super::settings;
+use crate::admin::{note, Cluster, Plan};
+use crate::client::Error;
+use crate::proto::message::names::{dlq_topic, retry_topic};
+
+#[derive(Debug, Args)]
+pub struct DeleteGroup {
+    /// Consumer group
+    pub group: String,
+    /// Keep the consumer offsets for a later group of this name
+    #[arg(long)]
+    pub keep_offsets: bool,
+    /// Also delete the group's retry topic and dead-letter topic
+    #[arg(long, conflicts_with = "only_broker")]
+    pub with_topics: bool,
+}
+
+/// The retry topic and the dead-letter topic of a group, as far as they exist and can be deleted.
+async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
+    let mut topics = Vec::new();
+    for topic in [retry_topic(group), dlq_topic(group)] {
+        match cluster.admin.all_masters_of(&topic, None).await {
+            Ok(_) => topics.push(topic),
+            Err(Error::NoRoute { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(topics)
+}
+
+pub async fn delete(cluster: Cluster, args: DeleteGroup) -> Result<Plan<Vec<QueueLag>>> {
+    refuse_system_group(&args.group)?;
+    settings(&cluster, &args.group).await?;
+    let members = cluster.admin.consumers(&args.group).await?;
+    let members_count = members.as_ref().map_or(0, |members| members.connection_set.len());
+    let changes = lag_of(&cluster, &args.group, None).await?.queues;
+    let topics = if args.with_topics { own_topics(&cluster, &args.group).await? } else { Vec::new() };
+    let also: String = topics.iter().map(|topic| format!(" and topic {topic}")).collect();
+    let offsets = if args.keep_offsets { "" } else { " with its offsets" };
+    let connected = if members_count > 0 { format!("; connected members: {members_count}") } else { String::new() };
+    let what = format!("delete group {}{offsets}{also}{}{connected}", args.group, cluster.place());
+    Ok(Plan::new(what, changes, async move {
+        cluster.admin.delete_group(&args.group, !args.keep_offsets).await?;
+        for topic in &topics {
+            cluster.admin.delete_topic(topic).await?;
+        }
+        note!(cluster, "deleted group {}{also}{}", args.group, cluster.place());
+        if members_count > 0 {
+            note!(cluster, "note: members are still connected and may recreate the group; stop them first");
+        }
+        Ok(())
+    }))
+}

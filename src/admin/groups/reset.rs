@@ -1,0 +1,166 @@
+//! Moving a group's offsets: to a place, or to those of another group.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::settings;
+use crate::admin::messages::place::{From, Place};
+use crate::admin::messages::range::{ends, named};
+use crate::admin::text::{count, words};
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::client::ResetTo;
+
+#[derive(Debug, Args)]
+pub struct ResetArgs {
+    /// Consumer group
+    pub group: String,
+    /// Topic name
+    pub topic: String,
+    /// Target position: `begin`, `end`, an offset, or a time: `5m` (ago), `12:30`, `2026-11-30 12:30`
+    #[arg(long, value_name = "PLACE", allow_hyphen_values = true)]
+    pub to: From,
+    /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
+    #[arg(long, value_name = "QUEUE")]
+    pub queue: Option<String>,
+    /// Never skip messages: leave a queue unchanged if the target is ahead of the consumer offset
+    #[arg(long)]
+    pub rewind_only: bool,
+}
+
+record! {
+    /// A reset in one queue.
+    QueueReset, "nothing";
+    broker: String, "BROKER";
+    queue: i32, "QUEUE";
+    begin: i64, "BEGIN";
+    end: i64, "END";
+    /// The group's offset before the reset, and after it.
+    now: Option<i64>, "CURRENT";
+    then: i64, "NEW";
+    /// Messages that are delivered again; negative for those that are skipped.
+    again: i64, "REWIND";
+}
+
+pub async fn reset(cluster: Cluster, args: ResetArgs) -> Result<Plan<Vec<QueueReset>, Vec<QueueReset>>> {
+    settings(&cluster, &args.group).await?;
+    cluster.route(&args.topic).await?;
+    let mut queues = cluster.admin.queues(&args.topic).await?;
+    if let Some(wanted) = &args.queue {
+        queues = named(&cluster, &args.topic, queues, wanted)?;
+    }
+    let wholes = ends(&cluster, queues).await?;
+    let place = args.to.start(&cluster, &wholes)?;
+    let of_topic = match place {
+        _ if args.queue.is_some() || args.rewind_only => None,
+        Place::Begin => Some(ResetTo::Begin),
+        Place::End => Some(ResetTo::End),
+        Place::Time(time) => Some(ResetTo::Time(time)),
+        Place::Offset(_) => None,
+    };
+    if wholes.is_empty() && of_topic.is_none() {
+        let failure = Failure::refused(format!("topic `{}` has no readable queue", args.topic));
+        return Err(failure.hint(cluster.command(&words!("topic show {}", args.topic)) + " shows why").into());
+    }
+    let mut changes = Vec::new();
+    let (mut targets, mut repeated, mut skipped) = (Vec::new(), 0, 0);
+    for whole in wholes {
+        let then = place.offset_in(&cluster, &whole).await?;
+        let now = cluster.admin.committed(&args.group, &whole.queue).await?;
+        if args.rewind_only && now.is_none_or(|now| then >= now) {
+            continue;
+        }
+        // Messages that have expired are neither repeated nor skipped.
+        let again = now.map_or(0, |now| now.clamp(whole.from, whole.to) - then);
+        (repeated, skipped) = (repeated + again.max(0), skipped + (-again).max(0));
+        let (broker, queue) = (whole.queue.broker_name.clone(), whole.queue.queue_id);
+        changes.push(QueueReset { broker, queue, begin: whole.from, end: whole.to, now, then, again });
+        targets.push((whole.queue, then));
+    }
+    if args.rewind_only && targets.is_empty() {
+        note!(cluster, "nothing was changed: group {} is not past that position in any queue", args.group);
+        return Ok(Plan::without_change(async { Ok(changes) }));
+    }
+    let (group, topic, to) =
+        (args.group.clone(), format!("topic {}{}", args.topic, cluster.place()), place.described(&cluster));
+    let (again, skip) = (count(repeated, "message"), count(skipped, "message"));
+    let what = match (repeated, skipped) {
+        (0, 0) => format!("reset group {group} in {topic} to {to}"),
+        (_, 0) => format!("make group {group} replay {again} of {topic}, from {to}"),
+        (0, _) => format!("make group {group} skip {skip} of {topic}, up to {to}"),
+        _ => format!("make group {group} replay {again} of {topic} and skip {skip}, to resume at {to}"),
+    };
+    Ok(Plan::new(what, changes.clone(), async move {
+        match of_topic {
+            Some(to) => drop(cluster.admin.reset(&args.group, &args.topic, to).await?),
+            None => {
+                // No queue is moved if a broker of another one has no master.
+                for broker in targets.iter().map(|(queue, _)| &queue.broker_name).collect::<BTreeSet<_>>() {
+                    cluster.admin.all_masters_of(&args.topic, Some(broker)).await?;
+                }
+                for (queue, then) in &targets {
+                    cluster.admin.reset_queue(&args.group, queue, *then).await?;
+                }
+            }
+        }
+        cluster.closing_note(format!("group {group} was reset in {topic} to {to}"));
+        cluster.closing_hint("see its lag with", &words!("group lag {}", group));
+        Ok(changes)
+    }))
+}
+
+#[derive(Debug, Args)]
+pub struct CloneArgs {
+    /// Source group
+    pub from: String,
+    /// Destination group
+    pub to: String,
+    /// Only this topic
+    #[arg(long)]
+    pub topic: Option<String>,
+}
+
+record! {
+    CopiedOffset, "nothing";
+    topic: String, "TOPIC";
+    broker: String, "BROKER";
+    queue: i32, "QUEUE";
+    now: Option<i64>, "CURRENT";
+    then: i64, "NEW";
+}
+
+pub async fn clone(cluster: Cluster, args: CloneArgs) -> Result<Plan<Vec<CopiedOffset>>> {
+    settings(&cluster, &args.from).await?;
+    let topics = match &args.topic {
+        Some(topic) => vec![topic.clone()],
+        None => cluster.admin.topics_of_group(&args.from).await?.into_iter().collect(),
+    };
+    let mut changes = Vec::new();
+    for topic in &topics {
+        cluster.route(topic).await?;
+        for queue in cluster.admin.queues(topic).await? {
+            let Some(then) = cluster.admin.committed(&args.from, &queue).await? else { continue };
+            let now = cluster.admin.committed(&args.to, &queue).await?;
+            changes.push(CopiedOffset {
+                topic: topic.clone(),
+                broker: queue.broker_name,
+                queue: queue.queue_id,
+                now,
+                then,
+            });
+        }
+    }
+    let what = format!("copy the offsets of group {} to group {}{}", args.from, args.to, cluster.place());
+    Ok(Plan::new(what, changes, async move {
+        if topics.is_empty() {
+            note!(cluster, "nothing was changed: group {} has no offsets", args.from);
+            return Ok(());
+        }
+        for topic in &topics {
+            cluster.admin.clone_offsets(&args.from, &args.to, Some(topic)).await?;
+        }
+        note!(cluster, "copied the offsets of group {} to group {}", args.from, args.to);
+        Ok(())
+    }))
+}

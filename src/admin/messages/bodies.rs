@@ -1,0 +1,81 @@
+//! How much of a body is decompressed and shown.
+
+use std::io::Read;
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::Cluster;
+use crate::client::{Allowance, Received};
+use crate::proto::message::packed::{decoder, read_all, UNPACKED_MAX};
+
+/// How much of each body a list of messages has.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct BodyArg {
+    /// Show at most this many bytes of each body; the JSON key `bodyTruncated` says whether it has more
+    #[arg(long, value_name = "BYTES")]
+    pub body_max: Option<u32>,
+}
+
+/// A message with as much of its body as is shown. A whole body may still be compressed.
+pub struct Excerpt {
+    pub message: Received,
+    /// `None` if whole bodies are wanted.
+    pub is_truncated: Option<bool>,
+}
+
+impl BodyArg {
+    /// Frees the part of the body that is not shown, without decompressing it.
+    pub fn excerpt(self, cluster: &Cluster, mut message: Received) -> Excerpt {
+        let Some(max) = self.body_max else { return Excerpt { message, is_truncated: None } };
+        let max = cluster.limits.result_bytes.min(UNPACKED_MAX.min(max.into()) as usize);
+        if message.is_deferred() {
+            let len = max as u64 + 1;
+            match in_turn(|| read_all(decoder(message.sys_flag, &message.body)?.take(len), len)) {
+                Ok(start) => (message.body, message.body_error) = (start, None),
+                Err(error) => message.body_error = Some(error),
+            }
+        }
+        let is_truncated = message.body.len() > max;
+        if is_truncated {
+            // Half a character would make a text look binary.
+            let split = std::str::from_utf8(&message.body[..max]).err().filter(|error| error.error_len().is_none());
+            message.body = message.body[..split.map_or(max, |error| error.valid_up_to())].to_vec();
+        }
+        Excerpt { message, is_truncated: Some(is_truncated) }
+    }
+}
+
+/// The message with its whole body, unless that exceeds the operation's limit.
+pub fn unpacked(cluster: &Cluster, mut message: Received) -> Result<Received> {
+    unpack(cluster, &mut message, &mut Allowance::of_list(cluster.limits.result_bytes))?;
+    Ok(message)
+}
+
+/// A body beyond the allowance stays compressed, which fails an operation that has a limit.
+pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut Allowance) -> Result<()> {
+    if !message.is_deferred() {
+        return Ok(());
+    }
+    in_turn(|| allowance.apply(message));
+    message.body.shrink_to_fit();
+    cluster.limits.check(if message.is_deferred() { usize::MAX } else { 0 })
+}
+
+/// Has operations take turns at work that briefly needs more than their limit: a decoder can hold 64 MiB.
+pub fn in_turn<T>(work: impl FnOnce() -> T) -> T {
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    work()
+}
+
+/// If the body could not be decompressed.
+pub fn packed_warning(message: &Received) -> Option<String> {
+    let error = message.body_error.as_ref()?;
+    Some(format!("warning: the body of {} is shown compressed: {error}", message.offset_message_id()))
+}
+
+pub fn warn_if_packed(cluster: &Cluster, message: &Received) {
+    packed_warning(message).inspect(|warning| cluster.caller().note(warning));
+}

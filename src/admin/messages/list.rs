@@ -1,0 +1,58 @@
+//! Collects messages for a list, within the operation's limits.
+
+use anyhow::Result;
+
+use super::bodies::{unpack, warn_if_packed, BodyArg, Excerpt};
+use super::records::Message;
+use crate::admin::Cluster;
+use crate::client::{Allowance, Received};
+use crate::env::Millis;
+
+/// What even the shortest text takes on the heap.
+const TEXT_BYTES_MIN: usize = 32;
+
+pub struct MessageList {
+    cluster: Cluster,
+    body: BodyArg,
+    allowance: Allowance,
+    messages: Vec<((Millis, i64), Message)>,
+    texts: usize,
+    bytes: usize,
+}
+
+impl MessageList {
+    pub fn new(cluster: &Cluster, body: BodyArg) -> MessageList {
+        let allowance = Allowance::of_list(cluster.limits.result_bytes);
+        MessageList { cluster: cluster.clone(), body, allowance, messages: Vec::new(), texts: 0, bytes: 0 }
+    }
+
+    /// Fails as soon as the list is too large.
+    pub fn push(&mut self, message: Received) -> Result<()> {
+        self.push_excerpt(self.body.excerpt(&self.cluster, message))
+    }
+
+    pub(super) fn push_excerpt(&mut self, mut excerpt: Excerpt) -> Result<()> {
+        let (cluster, message) = (&self.cluster, &mut excerpt.message);
+        unpack(cluster, message, &mut self.allowance)?;
+        warn_if_packed(cluster, message);
+        message.body.truncate(cluster.limits.listed_body_bytes);
+        message.body.shrink_to_fit();
+        self.bytes += message.body.len() + message.properties.len();
+        self.texts += 8 + message.keys().count() + 2 * message.all_properties().count();
+        self.messages.push((message.order(), Message::of(excerpt)));
+        cluster.limits.check(self.bytes.max(self.texts * TEXT_BYTES_MIN))
+    }
+
+    pub fn len(&self) -> usize {
+        self.messages.len()
+    }
+
+    /// Puts the oldest first.
+    pub fn sort(&mut self) {
+        self.messages.sort_by_key(|(order, _)| *order);
+    }
+
+    pub fn into_messages(self) -> Vec<Message> {
+        self.messages.into_iter().map(|(_, message)| message).collect()
+    }
+}

@@ -1,0 +1,134 @@
+//! Several queues read as one, oldest messages first.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+use std::sync::Arc;
+
+use anyhow::Result;
+use futures::future::try_join_all;
+
+use super::range::Range;
+use crate::admin::{Cluster, Failure};
+use crate::client::{Received, Scanner};
+use crate::env::Millis;
+use crate::proto::filter::ExpressionType;
+
+/// While more is held, a queue keeps only its equal share of this. All together then hold at most twice as much.
+const HELD_BYTES: usize = 8 << 20;
+/// Pulls that are sent together while a queue's messages are small. Each may still bring one large message.
+const PULLS_MAX: usize = 8;
+
+/// Parts of a topic's queues, merged by the time their messages were stored. Compressed bodies stay packed.
+pub struct Merge {
+    scanner: Scanner,
+    parts: Vec<Part>,
+    /// Indexes of parts, by the order of their next message. One for which there was no room is pulled again in its turn.
+    heads: BinaryHeap<Reverse<((Millis, i64), usize)>>,
+    /// Indexes of the parts whose next message has yet to be looked at.
+    unsorted: Vec<usize>,
+    bytes: usize,
+}
+
+struct Part {
+    /// What comes after `messages`.
+    rest: Range,
+    messages: VecDeque<Arc<Received>>,
+    bytes: usize,
+    pulls: usize,
+}
+
+impl Merge {
+    /// The messages of these ranges that the scanner matches.
+    pub fn new(scanner: Scanner, ranges: impl IntoIterator<Item = Range>) -> Merge {
+        let part = |rest| Part { rest, messages: VecDeque::new(), bytes: 0, pulls: 1 };
+        let parts: Vec<_> = ranges.into_iter().filter(|range| range.len() > 0).map(part).collect();
+        Merge { scanner, heads: BinaryHeap::new(), unsorted: (0..parts.len()).collect(), bytes: 0, parts }
+    }
+
+    /// All messages of these ranges.
+    pub async fn all(cluster: &Cluster, topic: &str, ranges: Vec<Range>) -> Result<Merge> {
+        Ok(Merge::new(Scanner::new(&cluster.client, topic, ExpressionType::Tag, "*").await?, ranges))
+    }
+
+    /// The next message; `None` at the end of all parts.
+    pub async fn next(&mut self) -> Result<Option<Received>> {
+        loop {
+            while let Some(index) = self.unsorted.pop() {
+                self.fill(index).await?;
+                self.heads.extend(self.parts[index].messages.front().map(|head| Reverse((head.order(), index))));
+                self.trim(index);
+            }
+            let Some(Reverse((_, index))) = self.heads.pop() else { return Ok(None) };
+            self.fill(index).await?;
+            let part = &mut self.parts[index];
+            if let Some(message) = part.messages.pop_front() {
+                part.bytes -= weight(&message);
+                self.bytes -= weight(&message);
+                self.unsorted.push(index);
+                return Ok(Some(Arc::unwrap_or_clone(message)));
+            }
+        }
+    }
+
+    /// Whether [`Merge::next`] returns a message without waiting for a broker.
+    pub fn is_ready(&self) -> bool {
+        let oldest = self.heads.peek().map(|Reverse((_, index))| index);
+        let is_held = |index: &usize| !self.parts[*index].messages.is_empty();
+        !self.unsorted.iter().any(|index| self.holds_too_much(*index))
+            && self.unsorted.iter().chain(oldest).all(is_held)
+    }
+
+    fn holds_too_much(&self, index: usize) -> bool {
+        self.bytes > HELD_BYTES && self.parts[index].bytes > self.share()
+    }
+
+    fn share(&self) -> usize {
+        HELD_BYTES / self.parts.len()
+    }
+
+    /// Pulls until a part has a message or is at its end.
+    async fn fill(&mut self, index: usize) -> Result<()> {
+        let (share, part) = (self.share(), &mut self.parts[index]);
+        while part.messages.is_empty() && part.rest.len() > 0 {
+            let starts = (part.rest.from..part.rest.to).step_by(Scanner::BATCH as usize).take(part.pulls);
+            let pull = |from| self.scanner.pull(&part.rest.queue, from..part.rest.to, share / part.pulls);
+            let answers = try_join_all(starts.clone().map(pull)).await?;
+            for (from, answer) in starts.zip(answers) {
+                let (messages, next) = answer.ok_or_else(missing)?;
+                let bytes: usize = messages.iter().map(|message| weight(message)).sum();
+                part.messages.extend(messages);
+                part.bytes += bytes;
+                self.bytes += bytes;
+                part.rest.from = next;
+                if next != from + Scanner::BATCH {
+                    // The later pulls began at the wrong offsets.
+                    part.pulls = 1;
+                    break;
+                }
+                part.pulls = (share / bytes.max(1)).clamp(1, PULLS_MAX);
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops the messages of a part for which there is no room.
+    fn trim(&mut self, index: usize) {
+        while self.holds_too_much(index) {
+            let part = &mut self.parts[index];
+            let Some(last) = part.messages.pop_back() else { break };
+            part.bytes -= weight(&last);
+            self.bytes -= weight(&last);
+            (part.rest.from, part.pulls) = (last.offset, 1);
+        }
+    }
+}
+
+/// About the memory that a message takes.
+pub fn weight(message: &Received) -> usize {
+    size_of::<Received>() + message.body.len() + message.properties.len()
+}
+
+fn missing() -> Failure {
+    Failure::unreachable("timed out waiting for messages that the brokers report as stored")
+        .hint("`metaq cluster health` shows which brokers respond")
+}

@@ -1,0 +1,139 @@
+//! Messages: finding, reading and sending them.
+
+pub mod bodies;
+mod delay;
+pub mod list;
+pub mod merge;
+pub mod place;
+pub mod range;
+pub mod read;
+pub mod records;
+pub mod resend;
+pub mod send;
+pub mod trace;
+
+use anyhow::Result;
+use clap::Args;
+
+use self::bodies::{unpacked, BodyArg};
+use self::list::MessageList;
+use self::records::{Message, MessageDetails};
+use crate::admin::text::When;
+use crate::admin::{note, Cluster, Failure, Partial};
+use crate::client::{Error, Received, Search};
+use crate::env::Millis;
+use crate::proto::message::ids::parse_offset_message_id;
+
+#[derive(Debug, Args)]
+pub struct ShowMessage {
+    /// Offset message id (offsetMsgId), or unique message id (msgId) together with `--topic`
+    pub id: String,
+    /// Topic in which to look up a unique message id (msgId)
+    #[arg(long)]
+    pub topic: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct FindMessages {
+    /// Topic name
+    pub topic: String,
+    /// Message key
+    #[arg(short = 'k', long)]
+    pub key: String,
+    /// Only messages stored at or after this time: `5m` (ago), `12:30`, `2026-11-30`, `2026-11-30 12:30`
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub from: Option<When>,
+    /// Only messages stored at or before this time
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub to: Option<When>,
+    /// Maximum number of messages per broker; a broker returns at most 64
+    #[arg(long, value_name = "N", default_value_t = 64)]
+    pub max: usize,
+    #[command(flatten)]
+    pub body: BodyArg,
+}
+
+/// A message by either id; the newest if it was sent repeatedly.
+async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Received> {
+    // An offset message id needs no topic, whichever is named.
+    let topic = if topic.is_some() && names_a_broker(cluster, id).await { None } else { topic };
+    if let Some(topic) = topic {
+        cluster.route(topic).await?;
+        let (mut newest, mut found) = (None, 0);
+        let take = |message| {
+            newest = newest.take().into_iter().chain([message]).max_by_key(Received::order);
+            found += 1;
+            anyhow::Ok(())
+        };
+        cluster.admin.search(topic, Search::UniqueKey(id), take).await?;
+        if found > 1 {
+            note!(cluster, "note: {found} messages of {topic} have this id; this is the newest");
+        }
+        if let Some(newest) = newest {
+            return unpacked(cluster, newest);
+        }
+    }
+    if parse_offset_message_id(id).is_err() {
+        return Err(match topic {
+            Some(topic) => not_found(cluster, id)
+                .hint(format!("`{topic}` has no such message; it may have expired, or may not be indexed yet")),
+            None => Failure::usage(format!("`{id}` is not an offset message id (offsetMsgId)"))
+                .hint("to look up a unique message id (msgId), add `--topic TOPIC`"),
+        }
+        .into());
+    }
+    match cluster.admin.packed_message_by_id(id).await {
+        Ok(message) => unpacked(cluster, message),
+        Err(Error::Refused { .. }) => Err(not_found(cluster, id).hint("retention may have deleted it").into()),
+        Err(Error::Unreachable { .. } | Error::TimedOut { .. }) if topic.is_none() => {
+            Err(not_found(cluster, id).hint("the broker at the address in this id does not respond").into())
+        }
+        // A producer's id looks like a place, too.
+        Err(Error::NoBroker { .. }) => {
+            let failure = not_found(cluster, id).hint("none of the selected brokers has it; it may have expired");
+            let unique = topic.is_none().then_some("if it is a unique message id (msgId), add `--topic TOPIC`");
+            Err(unique.into_iter().fold(failure, Failure::hint).into())
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Whether an id is an offset message id of a registered broker.
+async fn names_a_broker(cluster: &Cluster, id: &str) -> bool {
+    let Ok((host, _)) = parse_offset_message_id(id) else { return false };
+    let brokers = cluster.admin.brokers().await.unwrap_or_default();
+    brokers.iter().flat_map(|broker| broker.broker_addrs.values()).any(|address| *address == host.to_string())
+}
+
+fn not_found(cluster: &Cluster, id: &str) -> Failure {
+    Failure::not_found(format!("message `{id}` not found{}", cluster.place()))
+}
+
+pub async fn show(cluster: Cluster, args: ShowMessage) -> Result<MessageDetails> {
+    MessageDetails::of(&cluster, look_up(&cluster, &args.id, args.topic.as_deref()).await?)
+}
+
+/// To find none is a failure.
+pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Message>>> {
+    cluster.route(&args.topic).await?;
+    refuse_blank_in(&args.key)?;
+    let from = args.from.map_or(Ok(Millis(0)), |when| cluster.start_time(when))?;
+    let to = args.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
+    let mut found = MessageList::new(&cluster, args.body);
+    let search = Search::Key { key: &args.key, from, to, limit: args.max };
+    cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
+    found.sort();
+    let failure = Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
+        .hint("keys must match exactly; a new message takes a moment to be indexed");
+    Ok(Partial { outcome: if found.len() > 0 { Ok(()) } else { Err(failure.into()) }, data: found.into_messages() })
+}
+
+/// No message has a key with a space in it.
+pub fn refuse_blank_in(key: &str) -> Result<(), Failure> {
+    if !key.contains(' ') {
+        return Ok(());
+    }
+    let keys: Vec<_> = key.split(' ').filter(|part| !part.is_empty()).map(|part| format!("`{part}`")).collect();
+    let failure = Failure::not_found(format!("no message has the key `{key}`: a space separates keys"));
+    Err(failure.hint(format!("search for one of its parts: {}", keys.join(", "))))
+}

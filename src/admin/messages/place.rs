@@ -1,0 +1,113 @@
+//! A place in the queues of a topic: its begin, its end, an offset or a time.
+
+use std::str::FromStr;
+
+use anyhow::Result;
+
+use super::range::Range;
+use crate::admin::text::{time_meant_by, zoned_text, When, Zone, TIME_DIGITS_MIN};
+use crate::admin::{Cluster, Failure};
+use crate::env::Millis;
+
+/// A place in every queue of a topic, as it was typed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum From {
+    /// The first message.
+    Begin,
+    /// Behind the last message.
+    End,
+    /// This number.
+    Offset(i64),
+    /// The first message stored then or later.
+    Time(When),
+}
+
+/// A [`From`] that was checked, and whose time is an instant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    Begin,
+    End,
+    Offset(i64),
+    Time(Millis),
+}
+
+impl FromStr for From {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<From, String> {
+        let text = text.trim();
+        match text {
+            "begin" | "first" | "earliest" => return Ok(From::Begin),
+            "end" | "latest" => return Ok(From::End),
+            _ => {}
+        }
+        let is_short = text.len() < TIME_DIGITS_MIN;
+        match text.strip_prefix("offset:").or(is_short.then_some(text)).map(str::parse) {
+            Some(Ok(offset @ 0..)) => Ok(From::Offset(offset)),
+            // RocketMQ's tools write -1 for the end, and others count back from it.
+            Some(Ok(_)) => {
+                Err("an offset cannot be negative; write `begin`, `end`, or a time such as `5m` (ago)".into())
+            }
+            _ => text.parse().map(From::Time).map_err(|error: String| format!("{error}, or `begin`, `end`, an offset")),
+        }
+    }
+}
+
+impl From {
+    /// The place at which reading or consuming starts in these whole queues.
+    ///
+    /// # Errors
+    /// For an offset beyond the end of all of them, and a time far in the future.
+    pub fn start(self, cluster: &Cluster, queues: &[Range]) -> Result<Place, Failure> {
+        match self {
+            From::Begin => Ok(Place::Begin),
+            From::End => Ok(Place::End),
+            From::Offset(offset) => within(offset, queues),
+            From::Time(when) => cluster.start_time(when).map(Place::Time),
+        }
+    }
+
+    /// The place at which reading stops. It may lie beyond the end, unless its number looks like a time.
+    pub fn stop(self, cluster: &Cluster, queues: &[Range]) -> Result<Place, Failure> {
+        match self {
+            From::Offset(offset) if time_meant_by(offset).is_none() => Ok(Place::Offset(offset)),
+            From::Time(when) => cluster.time(when).map(Place::Time),
+            _ => self.start(cluster, queues),
+        }
+    }
+}
+
+fn within(offset: i64, queues: &[Range]) -> Result<Place, Failure> {
+    let end = queues.iter().map(|queue| queue.to).max().unwrap_or(0);
+    if offset <= end {
+        return Ok(Place::Offset(offset));
+    }
+    let failure = Failure::usage(format!("`{offset}` was read as an offset, but no queue goes beyond offset {end}"));
+    Err(failure.hint(time_meant_by(offset).unwrap_or_else(|| "write `end` for the end of each queue".to_owned())))
+}
+
+impl Place {
+    /// Its offset in a whole queue, within the queue's ends.
+    pub async fn offset_in(self, cluster: &Cluster, whole: &Range) -> Result<i64> {
+        let offset = match self {
+            Place::Begin => whole.from,
+            Place::End => whole.to,
+            Place::Offset(offset) => offset,
+            Place::Time(time) => cluster.admin.search_offset(&whole.queue, time).await?,
+        };
+        Ok(offset.clamp(whole.from, whole.to))
+    }
+
+    /// How it was understood, for a question.
+    pub fn described(self, cluster: &Cluster) -> String {
+        match self {
+            Place::Begin => "the first message".to_owned(),
+            Place::End => "the end".to_owned(),
+            Place::Offset(offset) => format!("offset {offset}"),
+            Place::Time(time) => {
+                let ahead = if time > cluster.now() { ", which is in the future" } else { "" };
+                format!("the time {}{ahead}", zoned_text(time, Zone::LOCAL))
+            }
+        }
+    }
+}

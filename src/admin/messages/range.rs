@@ -1,0 +1,90 @@
+//! From where to where each queue is read.
+
+use anyhow::Result;
+
+use crate::admin::text::words;
+use crate::admin::{Cluster, Failure};
+use crate::client::{MessageQueue, Received};
+
+/// A part of one queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Range {
+    /// The queue.
+    pub queue: MessageQueue,
+    /// The first offset to read.
+    pub from: i64,
+    /// The first one that is not read any more.
+    pub to: i64,
+}
+
+impl Range {
+    /// Only this message.
+    pub fn of(message: &Received) -> Range {
+        Range { queue: MessageQueue::clone(&message.queue), from: message.offset, to: message.offset + 1 }
+    }
+
+    /// Messages in it, whatever their tags.
+    pub fn len(&self) -> i64 {
+        (self.to - self.from).max(0)
+    }
+}
+
+/// The queues of a topic that can be read; at least one.
+pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue>> {
+    let queues = cluster.admin.queues(topic).await?;
+    if queues.is_empty() {
+        let failure = Failure::refused(format!("topic `{topic}` cannot be read"));
+        let update = cluster.command(&words!("topic update {} --perm rw", topic));
+        return Err(failure.hint(format!("{update} changes the permission")).into());
+    }
+    Ok(queues)
+}
+
+/// Each queue from its first message to its end.
+pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Range>> {
+    let mut wholes = Vec::with_capacity(queues.len());
+    for queue in queues {
+        let (from, to) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        wholes.push(Range { queue, from: from.min(to), to });
+    }
+    Ok(wholes)
+}
+
+/// Those of a topic's queues that are called so; at least one.
+pub fn named(cluster: &Cluster, topic: &str, mut queues: Vec<MessageQueue>, name: &str) -> Result<Vec<MessageQueue>> {
+    queues.retain(|queue| is_queue(queue, name));
+    if queues.is_empty() {
+        let failure = Failure::refused(format!("topic `{topic}` has no queue `{name}`"));
+        return Err(failure.hint(cluster.command(&words!("topic show {}", topic)) + " lists them").into());
+    }
+    Ok(queues)
+}
+
+/// Whether a queue is called so: `BROKER/NUMBER` or `NUMBER`.
+fn is_queue(queue: &MessageQueue, name: &str) -> bool {
+    let number = queue.queue_id.to_string();
+    match name.rsplit_once('/') {
+        Some((broker, id)) => broker == queue.broker_name && id == number,
+        None => name == number,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admin::messages::place::From;
+    use crate::admin::text::When;
+    use crate::env::Millis;
+
+    #[test]
+    fn places_are_told_apart() {
+        assert_eq!("begin".parse(), Ok(From::Begin));
+        assert_eq!("17".parse(), Ok(From::Offset(17)));
+        assert_eq!("17m".parse(), Ok(From::Time(When::Ago(17 * 60_000))));
+        assert_eq!("1764000000000".parse(), Ok(From::Time(When::At(Millis(1_764_000_000_000)))));
+        assert_eq!("offset:17640000000".parse(), Ok(From::Offset(17_640_000_000)));
+        assert!("beginning".parse::<From>().unwrap_err().contains("is not a time"));
+        let queue = MessageQueue { topic: "t".into(), broker_name: "a/b".into(), queue_id: 3 };
+        assert!(is_queue(&queue, "3") && is_queue(&queue, "a/b/3") && !is_queue(&queue, "b/3"));
+    }
+}

@@ -1,0 +1,119 @@
+//! Messages as results.
+
+use anyhow::Result;
+
+use super::bodies::{unpacked, warn_if_packed, Excerpt};
+use crate::admin::record::{Body, Pairs};
+use crate::admin::{record, Cluster};
+use crate::client::Received;
+use crate::env::Millis;
+
+record! {
+    /// A stored message.
+    Message, "";
+    topic: String, "";
+    broker: String, "BROKER";
+    queue: i32, "QUEUE";
+    offset: i64, "OFFSET";
+    stored: Millis, "STORED";
+    /// The unique id (msgId).
+    id: String, "ID";
+    tag: Option<String>, "TAG";
+    /// The first of its keys.
+    key: Option<String>, "KEY";
+    keys: Vec<String>, "";
+    body: Body, "BODY";
+    born: Millis, "";
+    /// The address of its producer.
+    producer: String, "";
+    offset_id: String, "";
+    retries: i32, "";
+    /// Of its record, in bytes.
+    size: i64, "";
+    flag: i32, "";
+    properties: Pairs, "";
+    /// Only with `bodyMax`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    body_truncated: Option<bool>, "";
+}
+
+impl Message {
+    pub fn of(Excerpt { mut message, is_truncated }: Excerpt) -> Message {
+        let body = Body(std::mem::take(&mut message.body));
+        Message {
+            topic: message.topic.to_string(),
+            broker: message.queue.broker_name.clone(),
+            queue: message.queue.queue_id,
+            offset: message.offset,
+            stored: message.stored_at,
+            id: message.message_id(),
+            tag: message.tag().map(str::to_owned),
+            key: message.keys().next().map(str::to_owned),
+            keys: message.keys().map(str::to_owned).collect(),
+            body,
+            born: message.born_at,
+            producer: message.born_host.to_string(),
+            offset_id: message.offset_message_id(),
+            retries: message.reconsume_times,
+            size: message.size as i64,
+            flag: message.flag,
+            properties: Pairs(
+                message.all_properties().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            ),
+            body_truncated: is_truncated,
+        }
+    }
+}
+
+record! {
+    /// One message, complete.
+    MessageDetails, "";
+    topic: String, "topic";
+    /// The topic whose queue holds it, such as a retry topic.
+    stored_in: String, "stored in";
+    /// `BROKER/NUMBER`.
+    queue: String, "queue";
+    offset: i64, "offset";
+    id: String, "id";
+    offset_id: String, "offset id";
+    tag: Option<String>, "tag";
+    keys: Vec<String>, "keys";
+    born: Millis, "born";
+    stored: Millis, "stored";
+    producer: String, "producer";
+    retries: i32, "retries";
+    size: i64, "bytes";
+    properties: Vec<Property>, "properties";
+    body: Body, "body";
+}
+
+record! {
+    Property, "none";
+    name: String, "NAME";
+    value: String, "VALUE";
+}
+
+impl MessageDetails {
+    pub fn of(cluster: &Cluster, message: Received) -> Result<MessageDetails> {
+        let (stored_in, message) = (message.queue.topic.clone(), unpacked(cluster, message)?);
+        warn_if_packed(cluster, &message);
+        let it = Message::of(Excerpt { message, is_truncated: None });
+        Ok(MessageDetails {
+            topic: it.topic,
+            stored_in,
+            queue: format!("{}/{}", it.broker, it.queue),
+            offset: it.offset,
+            id: it.id,
+            offset_id: it.offset_id,
+            tag: it.tag,
+            keys: it.keys,
+            born: it.born,
+            stored: it.stored,
+            producer: it.producer,
+            retries: it.retries,
+            size: it.size,
+            properties: it.properties.0.into_iter().map(|(name, value)| Property { name, value }).collect(),
+            body: it.body,
+        })
+    }
+}

@@ -1,0 +1,159 @@
+//! Sending a stored message again, and taking a scheduled one back.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::bodies::BodyArg;
+use super::list::MessageList;
+use super::{look_up, records};
+use crate::admin::text::words;
+use crate::admin::{groups, note, record, Cluster, Failure, Plan};
+use crate::client::{Message, MessageQueue, Received};
+use crate::proto::body::client::ConsumeResult;
+use crate::proto::message::RecallHandle;
+
+#[derive(Debug, Args)]
+pub struct ResendMessage {
+    /// Offset message id (offsetMsgId), or unique message id (msgId) together with `--topic`
+    id: String,
+    /// Topic in which to look up a unique message id (msgId)
+    #[arg(long)]
+    topic: Option<String>,
+    /// Send it to this topic instead
+    #[arg(long, value_name = "TOPIC", conflicts_with = "group")]
+    to: Option<String>,
+    /// Deliver the message directly to one consumer of this group
+    #[arg(short = 'g', long)]
+    group: Option<String>,
+    /// Client id of that consumer; required if the group has several
+    #[arg(long, value_name = "CLIENT", requires = "group")]
+    client: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct RecallMessage {
+    /// The `recallHandle` that `metaq send --at TIME --json` printed
+    handle: String,
+}
+
+record! {
+    Recalled, "";
+    topic: String, "";
+    id: String, "";
+}
+
+pub async fn recall(cluster: Cluster, args: RecallMessage) -> Result<Recalled> {
+    let Some(RecallHandle { topic, .. }) = RecallHandle::decode(&args.handle) else {
+        let failure = Failure::usage(format!("`{}` is not a recall handle", args.handle));
+        return Err(failure.hint("`metaq send TOPIC BODY --at TIME --json` prints it as `recallHandle`").into());
+    };
+    cluster.route(&topic).await?;
+    let id = cluster.client.producer("metaq-recall").start()?.recall(&topic, &args.handle).await?;
+    Ok(Recalled { topic, id })
+}
+
+/// A message with what its sender gave another, and nothing of what brokers wrote into it.
+pub fn copy_of(message: &Received, topic: &str) -> Message {
+    let own = message.all_properties().filter(|(name, _)| !is_brokers(name));
+    let copy = Message::new(topic, message.body.clone()).flag(message.flag);
+    own.fold(copy, |copy, (name, value)| copy.property(name, value))
+}
+
+/// Properties that say what happened to one message, so that no other has them.
+fn is_brokers(name: &str) -> bool {
+    use crate::proto::message::properties as p;
+    const OF_ONE_MESSAGE: [&str; 22] = [
+        p::UNIQ_KEY,
+        p::CLUSTER,
+        p::MSG_REGION,
+        p::TRACE_ON,
+        p::DELAY,
+        p::WAIT,
+        p::REAL_TOPIC,
+        p::REAL_QUEUE_ID,
+        p::RETRY_TOPIC,
+        p::ORIGIN_MESSAGE_ID,
+        p::RECONSUME_TIME,
+        p::MAX_RECONSUME_TIMES,
+        p::INNER_NUM,
+        p::INNER_BASE,
+        p::CRC32,
+        p::POP_CHECK_POINT,
+        p::FIRST_POP_TIME,
+        p::TRANSACTION_PREPARED,
+        p::TRANSACTION_ID,
+        p::PRODUCER_GROUP,
+        p::INNER_MULTI_DISPATCH,
+        p::INNER_MULTI_QUEUE_OFFSET,
+    ];
+    OF_ONE_MESSAGE.contains(&name)
+}
+
+record! {
+    /// Where a copy was stored.
+    Resent, "";
+    topic: String, "";
+    broker: String, "";
+    queue: i32, "";
+    offset: i64, "";
+    id: String, "";
+}
+
+/// Its result is `None` if a consumer got the message directly.
+pub async fn resend(cluster: Cluster, args: ResendMessage) -> Result<Plan<Vec<records::Message>, Option<Resent>>> {
+    let message = look_up(&cluster, &args.id, args.topic.as_deref()).await?;
+    let mut changes = MessageList::new(&cluster, BodyArg::default());
+    changes.push(message.clone())?;
+    let changes = changes.into_messages();
+    if let Some(group) = args.group {
+        let member = member(&cluster, &group, args.client.as_deref()).await?;
+        let what = format!("deliver the message directly to {member} of group {group}");
+        return Ok(Plan::new(what, changes, async move {
+            consume(&cluster, &group, &member, &message).await.map(|()| None)
+        }));
+    }
+    let topic = args.to.as_deref().unwrap_or(&message.topic).to_owned();
+    cluster.route(&topic).await?;
+    if let Some(error) = &message.body_error {
+        return Err(Failure::refused(format!("the message cannot be copied: {error}")).into());
+    }
+    Ok(Plan::new(format!("send a copy of the message to topic {topic}"), changes, async move {
+        let producer = cluster.client.producer("metaq-resend").timeout(Duration::from_secs(5)).start()?;
+        let sent = producer.send(copy_of(&message, &topic)).await?;
+        let MessageQueue { topic, broker_name: broker, queue_id: queue } = sent.queue.clone();
+        Ok(Some(Resent { topic, broker, queue, offset: sent.offset, id: sent.message_id }))
+    }))
+}
+
+/// The member meant, or the only one.
+async fn member(cluster: &Cluster, group: &str, named: Option<&str>) -> Result<String> {
+    groups::settings(cluster, group).await?;
+    let members = cluster.admin.consumers(group).await?;
+    let ids: Vec<_> = members.into_iter().flat_map(|members| members.connection_set).map(|m| m.client_id).collect();
+    let show = cluster.command(&words!("group show {}", group));
+    match (named, ids.as_slice()) {
+        (Some(named), ids) if ids.iter().any(|id| id == named) => Ok(named.to_owned()),
+        (Some(named), _) => {
+            Err(Failure::refused(format!("group `{group}` has no member `{named}`")).hint(show + " lists them").into())
+        }
+        (None, []) => Err(Failure::refused(format!("group `{group}` has no connected consumer")).into()),
+        (None, [only]) => Ok(only.clone()),
+        (None, _) => {
+            let failure = Failure::usage(format!("group `{group}` has {} members", ids.len()));
+            Err(failure.hint(format!("choose one with `--client CLIENT`; {show} lists them")).into())
+        }
+    }
+}
+
+async fn consume(cluster: &Cluster, group: &str, member: &str, message: &Received) -> Result<()> {
+    let result = cluster.admin.consume_directly(group, member, &message.offset_message_id()).await?;
+    if result.consume_result == ConsumeResult::CrSuccess {
+        note!(cluster, "{member} consumed it in {} ms", result.spent_time_mills);
+        return Ok(());
+    }
+    let remark = result.remark.map_or_else(String::new, |remark| format!(": {remark}"));
+    let what = format!("{member} did not consume it ({:?}){remark}", result.consume_result);
+    Err(Failure::refused(what).into())
+}

@@ -1,0 +1,247 @@
+//! Sends messages that an operator has written.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::delay;
+use super::range::named;
+use crate::admin::text::{duration_of, words, When};
+use crate::admin::{note, record, Cluster, Failure};
+use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError};
+
+/// The longest body that is sent.
+pub const BODY_MAX: usize = 4 * 1024 * 1024;
+/// The `durability` of a send that has all that was asked for.
+pub const STORED: &str = "stored";
+
+#[derive(Debug, Args)]
+pub struct SendMessages {
+    /// Topic name
+    pub topic: String,
+    /// Message bodies (default: one message per line of standard input)
+    #[arg(value_name = "BODY")]
+    pub bodies: Vec<String>,
+    /// Tag that subscriptions can filter by
+    #[arg(short = 't', long)]
+    pub tag: Option<String>,
+    /// Key for `metaq message find`; repeatable. A space separates keys
+    #[arg(short = 'k', long = "key", value_name = "KEY")]
+    pub keys: Vec<String>,
+    /// User property; repeatable
+    #[arg(short = 'p', long = "property", value_name = "NAME=VALUE")]
+    pub properties: Vec<String>,
+    /// Delay delivery by a duration (`10s`, `5m`, `36h`) or a delay level number. A duration equal to a broker's level
+    /// is sent as that level, which a broker crash can deliver twice. Any other duration, and `--at`, is delivered once
+    #[arg(long, value_name = "DELAY")]
+    pub delay: Option<String>,
+    /// Deliver at a time: `18:30`, `2026-12-24 18:00`, `+10m`, milliseconds since 1970
+    #[arg(long, value_name = "TIME", conflicts_with = "delay", value_parser = delivery_time)]
+    pub at: Option<When>,
+    /// Priority in a topic of type `priority`: POP consumers receive higher ones first. It chooses the queue
+    #[arg(long, value_name = "N", conflicts_with_all = ["delay", "at", "ordered", "queue"])]
+    pub priority: Option<u16>,
+    /// Choose the queue by the first key, which keeps messages with the same key in order
+    #[arg(long)]
+    pub ordered: bool,
+    /// Send to this queue: `BROKER/NUMBER`, or `NUMBER` on the first broker
+    #[arg(long, value_name = "QUEUE", conflicts_with = "ordered")]
+    pub queue: Option<String>,
+    /// Write a message trace of each send, for `metaq message trace`
+    #[arg(long)]
+    pub trace: bool,
+}
+
+/// Elsewhere `5m` means 5 minutes ago, which nobody means here.
+fn delivery_time(text: &str) -> Result<When, String> {
+    match duration_of(text) {
+        Some(1..) => Err(format!("`{text}` is ambiguous; write `--delay {text}` to deliver after that long")),
+        _ => text.parse(),
+    }
+}
+
+record! {
+    /// Where a message was stored.
+    SentMessage, "";
+    topic: String, "";
+    broker: String, "";
+    queue: i32, "";
+    offset: i64, "";
+    id: String, "";
+    offset_id: String, "";
+    /// Of a scheduled message, if the broker allows recalls.
+    recall_handle: Option<String>, "";
+    /// `stored`, perhaps followed by what was not confirmed in time.
+    durability: &'static str, "";
+}
+
+/// Sends the bodies of `args`, one after the other.
+pub async fn send(cluster: Cluster, args: SendMessages) -> Result<Vec<SentMessage>> {
+    let options = SendOptions {
+        timeout: Duration::from_secs(5),
+        compression: Some(CompressionType::Zlib),
+        bodies_have_keys: false,
+    };
+    let (sender, mut all) = (Sender::start(&cluster, &args, options).await?, Vec::new());
+    match sender.send_bodies(|sent| all.push(sent)).await {
+        Ok(()) => Ok(all),
+        Err(error) => Err(sender.explained(error).await),
+    }
+}
+
+pub struct SendOptions {
+    /// Of one send, including retries.
+    pub timeout: Duration,
+    pub compression: Option<CompressionType>,
+    /// The caller gives each body a key of its own.
+    pub bodies_have_keys: bool,
+}
+
+/// For bodies that come one by one.
+pub struct Sender<'a> {
+    cluster: &'a Cluster,
+    args: &'a SendMessages,
+    producer: Producer,
+    template: Message,
+    /// Where all go, if that was said.
+    queue: Option<MessageQueue>,
+    has_warned_of_spaces: Cell<bool>,
+}
+
+impl<'a> Sender<'a> {
+    pub async fn start(cluster: &'a Cluster, args: &'a SendMessages, options: SendOptions) -> Result<Sender<'a>> {
+        let mut template = template(args, options.bodies_have_keys)?;
+        if let Some(delay) = &args.delay {
+            template = delay::delayed(cluster, template, delay).await?;
+        }
+        if let Some(at) = args.at {
+            let at = cluster.time(at)?;
+            if at < cluster.now() {
+                note!(
+                    cluster,
+                    "warning: that time has passed, so messages are delivered at once; `--delay 10m` counts from now"
+                );
+            }
+            template = template.deliver_at(at);
+        }
+        if args.trace {
+            cluster.client.trace()?;
+        }
+        let producer = cluster.client.producer("metaq-send").timeout(options.timeout).body_max(BODY_MAX);
+        let producer = match options.compression {
+            Some(kind) => producer.compress_with(kind).start()?,
+            None => producer.compress_above(None).start()?,
+        };
+        let queue = match &args.queue {
+            Some(name) => named(cluster, &args.topic, producer.queues(&args.topic).await?, name)?.into_iter().next(),
+            None => None,
+        };
+        let sender = Sender { cluster, args, producer, template, queue, has_warned_of_spaces: Cell::new(false) };
+        args.keys.iter().for_each(|key| sender.warn_of_spaces(key));
+        Ok(sender)
+    }
+
+    pub async fn send_bodies(&self, mut on_sent: impl FnMut(SentMessage)) -> Result<()> {
+        for body in &self.args.bodies {
+            on_sent(self.send(body.clone().into_bytes(), None).await?);
+        }
+        Ok(())
+    }
+
+    /// `key` is added to those of all messages, and orders this one.
+    pub async fn send(&self, body: Vec<u8>, key: Option<String>) -> Result<SentMessage> {
+        let mut message = self.template.clone().with_body(body);
+        if let Some(key) = &key {
+            self.warn_of_spaces(key);
+            message = message.key(key);
+        }
+        let sent = match (&self.queue, key.as_ref().or(self.args.keys.first())) {
+            (Some(queue), _) => self.producer.send_to(message, queue).await?,
+            (None, Some(key)) if self.args.ordered => self.producer.send_ordered(message, key).await?,
+            _ => self.producer.send(message).await?,
+        };
+        Ok(SentMessage {
+            topic: sent.queue.topic.clone(),
+            broker: sent.queue.broker_name.clone(),
+            queue: sent.queue.queue_id,
+            offset: sent.offset,
+            id: sent.message_id,
+            offset_id: sent.offset_message_id,
+            recall_handle: sent.recall_handle,
+            durability: durability(sent.durability),
+        })
+    }
+
+    fn warn_of_spaces(&self, key: &str) {
+        if key.contains(' ') && !self.has_warned_of_spaces.replace(true) {
+            note!(
+                self.cluster,
+                "warning: a space separates keys: the message is found by each word of `{key}`, not by the whole"
+            );
+        }
+    }
+
+    /// With the name of the topic that was probably meant.
+    pub async fn explained(&self, error: anyhow::Error) -> anyhow::Error {
+        let (cluster, topic) = (self.cluster, &self.args.topic);
+        let no_route = error
+            .downcast_ref::<SendError>()
+            .is_some_and(|error| matches!(error.error, crate::client::Error::NoRoute { .. }));
+        if no_route {
+            return match cluster.admin.route(topic).await {
+                Ok(route) if !route.broker_datas.iter().any(|broker| broker.broker_addrs.contains_key(&0)) => {
+                    let failure = Failure::unreachable(format!("no broker of topic `{topic}` has a master"));
+                    failure.hint(format!("{} shows what to do", cluster.command("cluster health"))).into()
+                }
+                Ok(_) => {
+                    let update = cluster.command(&words!("topic update {} --perm rw", topic));
+                    let failure = Failure::refused(format!("topic `{topic}` is not writable"));
+                    let drained = format!(
+                        "if its brokers are drained, {} opens one again",
+                        cluster.command("broker undrain BROKER")
+                    );
+                    failure.hint(format!("{update} changes the permission")).hint(drained).into()
+                }
+                Err(_) => cluster.no_topic(topic).await.into(),
+            };
+        }
+        error
+    }
+}
+
+/// The message that all have in common.
+fn template(args: &SendMessages, bodies_have_keys: bool) -> Result<Message> {
+    let mut message = Message::new(&args.topic, "");
+    if let Some(tag) = &args.tag {
+        message = message.tag(tag);
+    }
+    for key in &args.keys {
+        message = message.key(key);
+    }
+    for property in &args.properties {
+        let Some((name, value)) = property.split_once('=').filter(|(name, _)| !name.is_empty()) else {
+            return Err(Failure::usage(format!("`--property {property}` is not NAME=VALUE")).into());
+        };
+        message = message.property(name, value);
+    }
+    if let Some(priority) = args.priority {
+        message = message.priority(priority);
+    }
+    if args.ordered && args.keys.is_empty() && !bodies_have_keys {
+        return Err(Failure::usage("`--ordered` needs a key to order by")
+            .hint("add `--key KEY` or `--split :`")
+            .into());
+    }
+    Ok(message)
+}
+
+fn durability(durability: Durability) -> &'static str {
+    match durability {
+        Durability::AsAsked => STORED,
+        Durability::NotFlushed => "stored, not flushed in time",
+        Durability::NotReplicated => "stored, not replicated in time",
+        Durability::NoReplica => "stored, no replica there",
+    }
+}

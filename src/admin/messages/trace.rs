@@ -1,0 +1,170 @@
+//! What clients noted about a message.
+
+use anyhow::Result;
+use clap::Args;
+
+use super::bodies::unpacked;
+use crate::admin::record::known_time;
+use crate::admin::{record, Cluster, Failure};
+use crate::client::{Search, Trace, TraceKind};
+use crate::env::Millis;
+use crate::proto::message::system::TRACE_TOPIC;
+use crate::proto::message::trace::RECORD_END;
+
+record! {
+    /// A send, a consumption, or the end of a transaction.
+    TraceEvent, "";
+    at: Option<Millis>, "TIME";
+    what: &'static str, "EVENT";
+    group: Option<String>, "GROUP";
+    client: Option<String>, "CLIENT";
+    took_ms: Option<i64>, "MS";
+    result: String, "RESULT";
+    retries: Option<i64>, "RETRIES";
+    topic: Option<String>, "TOPIC";
+    broker: Option<String>, "";
+    id: Option<String>, "";
+    keys: Option<String>, "";
+}
+
+/// About what a trace and its row take besides their texts.
+const ROW_BYTES: usize = 512;
+
+#[derive(Debug, Args)]
+pub struct TraceMessage {
+    /// Unique message id (msgId), offset message id (offsetMsgId), or a key
+    pub id: String,
+    /// Topic that clients write traces to
+    #[arg(long, value_name = "TOPIC", default_value = TRACE_TOPIC)]
+    pub trace_topic: String,
+}
+
+pub async fn trace(cluster: Cluster, args: TraceMessage) -> Result<Vec<TraceEvent>> {
+    if cluster.admin.route(&args.trace_topic).await.is_err() {
+        let failure = Failure::refused(format!("there is no trace topic `{}`", args.trace_topic));
+        return Err(failure.hint("set `traceTopicEnable=true` in broker.conf to create it").into());
+    }
+    let traces = read(&cluster, &args).await?;
+    if traces.is_empty() {
+        let failure = Failure::refused(format!("no trace found for `{}`", args.id));
+        return Err(failure
+            .hint("clients need tracing enabled and write traces with a short delay; search by msgId")
+            .into());
+    }
+    Ok(events(&traces))
+}
+
+/// Oldest first.
+async fn read(cluster: &Cluster, args: &TraceMessage) -> Result<Vec<Trace>> {
+    let (mut traces, mut bytes) = (Vec::new(), 0);
+    let take = |message| -> Result<()> {
+        for line in unpacked(cluster, message)?.body.split_inclusive(|byte| char::from(*byte) == RECORD_END) {
+            let line = String::from_utf8_lossy(line);
+            for trace in Trace::decode_all(&line).filter(|trace| trace.is_about(&args.id)) {
+                bytes += line.len() + ROW_BYTES;
+                cluster.limits.check(bytes)?;
+                traces.push(trace);
+            }
+        }
+        Ok(())
+    };
+    cluster.admin.search(&args.trace_topic, Search::all_with(&args.id), take).await?;
+    traces.sort_by_key(Trace::order);
+    Ok(traces)
+}
+
+/// One row a send, and one a consumption, whose beginning and end come apart.
+fn events(traces: &[Trace]) -> Vec<TraceEvent> {
+    let mut events = Vec::new();
+    for trace in traces {
+        let end_of = |request: &str| {
+            let is_end = |end: &&Trace| {
+                matches!(&end.kind, TraceKind::Consumed { request_id, .. } if request_id == request)
+                    && end.message_id == trace.message_id
+            };
+            traces.iter().find(is_end)
+        };
+        let row = match &trace.kind {
+            TraceKind::Sent { topic, store_host, took_ms, success, client_host, message_type, .. } => Row {
+                what: match message_type {
+                    1 => "half message sent",
+                    3 => "sent delayed",
+                    _ => "sent",
+                },
+                client: client_host,
+                took_ms: Some(*took_ms),
+                result: if *success { "stored" } else { "failed" },
+                topic,
+                broker: store_host,
+                retries: None,
+            },
+            TraceKind::Consuming { request_id, retry_times, client_host, .. } => {
+                let end = end_of(request_id).map(|end| &end.kind);
+                let (took_ms, result) = match end {
+                    Some(TraceKind::Consumed { took_ms, success, code, .. }) => {
+                        (Some(*took_ms), outcome(*success, *code))
+                    }
+                    _ => (None, "not ended"),
+                };
+                let retries = Some(i64::from(*retry_times));
+                Row { what: "consumed", client: client_host, took_ms, result, retries, ..Row::default() }
+            }
+            // Its beginning may be lost.
+            TraceKind::Consumed { request_id, took_ms, success, code } => {
+                let begins = |other: &Trace| {
+                    matches!(&other.kind, TraceKind::Consuming { request_id: begun, .. } if begun == request_id)
+                        && other.message_id == trace.message_id
+                };
+                if traces.iter().any(begins) {
+                    continue;
+                }
+                let result = outcome(*success, *code);
+                Row { what: "consumed", took_ms: Some(*took_ms), result, ..Row::default() }
+            }
+            TraceKind::EndTransaction { topic, state, checked } => {
+                let what = if *checked { "transaction ended when asked" } else { "transaction ended" };
+                Row { what, result: state, topic, ..Row::default() }
+            }
+        };
+        events.push(row.event(trace));
+    }
+    events
+}
+
+fn outcome(success: bool, code: i32) -> &'static str {
+    match (success, code) {
+        (true, _) => "consumed",
+        (false, 1) => "timed out",
+        (false, _) => "failed",
+    }
+}
+
+#[derive(Default)]
+struct Row<'a> {
+    what: &'static str,
+    client: &'a str,
+    took_ms: Option<i64>,
+    result: &'a str,
+    retries: Option<i64>,
+    topic: &'a str,
+    broker: &'a str,
+}
+
+impl Row<'_> {
+    fn event(&self, trace: &Trace) -> TraceEvent {
+        let known = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        TraceEvent {
+            at: known_time(trace.at),
+            what: self.what,
+            group: known(&trace.group),
+            client: known(self.client),
+            took_ms: self.took_ms,
+            result: self.result.to_owned(),
+            retries: self.retries,
+            topic: known(self.topic),
+            broker: known(self.broker),
+            id: known(&trace.message_id),
+            keys: known(&trace.keys),
+        }
+    }
+}

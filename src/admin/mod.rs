@@ -1,0 +1,32 @@
+//! What an operator can ask of a cluster, or change in it. The command line and the HTTP API are its two users.
+//!
+//! An operation is an `async fn` that takes a [`Cluster`] and one struct of arguments, and prints nothing. It returns records
+//! (see [`record!`]), or a [`Plan`] if it destroys or moves something. Warnings and hints go to the caller through [`note!`].
+//!
+//! The arguments derive `clap::Args`, which gives both users their names, defaults, ranges and help. No argument of an
+//! operation that has a route may name a file or make it wait.
+
+pub mod address;
+pub mod brokers;
+pub mod cluster;
+pub mod dead_letters;
+pub mod failure;
+pub mod groups;
+pub mod messages;
+pub mod offsets;
+mod plan;
+pub mod record;
+pub mod rights;
+pub mod text;
+pub mod topics;
+pub mod transactions;
+pub mod users;
+
+pub(crate) use self::cluster::{note, Cluster};
+pub use self::failure::Failure;
+pub use self::plan::{Partial, Plan};
+pub(crate) use self::record::record;
+
+/// Of an operation that takes no arguments.
+#[derive(Debug, clap::Args)]
+pub struct NoArgs {}

@@ -1,0 +1,135 @@
+//! Edits a user's entries. A request replaces all entries of a resource, so each edit reads them first.
+
+use std::collections::BTreeSet;
+
+use anyhow::{anyhow, Result};
+
+use super::entries;
+use crate::access::{Actions, Entry, Policy, Resource};
+use crate::admin::text::{count, words};
+use crate::admin::users::{not_found, warn};
+use crate::admin::{note, Cluster, Failure};
+use crate::proto::body::access::AclInfo;
+use crate::proto::body::BrokerData;
+
+pub(super) enum Edit {
+    Add(Entry),
+    Replace(Entry),
+    Remove {
+        resource: Resource,
+        actions: Actions,
+        allows: bool,
+    },
+    /// Of these resources; of all if there is none.
+    Delete(Vec<Resource>),
+}
+
+impl Edit {
+    fn apply(&self, entries: &mut Vec<Entry>) {
+        match self {
+            Edit::Add(new) => {
+                match entries.iter_mut().find(|old| Entry { actions: new.actions, ..(*old).clone() } == *new) {
+                    Some(old) => old.actions = old.actions | new.actions,
+                    None => entries.push(new.clone()),
+                }
+            }
+            Edit::Replace(new) => {
+                entries.retain(|old| (old.policy, &old.resource) != (new.policy, &new.resource));
+                entries.push(new.clone());
+            }
+            Edit::Remove { resource, actions, allows } => {
+                for old in entries.iter_mut().filter(|old| (&old.resource, old.allows) == (resource, *allows)) {
+                    old.actions = old.actions.without(*actions);
+                }
+                entries.retain(|old| old.actions != Actions::NONE);
+            }
+            Edit::Delete(resources) => {
+                entries.retain(|old| !resources.is_empty() && !resources.contains(&old.resource))
+            }
+        }
+    }
+
+    /// What the user may not expect of the `policy` that it has led to.
+    fn surprises(&self, policy: &Policy) -> Vec<String> {
+        let (resource, actions, wanted) = match self {
+            Edit::Add(new) | Edit::Replace(new) if new.from.is_empty() => (&new.resource, new.actions, new.allows),
+            Edit::Remove { resource, actions, allows: true } => (resource, *actions, false),
+            _ => return Vec::new(),
+        };
+        if let Some(why) = resource.idle_reason().filter(|_| wanted) {
+            return vec![format!("an entry for {resource} has no effect: {why}")];
+        }
+        let decisions = actions.each().filter_map(|action| policy.decide(&resource.right(action)?, None));
+        let others: BTreeSet<String> = decisions.filter(|entry| entry.allows != wanted).map(Entry::to_string).collect();
+        others.into_iter().map(|entry| format!("for {resource}, the entry `{entry}` still decides")).collect()
+    }
+}
+
+/// Makes the edits at every master.
+pub(super) async fn apply(cluster: &Cluster, user: &str, edits: &[Edit]) -> Result<()> {
+    let (mut changed, mut surprises) = (0, BTreeSet::new());
+    for (broker, master) in cluster.admin.every_master().await? {
+        if !cluster.admin.users(&broker).await?.iter().any(|known| known.username.as_deref() == Some(user)) {
+            return Err(not_found(cluster, user).into());
+        }
+        let before = policy_at(cluster, &broker, user).await?;
+        let mut edited = before.entries().to_vec();
+        edits.iter().for_each(|edit| edit.apply(&mut edited));
+        let after = Policy::of(edited).map_err(Failure::refused)?;
+        surprises.extend(edits.iter().flat_map(|edit| edit.surprises(&after)));
+        if after != before {
+            save(cluster, (&broker, &master), user, &before, &after).await?;
+            changed += 1;
+        }
+    }
+    surprises.iter().for_each(|surprise| note!(cluster, "warning: {surprise}"));
+    match (changed, edits) {
+        (0, [Edit::Add(_) | Edit::Replace(_), ..]) => note!(cluster, "user `{user}` has these entries already"),
+        (0, _) => {
+            let failure = Failure::refused(format!("user `{user}` has no such entry; nothing was changed"));
+            return Err(failure
+                .hint(format!("list its entries with {}", cluster.command(&words!("acl list {}", user))))
+                .into());
+        }
+        _ => note!(cluster, "changed the rights of user `{user}` on {}", count(changed, "broker")),
+    }
+    Ok(())
+}
+
+pub(super) async fn policy_at(cluster: &Cluster, broker: &BrokerData, user: &str) -> Result<Policy> {
+    let entries = entries(cluster, broker, Some(user)).await?;
+    Policy::of(entries.into_iter().map(|(_, entry)| entry).collect()).map_err(|reason| anyhow!(reason))
+}
+
+async fn save(
+    cluster: &Cluster,
+    (broker, master): (&BrokerData, &str),
+    user: &str,
+    before: &Policy,
+    after: &Policy,
+) -> Result<()> {
+    let key = |entry: &Entry| (entry.policy, entry.resource.clone());
+    let differing = |one: &Policy, other: &Policy| -> Vec<_> {
+        one.entries().iter().filter(|entry| !other.entries().contains(entry)).map(key).collect()
+    };
+    let mut touched: BTreeSet<_> = [differing(before, after), differing(after, before)].concat().into_iter().collect();
+    let policies = after.infos(|entry| touched.contains(&key(entry)));
+    let mut remark = None;
+    if after.entries().is_empty() {
+        touched.clear();
+        remark = cluster.admin.delete_acl(master, user, None).await?;
+    } else if !policies.is_empty() {
+        remark = cluster.admin.put_acl(master, &AclInfo { policies, subject: Some(format!("User:{user}")) }).await?;
+    }
+    for (policy, resource) in
+        touched.iter().filter(|touched| !after.entries().iter().any(|entry| key(entry) == **touched))
+    {
+        remark = cluster.admin.delete_acl(master, user, Some((&format!("{policy:?}"), &resource.to_string()))).await?;
+    }
+    warn(cluster, &broker.broker_name, remark);
+    if policy_at(cluster, broker, user).await? != *after {
+        let why = "it was changed at the same time, or the broker is Apache's, which keeps one entry for each resource";
+        note!(cluster, "warning: {}: the policy is not as intended; {why}", broker.broker_name);
+    }
+    Ok(())
+}

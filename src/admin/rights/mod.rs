@@ -1,0 +1,151 @@
+//! What users may do.
+
+mod change;
+pub mod check;
+
+use anyhow::{anyhow, Result};
+use clap::Args;
+
+use self::change::Edit;
+use super::users::{merge_brokers, ListUsers};
+use crate::access::{subject_user, Actions, Entry, PolicyType, Resource};
+use crate::admin::failure::UsageError;
+use crate::admin::{record, Cluster, Plan};
+use crate::proto::addresses::Addresses;
+use crate::proto::body::BrokerData;
+
+#[derive(Debug, Args)]
+pub struct RevokeArgs {
+    #[command(flatten)]
+    rights: Rights,
+    /// Take them out of Deny entries instead of Allow entries
+    #[arg(long)]
+    deny: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct DeleteEntries {
+    /// User name
+    name: String,
+    /// Resources, exactly as the entries have them (default: all)
+    #[arg(value_name = "RESOURCE")]
+    resources: Vec<Resource>,
+}
+
+#[derive(Debug, Args)]
+struct Rights {
+    /// User name
+    name: String,
+    /// Actions, separated by `,`: Pub, Sub, Create, Update, Delete, Get, List or All
+    #[arg(value_parser = actions)]
+    actions: Actions,
+    /// Topic:NAME, Group:NAME, Cluster:NAME or `*`; a name may end in `*`
+    #[arg(value_name = "RESOURCE", required = true)]
+    resources: Vec<Resource>,
+}
+
+#[derive(Debug, Args)]
+pub struct NewEntries {
+    #[command(flatten)]
+    rights: Rights,
+    /// Deny the actions instead of allowing them
+    #[arg(long)]
+    deny: bool,
+    /// Only for clients at these addresses or networks, separated by `,`
+    #[arg(long, value_name = "ADDRESSES")]
+    from: Option<Addresses>,
+}
+
+fn actions(text: &str) -> Result<Actions, String> {
+    Actions::parse(&text.split(',').collect::<Vec<_>>())
+}
+
+impl NewEntries {
+    fn entry(&self, resource: &Resource) -> Entry {
+        let (actions, from) = (self.rights.actions, self.from.clone().unwrap_or_default());
+        Entry { policy: PolicyType::Custom, resource: resource.clone(), actions, from, allows: !self.deny }
+    }
+
+    async fn apply(&self, cluster: &Cluster, edit: fn(Entry) -> Edit) -> Result<()> {
+        if self.from.as_ref().is_some_and(Addresses::is_empty) {
+            return Err(UsageError("`--from` names no address".to_owned()).into());
+        }
+        let edits: Vec<Edit> = self.rights.resources.iter().map(|resource| edit(self.entry(resource))).collect();
+        change::apply(cluster, &self.rights.name, &edits).await
+    }
+}
+
+record! {
+    /// An entry of a user's policy, with the brokers that have it.
+    AclEntry, "no entries";
+    user: String, "USER";
+    resource: String, "RESOURCE";
+    /// `Allow` or `Deny`.
+    decision: String, "DECISION";
+    actions: Vec<String>, "ACTIONS";
+    /// The addresses that it is limited to.
+    from: Vec<String>, "FROM";
+    policy: String, "POLICY";
+    brokers: Vec<String>, "BROKERS";
+}
+
+pub async fn list(cluster: Cluster, args: ListUsers) -> Result<Vec<AclEntry>> {
+    merged_entries(&cluster, args.name.as_deref(), &[]).await
+}
+
+pub async fn grant(cluster: Cluster, args: NewEntries) -> Result<()> {
+    args.apply(&cluster, Edit::Add).await
+}
+
+pub async fn create(cluster: Cluster, args: NewEntries) -> Result<()> {
+    args.apply(&cluster, Edit::Replace).await
+}
+
+pub async fn revoke(cluster: Cluster, RevokeArgs { rights, deny }: RevokeArgs) -> Result<()> {
+    let remove = |resource| Edit::Remove { resource, actions: rights.actions, allows: !deny };
+    change::apply(&cluster, &rights.name, &rights.resources.into_iter().map(remove).collect::<Vec<_>>()).await
+}
+
+pub async fn delete(cluster: Cluster, DeleteEntries { name, resources }: DeleteEntries) -> Result<Plan<Vec<AclEntry>>> {
+    let changes = merged_entries(&cluster, Some(&name), &resources).await?;
+    let what = format!("delete these entries of user `{name}`");
+    let apply = async move { change::apply(&cluster, &name, &[Edit::Delete(resources)]).await };
+    Ok(if changes.is_empty() { Plan::without_change(apply) } else { Plan::new(what, changes, apply) })
+}
+
+/// A broker's entries with their users; with `only`, that user's.
+async fn entries(cluster: &Cluster, broker: &BrokerData, only: Option<&str>) -> Result<Vec<(String, Entry)>> {
+    let (mut all, unreadable) =
+        (Vec::new(), |reason| anyhow!("{} has a policy that cannot be read: {reason}", broker.broker_name));
+    for acl in cluster.admin.acls(broker).await? {
+        let user = subject_user(acl.subject.as_deref().unwrap_or_default()).map_err(unreadable)?;
+        if only.is_none_or(|only| only == user) {
+            all.extend(
+                Entry::parse_all(&acl.policies).map_err(unreadable)?.into_iter().map(|entry| (user.to_owned(), entry)),
+            );
+        }
+    }
+    Ok(all)
+}
+
+/// With `resources`, only their entries.
+async fn merged_entries(cluster: &Cluster, only: Option<&str>, resources: &[Resource]) -> Result<Vec<AclEntry>> {
+    let mut rows = Vec::new();
+    for broker in cluster.admin.brokers().await? {
+        for (user, entry) in entries(cluster, &broker, only).await? {
+            if resources.is_empty() || resources.contains(&entry.resource) {
+                let info = entry.info();
+                rows.push(AclEntry {
+                    user,
+                    resource: info.resource,
+                    decision: info.decision,
+                    actions: info.actions,
+                    from: entry.from.texts(),
+                    policy: format!("{:?}", entry.policy),
+                    brokers: vec![broker.broker_name.clone()],
+                });
+            }
+        }
+    }
+    Ok(merge_brokers(rows, |row| &mut row.brokers))
+}

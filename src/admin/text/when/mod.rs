@@ -1,0 +1,154 @@
+//! Times and durations as people write and read them. Every command reads them here.
+
+mod duration;
+mod read;
+mod zone;
+
+use time::format_description::BorrowedFormatItem;
+use time::macros::format_description;
+use time::OffsetDateTime;
+
+pub use self::duration::{duration_of, seconds, seconds_f64};
+pub use self::read::{time_meant_by, TIME_DIGITS_MIN};
+use self::zone::Instants;
+pub use self::zone::Zone;
+use crate::admin::Failure;
+use crate::env::Millis;
+
+const DAY_MS: i64 = 86_400_000;
+const SHOWN: &[BorrowedFormatItem<'_>] =
+    format_description!("[year]-[month]-[day] [hour]:[minute]:[second].[subsecond digits:3]");
+
+/// A time of the command line, which may be relative to now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum When {
+    /// So many milliseconds ago; ahead if negative.
+    Ago(i64),
+    /// This time.
+    At(Millis),
+    /// A time of the user's time zone, in milliseconds as if it were UTC.
+    Local(i64),
+    /// A time of today, in the user's time zone unless it has its own offset from UTC. Both are milliseconds.
+    Today { since_midnight: i64, offset: Option<i64> },
+}
+
+impl When {
+    /// The instant meant.
+    ///
+    /// # Errors
+    /// For a local time that a change of daylight saving time skips or repeats.
+    pub fn resolve(self, now: Millis, zone: Zone) -> Result<Millis, Failure> {
+        match self {
+            When::Ago(millis) => Ok(now.plus(-millis)),
+            When::At(time) => Ok(time),
+            When::Local(local) => instant_of(local, zone),
+            When::Today { since_midnight, offset } => {
+                let local_now = now.0 + offset.unwrap_or_else(|| zone.offset_ms(now));
+                let local = local_now - local_now.rem_euclid(DAY_MS) + since_midnight;
+                offset.map_or_else(|| instant_of(local, zone), |offset| Ok(Millis(local - offset)))
+            }
+        }
+    }
+
+    /// The instant from which messages are read or consumed.
+    ///
+    /// # Errors
+    /// As [`When::resolve`], and for a time more than a day ahead: it selects nothing, so it is taken for a mistake.
+    pub fn resolve_start(self, now: Millis, zone: Zone) -> Result<Millis, Failure> {
+        let time = self.resolve(now, zone)?;
+        if time > now.plus(DAY_MS) {
+            let failure = Failure::usage(format!("the time was read as {}, far in the future", zoned_text(time, zone)));
+            let hint = "a long number is milliseconds since 1970; write a date as `2026-11-30 12:30`, or `now`";
+            return Err(failure.hint(hint));
+        }
+        Ok(time)
+    }
+}
+
+fn instant_of(local: i64, zone: Zone) -> Result<Millis, Failure> {
+    let written = || text(Millis(local), Zone::UTC);
+    match zone.instants(local) {
+        Instants::One(instant) => Ok(instant),
+        // Some zones change at midnight. A date still means the first instant of its day.
+        Instants::Two(first, _) | Instants::Skipped(first) if local % DAY_MS == 0 => Ok(first),
+        Instants::Two(first, second) => {
+            let failure = Failure::usage(format!("{} occurs twice in this time zone: clocks are set back", written()));
+            Err(failure.hint(format!("write `{}` or `{}`", zoned_text(first, zone), zoned_text(second, zone))))
+        }
+        Instants::Skipped(instant) => {
+            let failure = Failure::usage(format!("{} does not occur in this time zone: clocks skip it", written()));
+            Err(failure.hint(format!("write another time, such as `{}`", zoned_text(instant, zone))))
+        }
+    }
+}
+
+/// A time as it is shown.
+pub fn text(time: Millis, zone: Zone) -> String {
+    let local = time.plus(zone.offset_ms(time));
+    let moment = OffsetDateTime::from_unix_timestamp_nanos(i128::from(local.0) * 1_000_000).ok();
+    moment.and_then(|moment| moment.format(SHOWN).ok()).unwrap_or_else(|| time.0.to_string())
+}
+
+/// A time with its offset from UTC, in a form that is read back.
+pub fn zoned_text(time: Millis, zone: Zone) -> String {
+    let minutes = zone.offset_ms(time) / 60_000;
+    let sign = if minutes < 0 { '-' } else { '+' };
+    format!("{} {sign}{:02}:{:02}", text(time, zone), minutes.abs() / 60, minutes.abs() % 60)
+}
+
+/// A span of time for eyes, such as `3m 20s`.
+pub fn span(millis: i64) -> String {
+    let seconds = millis.max(0) / 1000;
+    match seconds {
+        0 => format!("{} ms", millis.max(0)),
+        1..60 => format!("{seconds}s"),
+        60..3600 => format!("{}m {}s", seconds / 60, seconds % 60),
+        3600..86_400 => format!("{}h {}m", seconds / 3600, seconds / 60 % 60),
+        _ => format!("{}d {}h", seconds / 86_400, seconds / 3600 % 24),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn op_7_times_are_read_as_people_write_them() {
+        let (now, zone) = (Millis(1_764_000_000_000), Zone(|_| 3600));
+        let at = |written: &str| text(written.parse::<When>().unwrap().resolve(now, zone).unwrap(), zone);
+        let forms: [(&str, &[&str]); 9] = [
+            ("17:00:00.000", &["now", "1764000000000", "@1764000000", "@1764000000000ms", "20251124170000"]),
+            ("15:30:00.000", &["90m", "90min", "1h30m", "1h 30m", "1.5h", "-90m", "90m ago", "90 minutes ago"]),
+            ("17:05:00.000", &["+5m", "in 5m"]),
+            ("09:30:00.000", &["9:30", "09:30", "09:30:00", "8:30Z", "2025/11/24 9:30", "2025-11-24T09:30"]),
+            ("03:00:00.000", &["2025-11-24T10:00:00+08:00", "2025-11-24 10:00 +0800", "2025-11-23 21:00-05"]),
+            ("17:30:05.500", &["2025-11-24T17:30:05.5", "2025-11-24 17:30:05,500", "2025-11-24#17:30:05:500"]),
+            ("17:30:05.005", &["2025-11-24#17:30:05:5", "2025-11-24T16:30:05.005999Z"]),
+            ("00:00:00.000", &["2025-11-24", "2025.11.24"]),
+            ("01:00:00.000", &["2025-11-24Z", "2025-11-24 00:00 UTC"]),
+        ];
+        for (clock, forms) in forms {
+            for form in forms {
+                assert_eq!(at(form), format!("2025-11-24 {clock}"), "{form}");
+            }
+        }
+        assert_eq!(at("1w"), "2025-11-17 17:00:00.000");
+        for wrong in
+            ["", "yesterday", "5x", "1M", "1h30", "2025-13-01", "2025-02-30", "25:00", "01/02/2025", "1:00+é1é"]
+        {
+            assert!(wrong.parse::<When>().is_err(), "{wrong}");
+        }
+        for (wrong, hint) in [("20200101", "`2020-01-01`"), ("1577836800", "`@1577836800`"), ("202001010930", "09:30")]
+        {
+            assert!(wrong.parse::<When>().unwrap_err().contains(hint), "{wrong}");
+        }
+        assert_eq!((span(250), span(61_000), span(90_000_000)), ("250 ms".into(), "1m 1s".into(), "1d 1h".into()));
+    }
+
+    #[test]
+    fn mm_12_a_day_whose_midnight_is_skipped_begins_at_the_change() {
+        let zone = Zone(|instant| if instant.0 < DAY_MS { 0 } else { 3600 });
+        let day = "1970-01-02".parse::<When>().unwrap();
+        assert_eq!(day.resolve(Millis(0), zone).unwrap(), Millis(DAY_MS));
+    }
+}

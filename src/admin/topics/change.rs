@@ -1,0 +1,307 @@
+//! Making, changing and deleting topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::{Args, ValueEnum};
+
+use super::groups_of;
+use super::order::{fix, repin};
+use super::shrink::{warn_of_unread_queues, Backlog};
+use crate::admin::text::{count, words};
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::broker::topics::QUEUES_MAX;
+use crate::proto::body::{permission, QueueData, TopicConfig};
+use crate::proto::message::system::is_system_topic;
+
+/// How long NameServers may take to hear of a change.
+const ROUTE_LIMIT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Args)]
+pub struct CreateTopic {
+    /// Name: letters, digits, `_`, `-`, `%` and `|`
+    pub topic: String,
+    /// Queues per broker (partitions, in Kafka). Each queue is read by one consumer of a group at a time
+    #[arg(short = 'q', long, default_value_t = 8, value_parser = queue_count())]
+    pub queues: i32,
+    /// Read queues per broker (readQueueNums), if different from the write queues
+    #[arg(long, value_name = "N", value_parser = queue_count())]
+    pub read_queues: Option<i32>,
+    /// Permission (perm)
+    #[arg(long, default_value = "rw")]
+    pub perm: Permission,
+    /// Ordered topic: pin its queue list, which favours order over availability (see `metaq topic order`)
+    #[arg(short = 'o', long)]
+    pub order: bool,
+    /// Kind of messages (the attribute `message.type`); without one, a topic takes all kinds but `priority`
+    #[arg(long = "type", value_name = "TYPE", ignore_case = true)]
+    pub message_type: Option<MessageType>,
+    /// Topic attribute; repeatable. For example, `deduplication.window=600000` drops duplicate sends for ten minutes
+    #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
+    pub attributes: Vec<(String, String)>,
+    /// Overwrite an existing topic's settings, even if removed queues hold unconsumed messages
+    #[arg(long)]
+    pub replace: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct UpdateTopic {
+    /// Topic name
+    pub topic: String,
+    /// Queues per broker. Removed queues that hold unconsumed messages become read-only; repeat the command once they
+    /// are drained
+    #[arg(short = 'q', long, value_parser = queue_count())]
+    pub queues: Option<i32>,
+    /// Read queues per broker (readQueueNums), if different from the write queues
+    #[arg(long, value_name = "N", value_parser = queue_count())]
+    pub read_queues: Option<i32>,
+    /// Remove queues even if they hold unconsumed messages
+    #[arg(long)]
+    pub force: bool,
+    /// Permission (perm)
+    #[arg(long)]
+    pub perm: Option<Permission>,
+    /// Kind of messages (the attribute `message.type`)
+    #[arg(long = "type", value_name = "TYPE", ignore_case = true)]
+    pub message_type: Option<MessageType>,
+    /// Add or change a topic attribute; repeatable
+    #[arg(short = 'a', long = "attribute", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = attribute)]
+    pub attributes: Vec<(String, String)>,
+}
+
+#[derive(Debug, Args)]
+pub struct DeleteTopic {
+    /// Topic name
+    pub topic: String,
+    /// Keep the pinned queue list (see `metaq topic order`) for a later topic of this name
+    #[arg(long)]
+    pub keep_order: bool,
+}
+
+/// What clients may do with a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Permission {
+    /// Read and write
+    #[value(alias = "6")]
+    Rw,
+    /// Read only
+    #[value(alias = "4")]
+    R,
+    /// Write only
+    #[value(alias = "2")]
+    W,
+    /// No access
+    #[value(alias = "0")]
+    None,
+}
+
+/// The kind of messages that a topic is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum MessageType {
+    /// Plain messages
+    Normal,
+    /// Messages that are ordered by a message group
+    Fifo,
+    /// Delayed messages
+    Delay,
+    /// Transactional messages
+    Transaction,
+    /// Messages with a priority; each queue holds one priority
+    Priority,
+    /// Plain, ordered, delayed and transactional messages
+    Mixed,
+}
+
+impl MessageType {
+    fn attribute(self) -> (String, String) {
+        ("message.type".to_owned(), format!("{self:?}").to_uppercase())
+    }
+}
+
+/// As many queues as a broker takes.
+fn queue_count() -> clap::builder::RangedI64ValueParser<i32> {
+    clap::value_parser!(i32).range(1..=i64::from(QUEUES_MAX))
+}
+
+fn attribute(text: &str) -> Result<(String, String), String> {
+    let pair = text.strip_prefix('+').unwrap_or(text).split_once('=').ok_or("expected KEY=VALUE")?;
+    Ok((pair.0.to_owned(), pair.1.to_owned()))
+}
+
+impl Permission {
+    fn bits(self) -> i32 {
+        match self {
+            Permission::Rw => permission::READ | permission::WRITE,
+            Permission::R => permission::READ,
+            Permission::W => permission::WRITE,
+            Permission::None => 0,
+        }
+    }
+}
+
+pub async fn create(cluster: Cluster, args: CreateTopic) -> Result<()> {
+    if !args.replace {
+        if let Ok(route) = cluster.admin.route(&args.topic).await {
+            let holders = route.queue_datas.into_iter().map(|queues| queues.broker_name).collect();
+            return Err(cluster.exists_already("topic", &args.topic, &holders).await.into());
+        }
+    }
+    let mut config = TopicConfig::new(&args.topic, args.queues, args.perm.bits());
+    config.read_queue_nums = args.read_queues.unwrap_or(args.queues);
+    config.order = args.order;
+    config.attributes.extend(args.attributes);
+    config.attributes.extend(args.message_type.map(MessageType::attribute));
+    let abandoned = abandoned_by(&cluster, &config).await;
+    cluster.admin.put_topic(&config).await?;
+    if !abandoned.is_empty() {
+        note!(cluster, "warning: the removed queues were not drained: {abandoned}");
+        cluster.hint("make them readable again with", &words!("topic update {} --read-queues N", args.topic));
+    }
+    let brokers = cluster.admin.brokers().await?.into_iter().filter(|broker| broker.broker_addrs.contains_key(&0));
+    let brokers: Vec<_> = brokers.map(|broker| broker.broker_name).collect();
+    wait_for_routes(&cluster, &config, &brokers).await;
+    if args.order {
+        fix(&cluster, &args.topic, &brokers.into_iter().map(|broker| (broker, args.queues)).collect()).await?;
+    }
+    note!(
+        cluster,
+        "created topic {}{} with {} on each broker",
+        args.topic,
+        cluster.place(),
+        count(args.queues.into(), "queue")
+    );
+    cluster.hint("send to it with", &words!("send {} 'a first message'", args.topic));
+    Ok(())
+}
+
+/// What waits in the queues that `--replace` removes, as far as this user may know.
+async fn abandoned_by(cluster: &Cluster, config: &TopicConfig) -> Backlog {
+    let (topic, queues, mut all) = (&config.topic_name, config.read_queue_nums, Backlog::default());
+    let now = cluster.admin.route(topic).await.map(|route| route.queue_datas).unwrap_or_default();
+    for larger in now.iter().filter(|now| now.read_queue_nums > queues) {
+        all.extend(Backlog::of(cluster, topic, &larger.broker_name, queues).await.unwrap_or_default());
+    }
+    all
+}
+
+pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
+    let nothing = args.queues.is_none() && args.read_queues.is_none() && args.perm.is_none();
+    if nothing && args.attributes.is_empty() && args.message_type.is_none() {
+        return Err(Failure::usage("no change was requested")
+            .hint("pass an option such as `--queues N` or `--perm rw`")
+            .into());
+    }
+    cluster.route(&args.topic).await?;
+    let mut configs: Vec<_> = cluster.admin.topic_configs(&args.topic).await?.into_iter().collect();
+    let kept = set_queues(&cluster, &args, &mut configs).await?;
+    let mut changed = 0;
+    let mut resized = BTreeMap::new();
+    for (broker, mut config) in configs {
+        let Some(master) = cluster.admin.master_if_any(&broker).await? else { continue };
+        if let Some(perm) = args.perm {
+            config.perm = config.perm & !(permission::READ | permission::WRITE) | perm.bits();
+        }
+        config.attributes.extend(args.attributes.iter().cloned());
+        config.attributes.extend(args.message_type.map(MessageType::attribute));
+        cluster.admin.put_topic_on(&master, &config).await?;
+        wait_for_routes(&cluster, &config, std::slice::from_ref(&broker)).await;
+        resized.extend(args.queues.map(|queues| (broker, queues)));
+        changed += 1;
+    }
+    repin(&cluster, &args.topic, &resized).await?;
+    if changed == 0 {
+        let failure = Failure::unreachable(format!("no broker of topic `{}` has a master", args.topic));
+        return Err(failure.hint(cluster.command("cluster health") + " shows what to do").into());
+    }
+    note!(cluster, "updated topic {} on {}", args.topic, count(changed, "broker"));
+    if !kept.is_empty() {
+        note!(cluster, "note: the removed queues stay readable until they are drained: {kept}");
+        let again =
+            args.queues.map_or_else(String::new, |queues| words!("topic update {} --queues {}", args.topic, queues));
+        cluster.hint("once they are drained, remove them with", &again);
+    }
+    Ok(())
+}
+
+/// Sets the numbers of queues. What waits in queues that would go keeps them readable, and is returned.
+async fn set_queues(cluster: &Cluster, args: &UpdateTopic, configs: &mut [(String, TopicConfig)]) -> Result<Backlog> {
+    let mut kept = Backlog::default();
+    for (broker, config) in configs {
+        let readable = config.read_queue_nums;
+        config.write_queue_nums = args.queues.unwrap_or(config.write_queue_nums);
+        config.read_queue_nums = args.read_queues.or(args.queues).unwrap_or(readable);
+        if args.force {
+            continue;
+        }
+        let backlog = Backlog::keep(cluster, broker, readable, config).await?;
+        if !backlog.is_empty() && args.read_queues.is_some() {
+            return Err(backlog.refusal().into());
+        }
+        warn_of_unread_queues(cluster, broker, config);
+        kept.extend(backlog);
+    }
+    Ok(kept)
+}
+
+/// Waits until NameServers tell clients of a topic that was made or changed on these brokers.
+async fn wait_for_routes(cluster: &Cluster, config: &TopicConfig, brokers: &[String]) {
+    let seen = cluster.until(ROUTE_LIMIT, async || {
+        let Ok(route) = cluster.admin.route(&config.topic_name).await else { return false };
+        let of_brokers = route.queue_datas.iter().filter(|data| brokers.contains(&data.broker_name));
+        let same = |data: &QueueData| {
+            (data.read_queue_nums, data.write_queue_nums) == (config.read_queue_nums, config.write_queue_nums)
+                && data.perm == config.perm
+        };
+        of_brokers.filter(|data| same(data)).count() >= brokers.len()
+    });
+    if !seen.await {
+        note!(cluster, "warning: the brokers applied the change, but the NameServers' routes do not show it yet");
+    }
+}
+
+record! {
+    /// What a deletion takes from one broker.
+    DeletedQueues, "nothing";
+    topic: String, "TOPIC";
+    broker: String, "BROKER";
+    queues: i64, "QUEUES";
+    messages: i64, "MESSAGES";
+}
+
+pub async fn delete(cluster: Cluster, args: DeleteTopic) -> Result<Plan<Vec<DeletedQueues>>> {
+    if is_system_topic(&args.topic) {
+        return Err(Failure::refused(format!("`{}` is a system topic", args.topic)).into());
+    }
+    let route = cluster.route(&args.topic).await?;
+    let stats = cluster.admin.topic_stats(&args.topic).await?;
+    let groups = groups_of(&cluster, &args.topic).await?;
+    let mut of_brokers: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
+    for (queue, offsets) in &stats.offset_table {
+        let of_broker = of_brokers.entry(&queue.broker_name).or_default();
+        of_broker.0 += 1;
+        of_broker.1 += offsets.max_offset - offsets.min_offset;
+    }
+    let changes = of_brokers.iter().map(|(broker, &(queues, messages))| DeletedQueues {
+        topic: args.topic.clone(),
+        broker: broker.to_string(),
+        queues,
+        messages,
+    });
+    let messages: i64 = of_brokers.values().map(|(_, messages)| messages).sum();
+    let consumed = if groups.is_empty() { String::new() } else { format!(", consumed by {}", groups.join(", ")) };
+    let clusters: BTreeSet<_> = route.broker_datas.iter().map(|broker| broker.cluster.as_str()).collect();
+    let place = match clusters.len() {
+        0 | 1 => cluster.place(),
+        _ => format!(" in clusters {}", clusters.into_iter().collect::<Vec<_>>().join(" and ")),
+    };
+    let what = format!("delete topic {}{place} with {}{consumed}", args.topic, count(messages, "message"));
+    Ok(Plan::new(what, changes.collect(), async move {
+        match args.keep_order {
+            true => cluster.admin.delete_topic_and_routes(&args.topic).await?,
+            false => cluster.admin.delete_topic(&args.topic).await?,
+        }
+        note!(cluster, "deleted topic {}{place}", args.topic);
+        Ok(())
+    }))
+}

@@ -1,0 +1,54 @@
+//! Deciding in the place of a producer.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::scan::{Open, State};
+use super::{find, OneTransaction, Transaction};
+use crate::admin::{note, Cluster, Failure, Plan};
+use crate::client::LocalTransaction;
+
+/// How long a transaction that was given up may take to be open again.
+const RESUME_LIMIT: Duration = Duration::from_secs(5);
+
+pub async fn commit(cluster: Cluster, args: OneTransaction) -> Result<Plan<Vec<Transaction>>> {
+    end(cluster, args, LocalTransaction::Commit).await
+}
+
+pub async fn rollback(cluster: Cluster, args: OneTransaction) -> Result<Plan<Vec<Transaction>>> {
+    end(cluster, args, LocalTransaction::Rollback).await
+}
+
+async fn end(cluster: Cluster, args: OneTransaction, state: LocalTransaction) -> Result<Plan<Vec<Transaction>>> {
+    let mut open = find(&cluster, &args.id).await?;
+    let what = match state {
+        LocalTransaction::Commit => "commit the transaction and deliver its message",
+        _ => "roll back the transaction and discard its message",
+    };
+    Ok(Plan::new(what.to_owned(), vec![Transaction::of(&open)], async move {
+        if open.state == State::GivenUp {
+            open = resume(&cluster, &open, &args.id).await?;
+        }
+        cluster.admin.end_transaction(&open.message, state).await?;
+        note!(
+            cluster,
+            "{} is {}",
+            args.id,
+            if state == LocalTransaction::Commit { "committed" } else { "rolled back" }
+        );
+        Ok(())
+    }))
+}
+
+/// Only an open transaction can be decided.
+async fn resume(cluster: &Cluster, given_up: &Open, id: &str) -> Result<Open> {
+    cluster.admin.resume_transaction(&given_up.message).await?;
+    let mut open = None;
+    let is_open = async || {
+        open = find(cluster, id).await.ok().filter(|found| found.state == State::Open);
+        open.is_some()
+    };
+    cluster.until(RESUME_LIMIT, is_open).await;
+    open.ok_or_else(|| Failure::unreachable(format!("`{id}` has not been reopened yet; try again")).into())
+}

@@ -1,0 +1,87 @@
+//! Transactions that are not decided.
+
+mod end;
+mod scan;
+
+use anyhow::Result;
+use clap::Args;
+
+pub use self::end::{commit, rollback};
+pub use self::scan::State;
+use self::scan::{scan, Open};
+use super::messages::merge::Merge;
+use super::messages::range::Range;
+use super::messages::records::MessageDetails;
+use crate::admin::{record, Cluster, Failure};
+use crate::env::Millis;
+use crate::proto::message::properties;
+
+#[derive(Debug, Args)]
+pub struct ListTransactions {
+    /// Only transactions of this producer group
+    #[arg(short = 'g', long)]
+    group: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct OneTransaction {
+    /// Transaction id, which is the half message's msgId
+    pub id: String,
+}
+
+record! {
+    Transaction, "no unresolved transactions";
+    /// `open` or `given up`.
+    state: String, "STATE";
+    /// The producer group.
+    group: Option<String>, "GROUP";
+    id: String, "ID";
+    topic: Option<String>, "TOPIC";
+    broker: String, "BROKER";
+    /// The number of back-checks so far.
+    asked: i64, "CHECKS";
+    sent: Millis, "SENT";
+}
+
+impl Transaction {
+    fn of(Open { message, state }: &Open) -> Transaction {
+        Transaction {
+            state: state.to_string(),
+            group: message.property(properties::PRODUCER_GROUP).map(str::to_owned),
+            id: message.message_id(),
+            topic: message.property(properties::REAL_TOPIC).map(str::to_owned),
+            broker: message.queue.broker_name.clone(),
+            asked: message
+                .property(properties::TRANSACTION_CHECK_TIMES)
+                .and_then(|times| times.parse().ok())
+                .unwrap_or(0),
+            sent: message.born_at,
+        }
+    }
+}
+
+pub async fn list(cluster: Cluster, args: ListTransactions) -> Result<Vec<Transaction>> {
+    let group = args.group.as_deref();
+    let found = scan(&cluster, |half| group.is_none() || half.property(properties::PRODUCER_GROUP) == group).await?;
+    Ok(found.iter().map(Transaction::of).collect())
+}
+
+/// The transaction of an id; open ones come first.
+async fn find(cluster: &Cluster, id: &str) -> Result<Open> {
+    let found = scan(cluster, |half| half.message_id() == id).await?.into_iter().next();
+    found.ok_or_else(|| {
+        let list = cluster.command("txn list");
+        let what = format!("no transaction `{id}` is open or given up");
+        Failure::not_found(what)
+            .hint(format!("committed and rolled-back transactions are not listed; {list} shows the unresolved ones"))
+            .into()
+    })
+}
+
+/// Its half message.
+pub async fn show(cluster: Cluster, args: OneTransaction) -> Result<(MessageDetails, State)> {
+    let Open { message, state } = find(&cluster, &args.id).await?;
+    let whole = Merge::all(&cluster, &message.queue.topic, vec![Range::of(&message)]).await?.next().await?;
+    let whole = whole.ok_or_else(|| Failure::refused(format!("the half message of `{}` has expired", args.id)))?;
+    Ok((MessageDetails::of(&cluster, whole)?, state))
+}

@@ -1,0 +1,141 @@
+//! Finds transactions that are not decided, on any RocketMQ broker: what half and op topic say from the broker's own
+//! progress on, and what lies in the topic for those that were given up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
+
+use anyhow::Result;
+
+use crate::admin::messages::merge::{weight, Merge};
+use crate::admin::messages::range::Range;
+use crate::admin::Cluster;
+use crate::broker::transaction::{named_by_op, transaction_of, TransactionId};
+use crate::client::{Error, MessageQueue, Received};
+use crate::proto::message::system;
+
+/// About what is kept of each transaction that is looked at, and of each decision.
+const ENTRY_BYTES: usize = 64;
+
+/// A transaction that is not decided.
+pub struct Open {
+    /// Its message without the body, in the half topic or in the one for those that were given up.
+    pub message: Received,
+    /// Whether it is still asked about.
+    pub state: State,
+}
+
+/// Whether a transaction is still asked about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// Its producer is asked.
+    Open,
+    /// It was asked too often.
+    GivenUp,
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self {
+            State::Open => "open",
+            State::GivenUp => "given up",
+        })
+    }
+}
+
+/// Those that are `wanted`, open ones first, each kind in the order of brokers and logs.
+pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
+    // Without a broker nobody can say that all are decided.
+    cluster.admin.brokers().await?;
+    let open = undecided(cluster, &wanted).await?;
+    let ids: BTreeSet<_> = open.iter().filter_map(|message| transaction_of(&message.properties)).collect();
+    let (mut given_up, mut bytes) = (Vec::new(), 0);
+    let mut merge = read(cluster, system::TRANS_CHECK_MAX_TIME_TOPIC, false).await?;
+    while let Some(mut message) = merge.next().await? {
+        // One that was put into work again is open.
+        if wanted(&message) && transaction_of(&message.properties).is_some_and(|id| !ids.contains(&id)) {
+            message.body = Vec::new();
+            bytes += weight(&message);
+            cluster.limits.check(bytes)?;
+            given_up.push(message);
+        }
+    }
+    for queue in given_up.iter().map(|message| Arc::clone(&message.queue)).collect::<BTreeSet<_>>() {
+        let resumed = cluster.admin.resumed_transactions(&queue).await?;
+        given_up.retain(|message| message.queue != queue || !resumed.contains(&message.physical_offset));
+    }
+    let open = open.into_iter().map(|message| Open { message, state: State::Open });
+    Ok(open.chain(given_up.into_iter().map(|message| Open { message, state: State::GivenUp })).collect())
+}
+
+/// What the halves of one transaction say so far.
+enum Fate {
+    /// The newest half.
+    Open(Box<Received>),
+    /// By the op at this position in the log. A half behind it uses the id again, and begins anew.
+    Decided(i64),
+}
+
+/// The halves that stand for open transactions: of those of one transaction the newest, unless an op names one of them.
+async fn undecided(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Received>> {
+    let mut halves = read(cluster, system::TRANS_HALF_TOPIC, true).await?;
+    let decisions = decisions(cluster).await?;
+    let (mut fates, mut bytes) = (BTreeMap::<(String, TransactionId), Fate>::new(), 0);
+    while let Some(mut half) = halves.next().await? {
+        let Some(id) = transaction_of(&half.properties).filter(|_| wanted(&half)) else { continue };
+        let key = (half.queue.broker_name.clone(), id);
+        let own = decisions.get(&key.0).and_then(|decisions| decisions.get(&half.offset)).copied();
+        let earlier = match fates.remove(&key) {
+            Some(Fate::Decided(at)) => (at > half.physical_offset).then_some(at),
+            Some(Fate::Open(older)) => {
+                bytes -= weight(&older);
+                None
+            }
+            None => None,
+        };
+        let fate = own.into_iter().chain(earlier).min().map(Fate::Decided).unwrap_or_else(|| {
+            half.body = Vec::new();
+            bytes += weight(&half);
+            Fate::Open(Box::new(half))
+        });
+        fates.insert(key, fate);
+        cluster.limits.check(bytes + fates.len() * ENTRY_BYTES)?;
+    }
+    let open = |fate| if let Fate::Open(half) = fate { Some(*half) } else { None };
+    let mut newest: Vec<_> = fates.into_values().filter_map(open).collect();
+    newest.sort_by_key(|half| (Arc::clone(&half.queue), half.offset));
+    Ok(newest)
+}
+
+/// By broker and offset of a half, the position in the log of the first op that names it.
+async fn decisions(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i64, i64>>> {
+    let mut decisions: BTreeMap<String, BTreeMap<i64, i64>> = BTreeMap::new();
+    let mut ops = read(cluster, system::TRANS_OP_HALF_TOPIC, true).await?;
+    while let Some(op) = ops.next().await? {
+        let of_broker = decisions.entry(op.queue.broker_name.clone()).or_default();
+        for half in named_by_op(&op.body) {
+            of_broker.entry(half.0 as i64).or_insert(op.physical_offset);
+        }
+        cluster.limits.check(decisions.values().map(BTreeMap::len).sum::<usize>() * ENTRY_BYTES)?;
+    }
+    Ok(decisions)
+}
+
+/// The messages of a topic of the system; with `undone`, from the brokers' progress on.
+async fn read(cluster: &Cluster, topic: &str, undone: bool) -> Result<Merge> {
+    let queues = match cluster.admin.queues(topic).await {
+        Err(Error::NoRoute { .. }) => Vec::new(),
+        queues => queues?,
+    };
+    let mut ranges = Vec::new();
+    for queue in queues {
+        let (min, to) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        let from = if undone { progress(cluster, &queue).await?.clamp(min, to) } else { min };
+        ranges.push(Range { queue, from, to });
+    }
+    Merge::all(cluster, topic, ranges).await
+}
+
+async fn progress(cluster: &Cluster, queue: &MessageQueue) -> Result<i64> {
+    Ok(cluster.admin.committed(system::TRANS_CONSUMER_GROUP, queue).await?.unwrap_or(0))
+}

@@ -1,0 +1,164 @@
+//! Who may connect.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::text::{count, words};
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::proto::body::access::UserInfo;
+use crate::proto::remoting::{own_request, request};
+use crate::server::new_secret;
+
+#[derive(Debug, Args)]
+pub struct ListUsers {
+    /// User name
+    pub name: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct OneUser {
+    /// User name
+    pub name: String,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateUser {
+    /// User name
+    name: String,
+    /// A super user has all rights
+    #[arg(long = "super")]
+    is_super: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct UpdateUser {
+    /// User name
+    name: String,
+    /// The user's type
+    #[arg(long = "type", value_parser = ["super", "normal"], value_name = "TYPE")]
+    user_type: Option<String>,
+    /// A disabled user keeps its rights, but cannot connect
+    #[arg(long, value_parser = ["enable", "disable"])]
+    status: Option<String>,
+}
+
+/// The secret that a change gives a user.
+pub enum Secret<'a> {
+    Given(String),
+    /// A random one, for the caller to keep as soon as one master has it: the next master may fail.
+    Generated(&'a mut dyn FnMut(&str)),
+}
+
+record! {
+    /// A user, with the brokers that agree on it.
+    User, "no users";
+    user: Option<String>, "USER";
+    /// `super` or `normal`.
+    r#type: String, "TYPE";
+    enabled: bool, "ENABLED";
+    /// It has two valid secrets.
+    rotating: bool, "ROTATING";
+    brokers: Vec<String>, "BROKERS";
+}
+
+pub async fn list(cluster: Cluster, args: ListUsers) -> Result<Vec<User>> {
+    let mut rows = Vec::new();
+    for broker in cluster.admin.brokers().await? {
+        let users = cluster.admin.users(&broker).await?.into_iter();
+        rows.extend(users.filter(|user| args.name.is_none() || user.username == args.name).map(|user| User {
+            r#type: user.user_type.as_deref().unwrap_or("normal").to_lowercase(),
+            enabled: user.user_status.as_deref() != Some("disable"),
+            rotating: user.rotating,
+            user: user.username,
+            brokers: vec![broker.broker_name.clone()],
+        }));
+    }
+    match args.name {
+        Some(name) if rows.is_empty() => Err(not_found(&cluster, &name).into()),
+        _ => Ok(merge_brokers(rows, |row| &mut row.brokers)),
+    }
+}
+
+pub async fn create(cluster: &Cluster, args: CreateUser, secret: Secret<'_>) -> Result<()> {
+    let user_type = Some(if args.is_super { "Super" } else { "Normal" }.to_owned());
+    let info = UserInfo { user_type, ..UserInfo::default() };
+    change(cluster, &args.name, (request::AUTH_CREATE_USER, "created"), info, Some(secret)).await?;
+    if !args.is_super {
+        cluster.hint("give it rights with", &words!("acl grant {} Pub Topic:NAME", args.name));
+    }
+    Ok(())
+}
+
+/// A `secret` replaces all earlier ones.
+pub async fn update(cluster: &Cluster, args: UpdateUser, secret: Option<Secret<'_>>) -> Result<()> {
+    let info = UserInfo { user_type: args.user_type, user_status: args.status, ..UserInfo::default() };
+    change(cluster, &args.name, (request::AUTH_UPDATE_USER, "updated"), info, secret).await
+}
+
+/// Adds a second secret, or without one revokes the older.
+pub async fn rotate(cluster: &Cluster, OneUser { name }: OneUser, secret: Option<Secret<'_>>) -> Result<()> {
+    let begins = secret.is_some();
+    let done = if begins { "added a secret to" } else { "revoked the old secret of" };
+    change(cluster, &name, (own_request::ROTATE_SECRET, done), UserInfo::default(), secret).await?;
+    if begins {
+        cluster.hint("once all clients have it, revoke the old one with", &words!("user rotate {} --finish", name));
+    }
+    Ok(())
+}
+
+pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<Vec<User>>> {
+    let changes = list(cluster.clone(), ListUsers { name: Some(name.clone()) }).await?;
+    Ok(Plan::new(format!("delete user `{name}`"), changes, async move {
+        change(&cluster, &name, (request::AUTH_DELETE_USER, "deleted"), UserInfo::default(), None).await
+    }))
+}
+
+pub(super) fn not_found(cluster: &Cluster, user: &str) -> Failure {
+    Failure::not_found(format!("user `{user}` not found{}", cluster.place()))
+        .hint(format!("list all with {}", cluster.command("user list")))
+}
+
+/// Sends the request to every master.
+async fn change(
+    cluster: &Cluster,
+    name: &str,
+    (code, done): (i32, &str),
+    mut info: UserInfo,
+    secret: Option<Secret<'_>>,
+) -> Result<()> {
+    let (password, mut keep) = match secret {
+        None => (None, None),
+        Some(Secret::Given(secret)) => (Some(secret), None),
+        Some(Secret::Generated(keep)) => (Some(new_secret(&cluster.env)), Some(keep)),
+    };
+    (info.username, info.password) = (Some(name.to_owned()), password);
+    let masters = cluster.admin.every_master().await?;
+    for (broker, master) in &masters {
+        warn(cluster, &broker.broker_name, cluster.admin.change_user(master, code, &info).await?);
+        if let Some((keep, secret)) = keep.take().zip(info.password.as_ref()) {
+            keep(secret);
+        }
+    }
+    note!(cluster, "{done} user `{name}` on {}", count(masters.len() as i64, "broker"));
+    Ok(())
+}
+
+/// Passes on what a broker remarked on a change that it made.
+pub(super) fn warn(cluster: &Cluster, broker: &str, remark: Option<String>) {
+    if let Some(remark) = remark {
+        note!(cluster, "warning: {broker}: {remark}");
+    }
+}
+
+/// Sorts rows, and makes one of those that differ only in their `brokers`.
+pub(super) fn merge_brokers<R: Debug>(rows: Vec<R>, brokers: fn(&mut R) -> &mut Vec<String>) -> Vec<R> {
+    let mut merged = BTreeMap::new();
+    for mut row in rows {
+        let own = std::mem::take(brokers(&mut row));
+        brokers(merged.entry(format!("{row:?}")).or_insert(row)).extend(own);
+    }
+    merged.into_values().collect()
+}

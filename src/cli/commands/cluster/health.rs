@@ -1,0 +1,73 @@
+//! `metaq cluster health`, once or until it is healthy.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::brokers::health::{check, HealthArgs, HealthCheck, State};
+use crate::admin::text::{count, seconds};
+use crate::admin::{Cluster, Failure};
+use crate::cli::support::command::List;
+use crate::cli::support::output::tell;
+use crate::cli::support::show::ListArgs;
+use crate::cli::support::EXIT_REFUSED;
+
+const PAUSE: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Args)]
+pub(super) struct WatchedHealth {
+    /// Check every second and print changes
+    #[arg(long)]
+    watch: bool,
+    /// With `--watch`, exit as soon as the cluster is healthy
+    #[arg(long, requires = "watch")]
+    exit_when_healthy: bool,
+    /// With `--watch`, exit after this time
+    #[arg(long, value_name = "DURATION", value_parser = seconds, requires = "watch")]
+    timeout: Option<Duration>,
+    #[command(flatten)]
+    check: HealthArgs,
+}
+
+pub(super) fn run(mut command: List<WatchedHealth>) -> Result<ExitCode> {
+    command.cluster.awaits_brokers = command.args.watch;
+    command.run_with(watch)
+}
+
+async fn watch(cluster: Cluster, args: WatchedHealth, list: ListArgs) -> Result<ExitCode> {
+    let limit = args.timeout.or(args.exit_when_healthy.then_some(Duration::from_secs(60)));
+    let deadline = limit.map(|limit| cluster.env.clock.monotonic() + limit);
+    let mut shown = None;
+    loop {
+        let checks = check(&cluster, &args.check).await;
+        let healthy = checks.iter().all(|check| check.state != State::Failed);
+        if shown.replace(checks.clone()).as_ref() != Some(&checks) {
+            list.print(checks.clone())?;
+        }
+        if !args.watch || healthy && args.exit_when_healthy {
+            return Ok(verdict(&checks, &list));
+        }
+        if deadline.is_some_and(|deadline| cluster.env.clock.monotonic() >= deadline) {
+            if healthy {
+                return Ok(ExitCode::SUCCESS);
+            }
+            return Err(Failure::unreachable("the cluster did not become healthy in time").into());
+        }
+        cluster.env.clock.sleep(PAUSE).await;
+    }
+}
+
+fn verdict(checks: &[HealthCheck], list: &ListArgs) -> ExitCode {
+    let with = |state| checks.iter().filter(|check| check.state == state).count() as i64;
+    let (text, code) = match (with(State::Failed), with(State::Warning)) {
+        (0, 0) => ("healthy".to_owned(), ExitCode::SUCCESS),
+        (0, warnings) => (format!("healthy, but with {}", count(warnings, "warning")), ExitCode::SUCCESS),
+        _ => ("NOT HEALTHY".to_owned(), ExitCode::from(EXIT_REFUSED)),
+    };
+    if !list.json.json {
+        tell!("{text}");
+    }
+    code
+}

@@ -1,0 +1,143 @@
+//! `metaq cluster`.
+
+mod health;
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+
+use self::health::WatchedHealth;
+use crate::admin::brokers::controllers::{self, ControllersArgs};
+use crate::admin::brokers::forget::{forget, ForgetArgs};
+use crate::admin::brokers::import::{import, ImportArgs};
+use crate::admin::brokers::settings::set::{set, SetArgs};
+use crate::admin::brokers::settings::{self, ShowSettings};
+use crate::admin::brokers::stats::stats;
+use crate::admin::brokers::{kv, list};
+use crate::admin::record::Listing;
+use crate::admin::{Cluster, NoArgs};
+use crate::cli::support::command::{Change, Confirm, List};
+use crate::cli::support::output::tell;
+use crate::cli::support::show::ListArgs;
+
+#[derive(Debug, Args)]
+pub struct ClusterCommands {
+    #[command(subcommand)]
+    command: ClusterCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum ClusterCommand {
+    /// List brokers with their role, address and replication state
+    List(List<NoArgs>),
+    /// Check the health of NameServers and brokers; exit code 1 if a check fails
+    ///
+    ///   metaq cluster health --watch --exit-when-healthy    wait until it is up
+    #[command(verbatim_doc_comment)]
+    Health(List<WatchedHealth>),
+    /// List the controllers of automatic failover, or add or remove one
+    ///
+    /// A controller runs in each NameServer that has --peers. Start a new one, with the whole new list as its --peers, before
+    /// you add it.
+    Controllers(Confirm<ControllersArgs>),
+    /// Show or change the settings of a running broker or NameServer
+    Config(Box<ConfigArgs>),
+    /// Show each broker's throughput, log size and disk usage
+    Stats(List<NoArgs>),
+    /// Stop `cluster health` from reporting a decommissioned broker
+    Forget(Change<ForgetArgs>),
+    /// Create or replace the topics or groups of a JSON file on every master
+    Import(Confirm<ImportArgs>),
+    /// The NameServers' key-value table (KV config): list, put, delete
+    #[command(subcommand)]
+    Kv(KvCommand),
+}
+
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true, disable_help_subcommand = true)]
+struct ConfigArgs {
+    #[command(subcommand)]
+    command: Option<ConfigCommand>,
+    #[command(flatten)]
+    show: List<ShowSettings>,
+}
+
+#[derive(Debug, Subcommand)]
+enum ConfigCommand {
+    /// Change settings of running servers, and show which need a restart
+    ///
+    /// Each server saves all the changes or none.
+    ///
+    ///   metaq cluster config set broker-a fileReservedTime=48
+    ///   metaq cluster config set all --slaves slaveReadEnable=true
+    ///   metaq cluster config set nameserver orderMessageEnable=true
+    #[command(verbatim_doc_comment)]
+    Set(List<SetArgs>),
+}
+
+#[derive(Debug, Subcommand)]
+enum KvCommand {
+    /// List the keys and values of a namespace
+    List(List<kv::Namespace>),
+    /// Set a key on every NameServer
+    Put(Change<kv::PutKey>),
+    /// Delete a key on every NameServer
+    Delete(Confirm<kv::Key>),
+}
+
+pub fn run(args: ClusterCommands) -> Result<ExitCode> {
+    match args.command {
+        ClusterCommand::List(it) => it.run_with(list_brokers),
+        ClusterCommand::Health(it) => health::run(it),
+        ClusterCommand::Controllers(it) => it.run_with(async |cluster, args, confirm| {
+            let afterwards = confirm.apply(controllers::change(cluster, args).await?, Listing::from).await?;
+            afterwards.map_or(Ok(()), |controllers| confirm.list.print(controllers))
+        }),
+        ClusterCommand::Config(config) => match config.command {
+            Some(ConfigCommand::Set(it)) => it.run(set),
+            None => config.show.run_with(show_settings),
+        },
+        ClusterCommand::Stats(it) => it.run_with(async |cluster, args, list| {
+            print_brokers(&cluster, stats(cluster.clone(), args).await?.into(), &list)
+        }),
+        ClusterCommand::Forget(it) => it.run(forget),
+        ClusterCommand::Import(it) => it.run_with(async |cluster, args, confirm| {
+            let replaced = confirm.apply(import(cluster, args).await?, Listing::from).await?;
+            // Who was asked has seen them.
+            replaced.filter(|_| confirm.yes).into_iter().flatten().for_each(|line| tell!("changed {line}"));
+            Ok(())
+        }),
+        ClusterCommand::Kv(KvCommand::List(it)) => it.run(kv::list),
+        ClusterCommand::Kv(KvCommand::Put(it)) => it.run(kv::put),
+        ClusterCommand::Kv(KvCommand::Delete(it)) => it.run(kv::delete),
+    }
+}
+
+async fn list_brokers(cluster: Cluster, args: NoArgs, list: ListArgs) -> Result<()> {
+    let brokers = list::list(cluster.clone(), args).await?;
+    let awaited = brokers.iter().filter(|_| !list.json.json).filter_map(|it| Some((&it.broker, it.awaited.as_ref()?)));
+    for (name, awaited) in BTreeMap::from_iter(awaited) {
+        cluster.closing_note(format!("note: {name} waits for {awaited}"));
+    }
+    let has_failover = brokers.iter().any(|broker| broker.member_id.is_some() || broker.id.is_none());
+    let table = Listing::from(brokers);
+    print_brokers(&cluster, if has_failover { table } else { table.titled("memberId", "").titled("epoch", "") }, &list)
+}
+
+fn print_brokers(cluster: &Cluster, brokers: Listing, list: &ListArgs) -> Result<()> {
+    let is_empty = brokers.rows.is_empty();
+    list.print(brokers)?;
+    if is_empty && !list.json.json {
+        cluster.hint("start a broker with", "broker");
+    }
+    Ok(())
+}
+
+async fn show_settings(cluster: Cluster, args: ShowSettings, list: ListArgs) -> Result<()> {
+    let settings = settings::show(cluster, args).await?;
+    let is_of_broker = settings.first().is_some_and(|setting| setting.address.is_none());
+    let table = Listing::from(settings);
+    list.print(if is_of_broker { table.without("address") } else { table })
+}

@@ -1,0 +1,148 @@
+//! `metaq group`.
+
+mod watch;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+
+use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
+use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
+use crate::admin::groups::mode::{self, ModeArgs};
+use crate::admin::groups::remove::{self, DeleteGroup};
+use crate::admin::groups::reset::{self, CloneArgs, ResetArgs};
+use crate::admin::groups::{self, ListGroups, ProducersArgs, ShowGroup};
+use crate::admin::record::Listing;
+use crate::admin::text::{count, seconds, words};
+use crate::admin::Cluster;
+use crate::cli::support::command::{Change, Confirm, List, Show};
+use crate::cli::support::output::tell;
+use crate::cli::support::show::{JsonArg, ListArgs};
+
+#[derive(Debug, Args)]
+pub struct GroupArgs {
+    #[command(subcommand)]
+    command: GroupCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum GroupCommand {
+    /// List consumer groups with their member count and lag
+    List(List<ListGroups>),
+    /// Show a group: settings, members, subscriptions
+    Show(Show<ShowGroup>),
+    /// Show a group's lag in each queue
+    ///
+    /// The lag includes messages in flight: received and not acknowledged, or pulled
+    /// and not committed.
+    ///
+    ///   metaq group lag billing --watch                     see if it catches up
+    ///   metaq group lag billing --watch --exit-when-done    wait until the lag is 0
+    #[command(verbatim_doc_comment)]
+    Lag(List<WatchedLag>),
+    /// Create a group on every broker. By default brokers also create a group when its first consumer connects
+    Create(Change<CreateGroup>),
+    /// Change a group's settings on every broker; omitted options keep their values
+    Update(Change<UpdateGroup>),
+    /// Show or set whether a group pulls a topic or receives it by POP
+    ///
+    /// The mode affects only consumers that let the broker assign their queues: Java's
+    /// push consumer with `setClientRebalance(false)`. It follows a change within
+    /// 20 seconds. gRPC clients always use POP.
+    ///
+    ///   metaq group mode billing               list the modes that are set
+    ///   metaq group mode billing Orders pop
+    #[command(verbatim_doc_comment)]
+    Mode(List<ModeArgs>),
+    /// List the connected clients of a producer group
+    Producers(List<ProducersArgs>),
+    /// Reset a group's consumer offsets in a topic, to replay or skip messages
+    ///
+    /// Running consumers continue from the new offsets immediately.
+    ///
+    ///   metaq group reset billing Orders --to begin --dry-run
+    ///   metaq group reset billing Orders --to 2h --yes
+    #[command(verbatim_doc_comment)]
+    Reset(Confirm<ResetArgs>),
+    /// Copy one group's consumer offsets to another; stop both groups first
+    Clone(Confirm<CloneArgs>),
+    /// Delete a group's settings and offsets
+    Delete(Confirm<DeleteGroup>),
+}
+
+#[derive(Debug, Args)]
+struct WatchedLag {
+    #[command(flatten)]
+    of: LagArgs,
+    /// Print the total lag every second
+    #[arg(long)]
+    watch: bool,
+    /// With `--watch`, exit as soon as the lag is 0
+    #[arg(long, requires = "watch")]
+    exit_when_done: bool,
+    /// With `--watch`, exit after this time
+    #[arg(long, value_name = "DURATION", requires = "watch", value_parser = seconds)]
+    timeout: Option<Duration>,
+}
+
+pub fn run(args: GroupArgs) -> Result<ExitCode> {
+    match args.command {
+        GroupCommand::List(it) => it.run(groups::list),
+        GroupCommand::Show(it) => it.run_with(show),
+        GroupCommand::Lag(it) if it.args.watch => it.run_with(watch::watch),
+        GroupCommand::Lag(it) => it.run_with(show_lag),
+        GroupCommand::Producers(it) => it.run(groups::producers),
+        GroupCommand::Create(it) => it.run(change::create),
+        GroupCommand::Update(it) => it.run(change::update),
+        GroupCommand::Mode(it) => it.run_with(async |cluster, args, list| {
+            mode::mode(cluster, args).await?.map_or(Ok(()), |modes| list.print(modes))
+        }),
+        GroupCommand::Reset(it) => it.run_with(async |cluster, args, confirm| {
+            let done = confirm.apply(reset::reset(cluster, args).await?, Listing::from).await?;
+            // Who was asked has seen it.
+            done.filter(|queues| confirm.yes || queues.is_empty()).map_or(Ok(()), |queues| confirm.list.print(queues))
+        }),
+        GroupCommand::Clone(it) => it.run(reset::clone),
+        GroupCommand::Delete(it) => it.run_with(async |cluster, args, confirm| {
+            confirm.apply(remove::delete(cluster, args).await?, lag_table).await.map(drop)
+        }),
+    }
+}
+
+async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
+    let group = groups::show(cluster.clone(), args).await?;
+    if !json.json && group.lag > 0 {
+        cluster.closing_hint("see the lag of each queue with", &words!("group lag {}", group.group));
+    }
+    let hidden: &[&str] = if group.differing.is_empty() { &["differing"] } else { &[] };
+    json.print(group, hidden);
+    Ok(())
+}
+
+async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<()> {
+    let Lag { queues, per_second } = lag::lag(cluster, args.of).await?;
+    let sum = |of: fn(&QueueLag) -> i64| queues.iter().map(of).sum::<i64>();
+    let (total, in_flight, expired) = (sum(|it| it.lag), sum(|it| it.in_flight), sum(|it| it.expired));
+    list.print(lag_table(queues))?;
+    if list.is_table() {
+        let in_flight = if in_flight > 0 { format!(", {in_flight} in flight") } else { String::new() };
+        tell!("total lag: {}{in_flight}, consuming {per_second:.1}/s", count(total, "message"));
+        tell_expired(expired);
+    }
+    Ok(())
+}
+
+fn tell_expired(expired: i64) {
+    if expired > 0 {
+        tell!("{} expired unread", count(expired, "message"));
+    }
+}
+
+/// Without the columns that only a few groups need.
+fn lag_table(queues: Vec<QueueLag>) -> Listing {
+    let rare =
+        [("inFlight", queues.iter().all(|it| it.in_flight == 0)), ("expired", queues.iter().all(|it| it.expired == 0))];
+    rare.iter().filter(|(_, is_unused)| *is_unused).fold(queues.into(), |table, (key, _)| table.titled(key, ""))
+}

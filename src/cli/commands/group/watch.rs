@@ -1,0 +1,144 @@
+//! `metaq group lag --watch`: whether a group catches up.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::{tell_expired, WatchedLag};
+use crate::admin::groups::lag::LagArgs;
+use crate::admin::record::{Listing, Record};
+use crate::admin::text::{count, span, words};
+use crate::admin::{record, Cluster, Failure};
+use crate::cli::support::output::{say, write_data};
+use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
+use crate::client::{Expired, GroupLag};
+use crate::env::Millis;
+
+/// Pause between looks.
+const PAUSE: Duration = Duration::from_secs(1);
+/// Rates are those of so many looks: members commit every 5 s.
+const LOOKS: usize = 11;
+
+/// All queues together, at one moment.
+#[derive(Clone, Copy, Debug)]
+struct Look {
+    at: Duration,
+    end: i64,
+    committed: i64,
+}
+
+impl Look {
+    fn new(at: Duration, lag: &GroupLag, expired: &Expired) -> Look {
+        let sum = |offset: fn(&crate::proto::body::OffsetWrapper) -> i64| lag.queues.values().map(offset).sum();
+        let passed: i64 = sum(|queue| queue.consumer_offset.max(0));
+        Look { at, end: sum(|queue| queue.broker_offset), committed: passed - expired.values().sum::<i64>() }
+    }
+}
+
+/// Messages a second that come and that are consumed; `None` after the first look.
+fn rates(looks: &VecDeque<Look>) -> Option<(f64, f64)> {
+    let (first, last) = (looks.front()?, looks.back()?);
+    let seconds = last.at.saturating_sub(first.at).as_secs_f64();
+    // A reset takes offsets back, and a deleted topic takes its queues along.
+    let rate = |from: i64, to: i64| (to - from).max(0) as f64 / seconds;
+    (seconds > 0.0).then(|| (rate(first.end, last.end), rate(first.committed, last.committed)))
+}
+
+/// Messages that wait on brokers on which the group has no offset yet. Those answer only when the topic is named.
+async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &GroupLag) -> Result<i64> {
+    let mut waiting = 0;
+    for topic in lag.queues.keys().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
+        waiting += cluster.admin.lag(&args.group, Some(topic)).await?.total();
+    }
+    Ok(waiting)
+}
+
+record! {
+    TotalLag, "";
+    at: Millis, "TIME";
+    lag: i64, "LAG";
+    in_per_second: Option<f64>, "IN/S";
+    out_per_second: Option<f64>, "OUT/S";
+    done_in_ms: Option<i64>, "DONE IN";
+}
+
+/// Prints a line a second.
+pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs) -> Result<()> {
+    let (args, screen) = (&watched.of, Screen::new());
+    args.check(&cluster).await?;
+    let columns = Listing::from(Vec::<TotalLag>::new());
+    let template = list.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?;
+    let clock = &cluster.env.clock;
+    let deadline = watched.timeout.map(|timeout| clock.monotonic() + timeout);
+    let (mut looks, mut brokers_seen) = (VecDeque::new(), BTreeSet::new());
+    if list.is_table() {
+        say!("{:<23}  {:>10}  {:>9}  {:>9}  DONE IN", "TIME", "LAG", "IN/S", "OUT/S");
+    }
+    loop {
+        let (lag, expired) = cluster.admin.lag_and_expired(&args.group, args.topic.as_deref()).await?;
+        looks.push_back(Look::new(clock.monotonic(), &lag, &expired));
+        if looks.len() > LOOKS {
+            looks.pop_front();
+        }
+        let (mut total, rates) = (lag.total(), rates(&looks));
+        if total == 0 && args.topic.is_none() {
+            total = not_begun(&cluster, args, &lag).await?;
+        }
+        // A broker that has left the routes was not asked, so what waits on it is unknown.
+        let registered = cluster.admin.clusters().await?.broker_addr_table;
+        brokers_seen.extend(lag.queues.keys().map(|queue| queue.broker_name.clone()));
+        let gone = brokers_seen.iter().find(|broker| !registered.contains_key(*broker));
+        let done_in = rates.filter(|(come, go)| total > 0 && go > come).map(|(come, go)| total as f64 / (go - come));
+        let done_in_ms = done_in.map(|seconds| (seconds * 1000.0) as i64);
+        let (in_per_second, out_per_second) = rates.unzip();
+        let row = TotalLag { at: cluster.now(), lag: total, in_per_second, out_per_second, done_in_ms };
+        let is_heard = match &template {
+            Some(template) => write_data(&template.fill(&row.into_cells(), &screen)),
+            None if list.json.json => print_json(&row),
+            None => {
+                let cells = row.into_cells();
+                let [at, lag, come, go] = [0, 1, 2, 3].map(|at| cells[at].human(screen.zone));
+                let done_in = done_in_ms.map_or_else(|| "-".to_owned(), span);
+                write_data(format!("{at:<23}  {lag:>10}  {come:>9}  {go:>9}  {done_in}").as_bytes())
+            }
+        };
+        // A group that has consumed nothing yet waits for everything, though no broker can say how much that is.
+        let is_done = total == 0 && !lag.queues.is_empty() && gone.is_none();
+        if !is_heard || is_done && watched.exit_when_done {
+            tell_expired(expired.values().sum());
+            return Ok(());
+        }
+        if deadline.is_some_and(|deadline| clock.monotonic() >= deadline) {
+            if !watched.exit_when_done {
+                return Ok(());
+            }
+            let failure = Failure::unreachable(match gone {
+                Some(broker) => {
+                    format!("broker {broker} is down, so the lag of group {} on it is unknown", args.group)
+                }
+                None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
+                None => format!("group {} still has a lag of {}", args.group, count(total, "message")),
+            });
+            let show = cluster.command(&words!("group show {}", args.group));
+            return Err(failure.hint(format!("{show} lists its consumers")).into());
+        }
+        clock.sleep(PAUSE).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rates_are_those_of_all_looks() {
+        let look = |second, end, committed| Look { at: Duration::from_secs(second), end, committed };
+        let mut looks = VecDeque::from([look(1, 100, 0)]);
+        assert_eq!(rates(&looks), None);
+        looks.extend([look(2, 110, 0), look(5, 140, 80)]);
+        assert_eq!(rates(&looks), Some((10.0, 20.0)));
+        looks.push_back(look(6, 0, 0));
+        assert_eq!(rates(&looks), Some((0.0, 0.0)), "the topic is gone");
+    }
+}

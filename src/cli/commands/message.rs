@@ -1,0 +1,82 @@
+//! `metaq message`.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+
+use crate::admin::messages::bodies::BodyArg;
+use crate::admin::messages::resend::{recall, resend, RecallMessage, Recalled, ResendMessage};
+use crate::admin::messages::trace::{trace, TraceMessage};
+use crate::admin::messages::{self, FindMessages, ShowMessage};
+use crate::admin::text::words;
+use crate::admin::{Cluster, Partial};
+use crate::cli::support::command::{Confirm, List, Show};
+use crate::cli::support::output::say;
+use crate::cli::support::show::{message_table, ListArgs};
+
+#[derive(Debug, Args)]
+pub struct MessageArgs {
+    #[command(subcommand)]
+    command: MessageCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum MessageCommand {
+    /// Show a message by its id, with all its properties
+    Show(Show<ShowMessage>),
+    /// Find messages by key
+    Find(List<FindMessages>),
+    /// Show the message trace: which clients sent and consumed a message
+    ///
+    /// Clients must have tracing enabled (Java: `enableMsgTrace`), and brokers need
+    /// `traceTopicEnable=true`.
+    #[command(verbatim_doc_comment)]
+    Trace(List<TraceMessage>),
+    /// Send a stored message again
+    ///
+    /// By default a copy goes to the same topic, so all groups receive it. With
+    /// `--group`, one consumer of that group consumes the message directly.
+    #[command(verbatim_doc_comment)]
+    Resend(Confirm<ResendMessage>),
+    /// Recall a scheduled message before its delivery time
+    ///
+    /// The broker needs `recallMessageEnable=true`. Messages sent with a delay level
+    /// have no recall handle.
+    #[command(verbatim_doc_comment)]
+    Recall(Show<RecallMessage>),
+}
+
+pub fn run(args: MessageArgs) -> Result<ExitCode> {
+    match args.command {
+        MessageCommand::Show(it) => it.run(messages::show),
+        MessageCommand::Find(it) => it.run_with(find),
+        MessageCommand::Trace(it) => it.run(trace),
+        MessageCommand::Resend(it) => it.run_with(async |cluster, args, confirm| {
+            let table = |messages| message_table(messages, BodyArg::default(), &confirm.list);
+            match confirm.apply(resend(cluster, args).await?, table).await?.flatten() {
+                Some(sent) if confirm.list.json.json => confirm.list.json.print(sent, &[]),
+                Some(sent) => say!("{}/{}@{}  {}", sent.broker, sent.queue, sent.offset, sent.id),
+                None => {}
+            }
+            Ok(())
+        }),
+        MessageCommand::Recall(it) => it.run_with(async |cluster, args, json| {
+            match recall(cluster, args).await? {
+                recalled if json.json => json.print(recalled, &[]),
+                Recalled { topic, id } => say!("recalled {id}; it will not be delivered to {topic}"),
+            }
+            Ok(())
+        }),
+    }
+}
+
+async fn find(cluster: Cluster, args: FindMessages, list: ListArgs) -> Result<()> {
+    let (topic, body) = (args.topic.clone(), args.body);
+    let Partial { data: found, outcome } = messages::find(cluster.clone(), args).await?;
+    if let Some(first) = found.first().filter(|_| list.is_table()) {
+        cluster.closing_hint("see a message's details with", &words!("message show {} --topic {}", first.id, topic));
+    }
+    list.print(message_table(found, body, &list))?;
+    outcome
+}

@@ -1,0 +1,18 @@
+//! One file or folder for each command. It parses, calls an operation of `admin`, and prints.
+
+pub mod acl;
+pub mod audit;
+pub mod broker;
+pub mod cluster;
+pub mod context;
+pub mod dlq;
+pub mod generate;
+pub mod group;
+pub mod message;
+pub mod offset;
+pub mod send;
+pub mod store;
+pub mod tail;
+pub mod topic;
+pub mod txn;
+pub mod user;

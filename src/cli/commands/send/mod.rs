@@ -1,0 +1,181 @@
+//! `metaq send`: messages from the command line, from standard input, from a file.
+
+mod input;
+
+use std::future::ready;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::{Args, ValueEnum};
+use futures::{StreamExt, TryStreamExt};
+use tokio::io::BufReader;
+
+use self::input::{lines, read_file, Line};
+use crate::admin::messages::send::{SendMessages, SendOptions, Sender, SentMessage, STORED};
+use crate::admin::text::{count, seconds};
+use crate::admin::{Cluster, Failure};
+use crate::cli::support::connect::ClusterArgs;
+use crate::cli::support::output::{say, tell};
+use crate::cli::support::show::{print_json, JsonArg, Progress};
+use crate::client::CompressionType;
+
+/// Sends under way at once when lines come from standard input.
+const IN_FLIGHT: usize = 64;
+/// Results of so many messages are listed one by one.
+const LISTED_MAX: u64 = 10;
+
+/// Send messages
+///
+/// Each BODY argument is one message. Without arguments, each line of standard
+/// input is one message: line ends and a byte order mark are removed, and empty
+/// lines are skipped. With `-f`, the whole file is one message, byte for byte.
+///
+///   metaq send Orders 'a book' 'a pen' --tag paid
+///   metaq send Orders -k order-17 --ordered 'a book'    ordered by key
+///   metaq send Orders --delay 10s 'a reminder'
+///   metaq send Orders --at 18:30 'time to go'
+///   metaq send Orders < lines.txt
+///   seq 5 | sed 's/^/order-&:/' | metaq send Orders --split :
+///
+/// The first message creates a missing topic if brokers have
+/// `autoCreateTopicEnable=true`.
+#[derive(Debug, Args)]
+#[command(verbatim_doc_comment)]
+pub struct SendArgs {
+    #[command(flatten)]
+    pub cluster: ClusterArgs,
+    #[command(flatten)]
+    send: SendMessages,
+    /// Send this file as one message; `-` is standard input
+    #[arg(short = 'f', long, value_name = "FILE", conflicts_with = "bodies")]
+    pub file: Option<PathBuf>,
+    /// Split each input line at this separator into key and body
+    #[arg(long, value_name = "SEPARATOR", conflicts_with_all = ["bodies", "file"])]
+    pub split: Option<String>,
+    /// Timeout of one send, including retries
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = seconds)]
+    pub timeout: Duration,
+    /// Compression of bodies of 4096 bytes or more
+    #[arg(long, value_name = "HOW", default_value = "zlib")]
+    pub compress: Compress,
+    #[command(flatten)]
+    pub json: JsonArg,
+    /// Do not print send results
+    #[arg(short = 'q', long)]
+    pub quiet: bool,
+}
+
+/// What may be said of compression.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Compress {
+    /// Every RocketMQ client reads it
+    Zlib,
+    /// Fast; Java clients from 4.9.4 on read it
+    Lz4,
+    /// Small; Java clients from 4.9.4 on read it
+    Zstd,
+    /// No compression
+    None,
+}
+
+pub fn run(args: SendArgs) -> Result<ExitCode> {
+    args.cluster.run(|cluster| send(cluster, &args))
+}
+
+async fn send(cluster: Cluster, args: &SendArgs) -> Result<()> {
+    let compression = match args.compress {
+        Compress::Zlib => Some(CompressionType::Zlib),
+        Compress::Lz4 => Some(CompressionType::Lz4),
+        Compress::Zstd => Some(CompressionType::Zstd),
+        Compress::None => None,
+    };
+    let timeout = if args.timeout.is_zero() { Duration::from_secs(1) } else { args.timeout };
+    let options = SendOptions { timeout, compression, bodies_have_keys: args.split.is_some() };
+    let sender = Sender::start(&cluster, &args.send, options).await?;
+    let mut results = Results { cluster: &cluster, args, sent: 0, progress: None };
+    let outcome = send_all(&sender, &mut results).await;
+    let sent = results.sent;
+    drop(results);
+    if let Err(error) = outcome {
+        if sent > 0 {
+            tell!("note: at least {} had been sent before this error", count(sent as i64, "message"));
+        }
+        return Err(sender.explained(error).await);
+    }
+    if sent == 0 {
+        return Err(Failure::usage("there was nothing to send").hint("empty lines are skipped").into());
+    }
+    if sent > LISTED_MAX && !args.quiet && !args.json.json {
+        tell!("sent {} to {}", count(sent as i64, "message"), args.send.topic);
+    }
+    Ok(())
+}
+
+async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> {
+    let args = results.args;
+    if let Some(file) = &args.file {
+        let body = read_file(results.cluster, file).await?;
+        return sender.send(body, None).await.map(|sent| results.print(sent));
+    }
+    if !args.send.bodies.is_empty() {
+        return sender.send_bodies(|sent| results.print(sent)).await;
+    }
+    // Without `--split` a line of white space is a body like any other.
+    let counts = |line: &Line| ready(args.split.is_none() || !line.text.trim_ascii().is_empty());
+    let mut lines = Box::pin(lines(BufReader::new(tokio::io::stdin())).try_filter(counts));
+    let send_line = async |line: Result<Line>| {
+        let (body, key) = split(line?, args.split.as_deref())?;
+        sender.send(body, key).await
+    };
+    // The first may have to make the topic, and the others would overtake it.
+    let Some(first) = lines.next().await else { return Ok(()) };
+    results.print(send_line(first).await?);
+    // Ordered ones wait for each other: a failed one must not be overtaken.
+    let mut sends = Box::pin(lines.map(&send_line).buffered(if args.send.ordered { 1 } else { IN_FLIGHT }));
+    while let Some(sent) = sends.next().await {
+        results.print(sent?);
+    }
+    Ok(())
+}
+
+/// A line's body, and its key if there is a separator.
+fn split(Line { number, text: line }: Line, separator: Option<&str>) -> Result<(Vec<u8>, Option<String>)> {
+    let Some(separator) = separator else { return Ok((line, None)) };
+    let at = memchr::memmem::find(&line, separator.as_bytes()).filter(|at| *at > 0);
+    let key = at.and_then(|at| std::str::from_utf8(&line[..at]).ok());
+    let (Some(at), Some(key)) = (at, key) else {
+        let text: String = String::from_utf8_lossy(&line).chars().take(80).collect();
+        let what = format!("the line `{text}` has no key before a `{separator}` (line {number})");
+        return Err(Failure::usage(what).hint("a key is UTF-8 text and not empty").into());
+    };
+    if at + separator.len() == line.len() {
+        return Err(Failure::usage(format!("line {number} has no body after its key `{key}`")).into());
+    }
+    Ok((line[at + separator.len()..].to_vec(), Some(key.to_owned())))
+}
+
+/// Prints where messages were stored.
+struct Results<'a> {
+    cluster: &'a Cluster,
+    args: &'a SendArgs,
+    sent: u64,
+    progress: Option<Progress>,
+}
+
+impl Results<'_> {
+    fn print(&mut self, sent: SentMessage) {
+        self.sent += 1;
+        if self.args.json.json {
+            print_json(&sent);
+        } else if !self.args.quiet && self.sent <= LISTED_MAX {
+            let SentMessage { broker, queue, offset, id, durability, .. } = sent;
+            let warning = if durability == STORED { "" } else { durability };
+            say!("{}", format!("{broker}/{queue}@{offset}  {id}  {warning}").trim_end());
+        } else {
+            let clock = &self.cluster.env.clock;
+            self.progress.get_or_insert_with(|| Progress::new(clock, "sending", None)).at(self.sent);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Messages as they come.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::{Printed, TailArgs};
+use crate::admin::messages::range::Range;
+use crate::admin::{Cluster, Failure};
+use crate::cli::support::output::tell;
+use crate::client::{ConsumeFrom, Error, MessageQueue, Position, PullConsumer, Received};
+
+/// How long one look for messages waits; others follow.
+const POLL: Duration = Duration::from_secs(1);
+/// How often a topic is looked at for new queues.
+const NEW_QUEUES: Duration = Duration::from_secs(5);
+/// A member that was given no messages for so long, while none wait in its queues, has them all.
+const IDLE: Duration = Duration::from_secs(2);
+/// How long a member may go without a message or a new queue while it lacks queues of its share.
+const SHARE_LIMIT: Duration = Duration::from_secs(60);
+
+/// Prints what comes after the ranges, until `print` wants no more. New queues are read from their beginning.
+pub async fn follow(
+    cluster: &Cluster,
+    args: &TailArgs,
+    ranges: &[Range],
+    mut print: impl FnMut(&Received) -> Result<Printed>,
+) -> Result<()> {
+    let mut queues: BTreeSet<_> = ranges.iter().map(|range| range.queue.clone()).collect();
+    let reader = args.subscribe(cluster.client.reader()).consume_from(ConsumeFrom::First);
+    let mut reader = reader.assign(queues.iter().cloned().collect()).flow_control(256, 16 << 20).start().await?;
+    for Range { queue, from, to } in ranges {
+        match reader.seek(queue, Position::Offset(*from.max(to))).await {
+            // That offset has expired while the ranges were printed.
+            Err(Error::Invalid(_)) if cluster.admin.min_offset(queue).await? > *to => {}
+            sought => sought?,
+        }
+    }
+    let mut looked = cluster.env.clock.monotonic();
+    loop {
+        if args.read.queue.is_none() && cluster.env.clock.monotonic() > looked + NEW_QUEUES {
+            let known = queues.len();
+            queues.extend(cluster.admin.queues(&args.read.topic).await.unwrap_or_default());
+            if queues.len() > known {
+                reader.assign(queues.iter().cloned().collect()).await?;
+            }
+            looked = cluster.env.clock.monotonic();
+        }
+        for message in reader.poll(POLL).await? {
+            if print(&message)? != Printed::Fine {
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// Consumes until `print` wants no more or, unless it is to go on, nothing waits any more.
+pub async fn consume(
+    cluster: &Cluster,
+    args: &TailArgs,
+    consumer: &mut PullConsumer,
+    mut print: impl FnMut(&Received) -> Result<Printed>,
+) -> Result<Printed> {
+    let mut idle_since = cluster.env.clock.monotonic();
+    let mut queues = 0;
+    loop {
+        let messages = consumer.poll(POLL.min(IDLE)).await?;
+        if !messages.is_empty() {
+            idle_since = cluster.env.clock.monotonic();
+        }
+        for message in messages {
+            let printed = print(&message)?;
+            if printed != Printed::Fine {
+                return Ok(printed);
+            }
+        }
+        let idle = cluster.env.clock.monotonic().saturating_sub(idle_since);
+        if args.follow || idle < IDLE {
+            continue;
+        }
+        let (has_share, positions) = (consumer.has_share().await, consumer.positions());
+        if has_share && has_all(cluster, &args.read.topic, &positions).await? && consumer.positions() == positions {
+            if positions.is_empty() {
+                tell!("note: nothing was read, because all queues are assigned to other members of the group");
+            }
+            return Ok(Printed::Fine);
+        }
+        if positions.len() > queues {
+            (queues, idle_since) = (positions.len(), cluster.env.clock.monotonic());
+        } else if !has_share && idle >= SHARE_LIMIT {
+            let failure = Failure::unreachable(format!(
+                "the rebalance did not assign this consumer its queues of `{}`",
+                args.read.topic
+            ));
+            return Err(failure
+                .hint(format!("{} shows which brokers respond", cluster.command("cluster health")))
+                .into());
+        }
+    }
+}
+
+/// Whether each position is at the end of its queue.
+async fn has_all(cluster: &Cluster, topic: &str, positions: &[(MessageQueue, i64)]) -> Result<bool> {
+    let ends = cluster.admin.topic_stats(topic).await?.offset_table;
+    for (queue, position) in positions {
+        let is_at_end = ends.get(queue).is_some_and(|ends| *position >= ends.max_offset);
+        if !is_at_end && *position < cluster.admin.max_offset(queue).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

@@ -1,0 +1,132 @@
+//! `metaq tail`: the messages of a topic, as they are and as they come.
+
+mod follow;
+mod printer;
+
+use std::future::Future;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+use futures::future::{select, Either};
+
+use self::follow::follow;
+use self::printer::{Printed, Printer};
+use crate::admin::messages::place::From;
+use crate::admin::messages::range::readable;
+use crate::admin::messages::read::{read, ReadMessages};
+use crate::admin::text::words;
+use crate::admin::{Cluster, Failure};
+use crate::cli::support::connect::ClusterArgs;
+use crate::cli::support::signals;
+use crate::client::{ConsumeFrom, PullConsumerBuilder};
+
+/// Print the messages of a topic
+///
+/// By default this prints the last ten messages, or all since `--from`, and
+/// commits no offsets. With `--follow` it then waits for new messages.
+///
+///   metaq tail Orders --follow
+///   metaq tail Orders --from begin --tag 'paid || shipped'
+///   metaq tail Orders --sql "price > 10 AND region = 'eu'"
+///   metaq tail Orders --from 10m --format '{stored} {key} {body}'
+///   metaq tail Orders --from begin --json | jq .body
+///
+/// With `--group` it joins that consumer group: it takes part in the rebalance and
+/// commits offsets.
+#[derive(Debug, Args)]
+#[command(verbatim_doc_comment)]
+pub struct TailArgs {
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    read: ReadMessages,
+    /// Wait for more messages until Ctrl-C
+    #[arg(short = 'f', long, conflicts_with = "to")]
+    follow: bool,
+    /// Consume as a member of this group
+    #[arg(short = 'g', long, conflicts_with_all = ["to", "last", "queue"])]
+    group: Option<String>,
+    /// Print a line of JSON for each message
+    #[arg(long)]
+    json: bool,
+    /// Print each message with this template, such as `{topic} {queue} {offset} {key} {body}`; `\t` and `\n` are
+    /// escapes
+    #[arg(long, value_name = "TEMPLATE", conflicts_with = "json")]
+    format: Option<String>,
+}
+
+impl TailArgs {
+    fn subscribe(&self, builder: PullConsumerBuilder) -> PullConsumerBuilder {
+        match &self.read.sql {
+            Some(expression) => builder.subscribe_sql(&self.read.topic, expression),
+            None => builder.subscribe(&self.read.topic, &self.read.tag),
+        }
+    }
+}
+
+/// Runs `metaq tail`.
+pub fn run(args: TailArgs) -> Result<ExitCode> {
+    args.cluster.run(async |cluster| {
+        let mut printer = Printer::new(&cluster, &args)?;
+        cluster.route(&args.read.topic).await?;
+        match &args.group {
+            Some(group) => consume(&cluster, &args, group, &mut printer).await?,
+            None => until_stopped(look(&cluster, &args, &mut printer)).await?.unwrap_or_default(),
+        }
+        Ok(())
+    })
+}
+
+/// Does some work; `None` if Ctrl-C came before it was done.
+async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Option<T>> {
+    let stopped = signals::stop_requested();
+    futures::pin_mut!(work, stopped);
+    match select(work, stopped).await {
+        Either::Left((done, _)) => done.map(Some),
+        Either::Right(_) => Ok(None),
+    }
+}
+
+/// In no group.
+async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
+    let print = |excerpt, another_follows| Ok(printer.add(excerpt, another_follows)? == Printed::Fine);
+    match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
+        Some(ranges) => follow(cluster, args, &ranges, |message| printer.print(message)).await,
+        None => Ok(()),
+    }
+}
+
+/// As a member of a group: until nothing waits, or on and on.
+async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut Printer) -> Result<()> {
+    if cluster.is_narrowed() {
+        // With another list of queues this member would compute shares that overlap those of the others.
+        let failure =
+            Failure::usage("a group shares the queues of all brokers, so `--group` cannot be limited to some brokers");
+        return Err(failure.hint("omit `--cluster` and `--broker`, or `--group`").into());
+    }
+    readable(cluster, &args.read.topic).await?;
+    let from = match args.read.from {
+        None => ConsumeFrom::Last,
+        // `Last` gives all of a young queue.
+        Some(From::End) => ConsumeFrom::Time(cluster.now()),
+        Some(From::Begin) => ConsumeFrom::First,
+        Some(From::Time(when)) => ConsumeFrom::Time(cluster.start_time(when)?),
+        Some(From::Offset(_)) => {
+            let failure = Failure::usage("`--from OFFSET` cannot be used with `--group`");
+            let reset = cluster.command(&words!("group reset {} {} --to PLACE", group, args.read.topic));
+            return Err(failure.hint(format!("set the group's offsets with {reset}")).into());
+        }
+    };
+    // One at a time: what was polled counts as consumed, so nothing may be polled that is not printed.
+    let builder = args.subscribe(cluster.client.pull_consumer(group)).consume_from(from).poll_max(1);
+    let mut consumer = builder.start().await?;
+    let work = follow::consume(cluster, args, &mut consumer, |message| printer.print(message));
+    let outcome = until_stopped(work).await;
+    if matches!(outcome, Ok(Some(Printed::Unheard))) {
+        drop(consumer);
+    } else {
+        consumer.close().await;
+    }
+    outcome.map(drop)
+}

@@ -1,0 +1,100 @@
+//! Messages as lines.
+
+use anyhow::Result;
+
+use super::TailArgs;
+use crate::admin::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use crate::admin::messages::records::Message;
+use crate::admin::record::Record;
+use crate::admin::text::{append_json, time_text};
+use crate::admin::Cluster;
+use crate::cli::support::output::write_data;
+use crate::cli::support::show::{escaped, message_listing, Screen, Template};
+use crate::client::Received;
+
+/// Lines are written once they have this many bytes together.
+const PENDING_BYTES_MAX: usize = 64 << 10;
+
+/// What came of printing a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Printed {
+    /// There may be more.
+    Fine,
+    /// It was the last one wanted.
+    Enough,
+    /// Nobody reads any more.
+    Unheard,
+}
+
+/// Prints messages one by one.
+pub struct Printer {
+    cluster: Cluster,
+    screen: Screen,
+    template: Option<Template>,
+    json: bool,
+    left: u64,
+    body: BodyArg,
+    /// Lines that are not written yet.
+    pending: Vec<u8>,
+}
+
+impl Printer {
+    pub fn new(cluster: &Cluster, args: &TailArgs) -> Result<Printer> {
+        let columns = message_listing(Vec::new(), args.read.body);
+        Ok(Printer {
+            cluster: cluster.clone(),
+            screen: Screen::new(),
+            template: args.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?,
+            json: args.json,
+            left: args.read.max.unwrap_or(u64::MAX),
+            body: args.read.body,
+            pending: Vec::new(),
+        })
+    }
+
+    /// Prints a message at once.
+    pub fn print(&mut self, message: &Received) -> Result<Printed> {
+        self.add(self.body.excerpt(&self.cluster, message.clone()), false)
+    }
+
+    /// Prints a message. If another follows at once, they may share a write.
+    pub fn add(&mut self, mut excerpt: Excerpt, another_follows: bool) -> Result<Printed> {
+        excerpt.message = unpacked(&self.cluster, excerpt.message)?;
+        warn_if_packed(&self.cluster, &excerpt.message);
+        match &self.template {
+            Some(template) => self.pending.extend(template.fill(&Message::of(excerpt).into_cells(), &self.screen)),
+            None if self.json => append_json(&mut self.pending, &Message::of(excerpt), usize::MAX),
+            None => self.pending.extend(self.for_eyes(&excerpt)),
+        }
+        self.left = self.left.saturating_sub(1);
+        if another_follows && self.left > 0 && self.pending.len() < PENDING_BYTES_MAX {
+            self.pending.push(b'\n');
+            return Ok(Printed::Fine);
+        }
+        let is_heard = write_data(&self.pending);
+        self.pending.clear();
+        Ok(match (is_heard, self.left) {
+            (false, _) => Printed::Unheard,
+            (true, 0) => Printed::Enough,
+            (true, _) => Printed::Fine,
+        })
+    }
+
+    fn for_eyes(&self, Excerpt { message, is_truncated }: &Excerpt) -> Vec<u8> {
+        let time = time_text(message.stored_at, self.screen.zone);
+        let place = format!("{}/{}@{}", message.queue.broker_name, message.queue.queue_id, message.offset);
+        let mut line = format!("{time}  {}  ", escaped(place.as_bytes()));
+        if let Some(tag) = message.tag() {
+            line += &format!("[{}] ", escaped(tag.as_bytes()));
+        }
+        let keys: Vec<_> = message.keys().collect();
+        if !keys.is_empty() {
+            line += &format!("{}: ", escaped(keys.join(" ").as_bytes()));
+        }
+        line += &escaped(&message.body);
+        if *is_truncated == Some(true) {
+            line.push('…');
+        }
+        line.into_bytes()
+    }
+}

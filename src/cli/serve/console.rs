@@ -1,0 +1,61 @@
+//! `metaq console`: the HTTP port without a server of its own.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::admin::Failure;
+use crate::cli::support::login::{Login, LoginArgs};
+use crate::cli::support::output::{say, tell, write_talk};
+use crate::cli::support::signals;
+use crate::config::security::SecurityConfig;
+use crate::env::real;
+use crate::http::{Host, Http, HttpArgs, Protection, DEFAULT_ADDRESS};
+
+/// Serve the web console and the API for a running cluster, also one of Apache RocketMQ
+///
+/// With access control, each visitor logs in: the console has no user of its own.
+#[derive(Debug, Args)]
+pub struct ConsoleArgs {
+    /// Serve HTTPS only, with the certificate in this PEM file
+    #[arg(long, value_name = "FILE")]
+    http_cert: Option<String>,
+    /// PEM file with that certificate's key (default: the certificate's file)
+    #[arg(long, value_name = "FILE", requires = "http_cert")]
+    http_key: Option<String>,
+    #[command(flatten)]
+    http: HttpArgs,
+    #[command(flatten)]
+    login: LoginArgs,
+}
+
+/// Runs `metaq console`.
+pub fn run(ConsoleArgs { http_cert, http_key, mut http, login }: ConsoleArgs) -> Result<ExitCode> {
+    if http.http.get_or_insert_with(|| DEFAULT_ADDRESS.to_owned()) == "off" {
+        return Err(Failure::usage("`--http off` leaves the console nothing to do").into());
+    }
+    let login = login.resolve()?;
+    if let Some(user) = &login.user {
+        tell!("note: the console does not act as `{user}`: each visitor logs in");
+    }
+    let login = Login { user: None, secret_file: None, ..login };
+    let security = SecurityConfig {
+        server_mode: if http_cert.is_some() { "enforcing" } else { "disabled" }.to_owned(),
+        server_key_path: http_key.or(http_cert.clone()).unwrap_or_default(),
+        server_cert_path: http_cert.unwrap_or_default(),
+        ..SecurityConfig::default()
+    };
+    let protection = Protection::Unknown(Some(Box::new(login.client_options()?)));
+    let host = Host { security, folder: PathBuf::new(), names: Vec::new(), protection, exporter: None };
+    super::run(async move {
+        let stop = signals::stop_requested();
+        let http = Http::start(&real::env(), http, false, host, write_talk).await?;
+        http.serve(login.nameservers().to_owned(), None, &[]);
+        http.lines.iter().for_each(|line| say!("{line}"));
+        say!("ready");
+        stop.await?;
+        Ok(ExitCode::SUCCESS)
+    })
+}

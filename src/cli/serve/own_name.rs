@@ -1,0 +1,60 @@
+//! A starting broker waits for the names that it advertises: a new pod's DNS record comes after its start.
+
+use std::future::Future;
+use std::io;
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::{bail, Result};
+use futures::future::{select, Either};
+
+use crate::cli::support::output::tell;
+use crate::config::broker::BrokerConfig;
+use crate::config::values;
+use crate::env::Env;
+
+/// Caches keep "no such name" for up to some minutes. A name that takes longer is probably misspelt.
+const LIMIT: Duration = Duration::from_secs(300);
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// How the wait has ended.
+#[derive(PartialEq, Eq)]
+pub(in crate::cli) enum Waited {
+    Resolved,
+    /// The process is asked to stop.
+    Stopped,
+}
+
+pub(in crate::cli) async fn wait(
+    env: &Env,
+    config: &BrokerConfig,
+    stop: impl Future<Output = io::Result<()>> + Unpin,
+) -> Result<Waited> {
+    let both = async {
+        until_resolved(env, "brokerIP1", &config.broker_ip1).await?;
+        until_resolved(env, "brokerIP2", &config.broker_ip2).await
+    };
+    let waited = match select(pin!(both), stop).await {
+        Either::Left((resolved, _)) => resolved.map(|()| Waited::Resolved)?,
+        Either::Right((signal, _)) => signal.map(|()| Waited::Stopped)?,
+    };
+    Ok(waited)
+}
+
+async fn until_resolved(env: &Env, key: &str, host: &str) -> Result<()> {
+    // What cannot be a name is refused by the start.
+    if values::ip(host).is_some() || !values::is_host(host) {
+        return Ok(());
+    }
+    let (deadline, mut has_said) = (env.clock.monotonic() + LIMIT, false);
+    while let Err(error) = env.resolve(host).await {
+        if env.clock.monotonic() >= deadline {
+            bail!("this broker's own name `{host}` does not resolve: {error}. Correct the name, {key} or --advertise");
+        }
+        if !std::mem::replace(&mut has_said, true) {
+            tell!("waiting up to {} s for this broker's own name `{host}` ({key}): {error}", LIMIT.as_secs());
+        }
+        env.clock.sleep(PAUSE).await;
+    }
+    Ok(())
+}

@@ -1,0 +1,250 @@
+//! `metaq secure init`: makes what the nodes of a secure cluster share, and prints their start lines.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use super::folder::{ADMIN_SECRET, AUTHORITY, CERTIFICATE, INNER_CREDENTIALS, KEY};
+use super::ADMIN;
+use crate::admin::text::quoted;
+use crate::admin::Failure;
+use crate::cli::serve::peers::is_loopback;
+use crate::cli::support::login::Login;
+use crate::cli::support::output::{say, tell};
+use crate::config::controller::{check_peer, ControllerConfig};
+use crate::config::values;
+use crate::env::{real, Disk, Env, OpenMode};
+use crate::net::tls::Authority;
+use crate::server::{new_inner_credentials, new_secret};
+
+/// The name of the context in the `connect` line.
+pub(super) const CONTEXT: &str = "cluster";
+const AUTHORITY_KEY: &str = "ca.key";
+const NAMESERVER_PORT: u16 = 9876;
+const BROKER_PORT: usize = 10911;
+/// From the broker's port of one node to that of the next on the same host.
+const PORTS_BETWEEN: usize = 10;
+
+/// Prepare a cluster with TLS and users: init
+#[derive(Debug, Args)]
+pub(in crate::cli) struct SecureCommands {
+    #[command(subcommand)]
+    command: SecureCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum SecureCommand {
+    /// Make the certificates and secrets of a cluster, and print each node's start line
+    ///
+    /// Creates a certificate authority, a certificate for each host, the inner credentials and the secret of the super user
+    /// `admin`. Each host gets a folder in DIR: copy it there, and run its line.
+    Init(InitArgs),
+}
+
+#[derive(Debug, Args)]
+struct InitArgs {
+    /// The nodes as clients and other nodes reach them, separated by `,`. PORT is the NameServer's (default: 9876)
+    #[arg(long, value_name = "HOST[:PORT]", required = true, value_delimiter = ',', value_parser = node)]
+    hosts: Vec<Node>,
+    /// The address of a load balancer in front of all nodes. It goes into the certificates and the start lines
+    #[arg(long, value_name = "HOST:PORT", value_parser = service)]
+    service_address: Option<Node>,
+    /// Another host name or IP address for all certificates; repeatable
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = name)]
+    also_name: Vec<String>,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+    /// Where the files go. It has to be missing or empty
+    dir: PathBuf,
+}
+
+#[derive(Clone, Debug)]
+struct Node {
+    /// An IPv6 address has no brackets.
+    host: String,
+    port: Option<u16>,
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let host = text.trim().trim_matches(['[', ']']).to_ascii_lowercase();
+    let is_wildcard = values::ip(&host).is_some_and(|ip| ip.is_unspecified());
+    (Authority::can_name(&host) && !is_wildcard)
+        .then_some(host)
+        .ok_or("a host name or an IP address is expected".into())
+}
+
+fn node(text: &str) -> Result<Node, String> {
+    match text.trim().rsplit_once(':').filter(|_| values::ip(text.trim()).is_none()) {
+        Some((host, port)) => {
+            check_peer(text.trim())?;
+            Ok(Node { host: name(host)?, port: port.parse().ok() })
+        }
+        None => Ok(Node { host: name(text)?, port: None }),
+    }
+}
+
+fn service(text: &str) -> Result<Node, String> {
+    Some(node(text)?).filter(|node| node.port.is_some()).ok_or("HOST:PORT is expected".into())
+}
+
+fn with_port(host: &str, port: impl std::fmt::Display) -> String {
+    if host.contains(':') {
+        format!("[{host}]:{port}")
+    } else {
+        format!("{host}:{port}")
+    }
+}
+
+impl Node {
+    fn port(&self) -> u16 {
+        self.port.unwrap_or(NAMESERVER_PORT)
+    }
+
+    fn address(&self) -> String {
+        with_port(&self.host, self.port())
+    }
+
+    /// The name of its folder.
+    fn label(&self) -> String {
+        self.host.replace(':', "_") + &self.port.map_or_else(String::new, |port| format!("-{port}"))
+    }
+}
+
+/// A file that is to be made.
+struct NewFile {
+    path: PathBuf,
+    content: String,
+    is_private: bool,
+}
+
+impl InitArgs {
+    fn peers(&self) -> String {
+        self.hosts.iter().map(Node::address).collect::<Vec<_>>().join(";")
+    }
+
+    fn folder(&self, node: &Node) -> PathBuf {
+        self.dir.join(node.label())
+    }
+
+    fn files(&self, env: &Env) -> Result<Vec<NewFile>, rcgen::Error> {
+        let authority = Authority::new(env.clock.now())?;
+        let (inner, secret) = (new_inner_credentials(env), format!("{}\n", new_secret(env)));
+        let mut files = Vec::new();
+        let mut add = |folder: &Path, name: &str, content: &str| {
+            let is_private = ![AUTHORITY, CERTIFICATE].contains(&name);
+            files.push(NewFile { path: folder.join(name), content: content.to_owned(), is_private });
+        };
+        add(&self.dir, AUTHORITY, &authority.certificate());
+        add(&self.dir, AUTHORITY_KEY, &authority.key());
+        add(&self.dir, ADMIN_SECRET, &secret);
+        for node in &self.hosts {
+            let hosts = std::iter::once(node).chain(&self.service_address).map(|it| &it.host);
+            let (certificate, key) = authority.issue(hosts.chain(&self.also_name).cloned().collect())?;
+            let folder = self.folder(node);
+            add(&folder, AUTHORITY, &authority.certificate());
+            add(&folder, CERTIFICATE, &certificate);
+            add(&folder, KEY, &key);
+            add(&folder, INNER_CREDENTIALS, &inner);
+            add(&folder, ADMIN_SECRET, &secret);
+        }
+        Ok(files)
+    }
+
+    /// The words that start the node at this place of the list.
+    fn start_line(&self, at: usize) -> Vec<String> {
+        let node = &self.hosts[at];
+        let on_its_host = |nodes: &[Node]| nodes.iter().filter(|other| other.host == node.host).count();
+        let is_local = is_loopback(&node.address());
+        let listen = match node.host.as_str() {
+            "localhost" => "127.0.0.1",
+            host if is_local => host,
+            host if host.contains(':') => "::",
+            _ => "0.0.0.0",
+        };
+        let mut flags = vec![("--secure-dir", self.folder(node).display().to_string())];
+        if is_local || on_its_host(&self.hosts) > 1 {
+            flags.push(("--data", format!("metaq-data-{}", node.label())));
+        }
+        if listen != "0.0.0.0" || node.port() != NAMESERVER_PORT {
+            flags.push(("--nameserver", with_port(listen, node.port())));
+        }
+        flags.push(("--broker", with_port(listen, BROKER_PORT + PORTS_BETWEEN * on_its_host(&self.hosts[..at]))));
+        flags.push(("--peers", self.peers()));
+        flags.extend(self.service_address.as_ref().map(|service| ("--service-address", service.address())));
+        let flags = flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
+        ["metaq", "up"].map(str::to_owned).into_iter().chain(flags).collect()
+    }
+
+    fn print(&self) {
+        let (secret_file, tls_ca) = (self.dir.join(ADMIN_SECRET), self.dir.join(AUTHORITY));
+        let nodes = self.hosts.iter().enumerate().map(|(at, node)| (node, self.start_line(at)));
+        if self.json {
+            let text = |path: &Path| path.display().to_string();
+            let nodes: Vec<_> = nodes
+                .map(|(node, line)| json!({ "host": node.host, "folder": text(&self.folder(node)), "command": line }))
+                .collect();
+            let all = json!({
+                "nodes": nodes,
+                "nameservers": self.peers(),
+                "user": ADMIN,
+                "secretFile": text(&secret_file),
+                "tlsCa": text(&tls_ca),
+            });
+            return say!("{all}");
+        }
+        tell!("copy each host's folder from {} to that host, and run its line there", self.dir.display());
+        for (node, line) in nodes {
+            say!("{:<11} {}", node.label(), line.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "));
+        }
+        let login = Login {
+            nameservers: Some(self.peers()),
+            user: Some(ADMIN.to_owned()),
+            secret_file: Some(secret_file),
+            tls_ca: Some(tls_ca),
+            ..Login::default()
+        };
+        say!("connect     metaq context create {CONTEXT} --use{}", login.flags());
+        tell!("hint: applications need {AUTHORITY} and a user of their own: see `metaq user create`");
+        tell!("hint: no node needs {AUTHORITY_KEY}; keep it safe, it can issue certificates");
+    }
+}
+
+/// Runs `metaq secure`.
+pub(in crate::cli) fn run(commands: SecureCommands) -> Result<ExitCode> {
+    let (SecureCommand::Init(args), env) = (commands.command, real::env());
+    let controller = ControllerConfig { controller_peers: args.peers(), ..ControllerConfig::default() };
+    controller.check().map_err(|reason| Failure::usage(format!("--hosts: {reason}")))?;
+    match env.disk.read_dir(&args.dir) {
+        Ok(entries) if !entries.is_empty() => {
+            let failure = Failure::refused(format!("{} is not empty", args.dir.display()));
+            return Err(failure
+                .hint("name a new folder: a running cluster may depend on the files in this one")
+                .into());
+        }
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            return Err(error).with_context(|| format!("cannot use {} as a folder", args.dir.display()));
+        }
+        _ => {}
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    for file in args.files(&env).context("cannot make the certificates")? {
+        runtime
+            .block_on(create(&*env.disk, &file))
+            .with_context(|| format!("cannot create {}", file.path.display()))?;
+    }
+    args.print();
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if the file exists.
+async fn create(disk: &dyn Disk, NewFile { path, content, is_private }: &NewFile) -> std::io::Result<()> {
+    path.parent().map_or(Ok(()), |folder| disk.create_dir_all(folder))?;
+    let file = if *is_private { disk.create_private(path)? } else { disk.open(path, OpenMode::CreateNew)? };
+    file.write_at(0, content.as_bytes())?;
+    file.sync().await
+}

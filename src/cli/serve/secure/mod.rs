@@ -1,0 +1,108 @@
+//! TLS, access control and an administrator, without any preparation: `metaq up --secure` for one node, and `metaq secure init`
+//! with `metaq up --secure-dir` for several.
+
+mod folder;
+mod init;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use clap::Args;
+
+use self::folder::NodeFolder;
+pub(in crate::cli) use self::init::{run, SecureCommands};
+use crate::cli::support::login::{read_secret, Login, DEFAULT_NAMESERVER};
+use crate::cli::support::output::say;
+use crate::config::broker::BrokerSettings;
+use crate::env::Env;
+use crate::server::new_secret;
+use crate::store::private_file;
+
+const ADMIN: &str = "admin";
+
+const SETTINGS: [&str; 3] = ["tls.server.mode=enforcing", "authenticationEnabled=true", "authorizationEnabled=true"];
+
+/// The options that make `metaq up` secure.
+#[derive(Clone, Debug, Default, Args)]
+pub(in crate::cli) struct SecureArgs {
+    /// Require TLS and credentials. Creates a certificate and the super user `admin`, and prints how to connect. The data
+    /// directory stays secure from then on
+    #[arg(long)]
+    pub secure: bool,
+    /// Require TLS and credentials, with the files that `metaq secure init` made for this node. The data directory
+    /// remembers the folder
+    #[arg(long, value_name = "DIR", conflicts_with = "secure")]
+    secure_dir: Option<PathBuf>,
+}
+
+/// Where a secure data directory has its secrets.
+pub(in crate::cli) struct Secrets {
+    /// Without one, the node makes its own.
+    folder: Option<NodeFolder>,
+    admin_file: PathBuf,
+}
+
+impl Secrets {
+    /// `None` unless they are asked for now or were before: a forgotten flag must not open the data to everybody.
+    pub(in crate::cli) fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
+        let folder = NodeFolder::of(env, data, args.secure_dir.as_deref())?;
+        let own = data.join("secrets").join(ADMIN);
+        // A node that was secure by itself has its administrator already.
+        let has_own = env.disk.exists(&own);
+        let admin_file = folder.as_ref().filter(|_| !has_own).map_or(own, NodeFolder::admin_file);
+        Ok((args.secure || has_own || folder.is_some()).then_some(Secrets { folder, admin_file }))
+    }
+
+    /// Call it once the store is known to be usable: one that is refused stays as it is.
+    pub(in crate::cli) async fn remember(&self, env: &Env) -> Result<()> {
+        match &self.folder {
+            Some(folder) => folder.remember(env).await,
+            None => Ok(()),
+        }
+    }
+
+    /// What they set, as `key=value`. `--set` overrides it.
+    pub(in crate::cli) fn settings(&self) -> Vec<String> {
+        SETTINGS.map(str::to_owned).into_iter().chain(self.folder.iter().flat_map(NodeFolder::settings)).collect()
+    }
+
+    /// Makes the administrator the initial user. A node without a folder creates the secret, unless that exists.
+    pub(in crate::cli) async fn add_administrator(&self, env: &Env, settings: &mut BrokerSettings) -> Result<()> {
+        if !env.disk.exists(&self.admin_file) {
+            if self.folder.is_some() {
+                return Ok(());
+            }
+            private_file::save(&*env.disk, &self.admin_file, format!("{}\n", new_secret(env)).as_bytes()).await?;
+        }
+        if settings.access.initial_user().is_none() {
+            let user = serde_json::json!({ "username": ADMIN, "password": read_secret(&self.admin_file)? });
+            settings.access.init_authentication_user = user.to_string().into();
+        }
+        Ok(())
+    }
+
+    /// Prints how to connect, and returns the flags for it.
+    pub(in crate::cli) fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr) -> String {
+        let (security, user) = (&settings.security, settings.access.initial_user().map(|user| user.user));
+        let (context, nameservers, trusted) = match self.folder {
+            Some(_) => (init::CONTEXT, settings.config.namesrv_addr.clone(), &security.client_trust_path),
+            None => ("local", nameserver.to_string(), &security.server_cert_path),
+        };
+        let login = Login {
+            nameservers: Some(nameservers).filter(|address| address != DEFAULT_NAMESERVER),
+            secret_file: (user.as_deref() == Some(ADMIN)).then(|| self.admin_file.clone()),
+            tls_ca: security.client_tls.then(|| trusted.into()),
+            user,
+            ..Login::default()
+        };
+        if security.client_tls {
+            say!("tls         {}; the certificate is {}", security.mode(), security.server_cert_path);
+        }
+        if let Some(file) = &login.secret_file {
+            say!("admin       the super user `{ADMIN}`; its secret is in {}", file.display());
+        }
+        say!("connect     metaq context create {context} --use{}", login.flags());
+        login.flags()
+    }
+}

@@ -1,0 +1,111 @@
+//! Settings from environment variables: `METAQ_SET_flushDiskType`, or `METAQ_SET_FLUSH_DISK_TYPE`.
+
+use std::ffi::OsString;
+
+use super::layers::Layers;
+use crate::admin::failure::UsageError;
+use crate::config::broker::BrokerSettings;
+use crate::config::keys::{self, SetError};
+use crate::config::nameserver::NameServerSettings;
+use crate::config::security::{SecurityConfig, ALIASES};
+
+const PREFIX: &str = "METAQ_SET_";
+
+/// A broker's settings in this process's environment.
+pub(super) fn of_broker() -> Result<Layers, UsageError> {
+    layers(std::env::vars_os(), broker_key)
+}
+
+/// A NameServer's settings in this process's environment.
+pub(super) fn of_nameserver() -> Result<Layers, UsageError> {
+    layers(std::env::vars_os(), |name| {
+        let served = [super::nameserver_keys(), keys::list(&SecurityConfig::default())].concat();
+        key_of(name, &served, |key| NameServerSettings::default().set(key, ""))
+    })
+}
+
+fn broker_key(name: &str) -> String {
+    key_of(name, &keys::list(&BrokerSettings::default()), |key| BrokerSettings::default().set(key, ""))
+}
+
+fn layers(
+    variables: impl Iterator<Item = (OsString, OsString)>,
+    key_of: impl Fn(&str) -> String,
+) -> Result<Layers, UsageError> {
+    let named = variables.map(|(variable, value)| (variable.to_string_lossy().into_owned(), value));
+    let mut ours: Vec<_> = named.filter(|(variable, _)| variable.starts_with(PREFIX)).collect();
+    ours.sort();
+    let mut layers = Layers::default();
+    for (variable, value) in ours {
+        let key = key_of(&variable[PREFIX.len()..]);
+        let Some(value) = value.to_str() else { return Err(UsageError(format!("{variable} is not UTF-8"))) };
+        // The environment has no order that could decide.
+        if layers.last(&key).is_some_and(|other| other != value.trim()) {
+            return Err(UsageError(format!("{variable} and another variable give `{key}` different values")));
+        }
+        layers.flag(&variable, &key, value);
+    }
+    Ok(layers)
+}
+
+/// The key that differs from `name` only in case, `_` and `.`. Without one, `name` in camel case, for the warning.
+/// `set` tries a key: its error leads to the refused keys, which no list of served ones has.
+fn key_of(name: &str, served: &[(String, String)], set: impl Fn(&str) -> Result<(), SetError>) -> String {
+    let letters = |text: &str| text.replace(['_', '.'], "").to_ascii_lowercase();
+    let is_meant = |key: &str| letters(key) == letters(name);
+    if let Some(key) = served.iter().map(|(key, _)| key.as_str()).chain(ALIASES).find(|key| is_meant(key)) {
+        return key.to_owned();
+    }
+    let guess = camel_case(name);
+    match set(&guess) {
+        Err(SetError::UnknownKey { nearest: Some(key), .. }) if is_meant(&key) => key,
+        Ok(()) | Err(_) => guess,
+    }
+}
+
+/// `FLUSH_DISK_TYPE` as `flushDiskType`. A name with a lower-case letter stays as it is.
+fn camel_case(name: &str) -> String {
+    if name.contains(|letter: char| letter.is_ascii_lowercase()) {
+        return name.to_owned();
+    }
+    let mut key = String::new();
+    for word in name.split('_') {
+        let is_first = key.is_empty();
+        let cased =
+            |(at, letter): (usize, char)| if at == 0 && !is_first { letter } else { letter.to_ascii_lowercase() };
+        key.extend(word.chars().enumerate().map(cased));
+    }
+    key
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn op_16_a_variable_names_its_key_in_either_spelling() {
+        for (name, key) in [
+            ("flushDiskType", "flushDiskType"),
+            ("FLUSH_DISK_TYPE", "flushDiskType"),
+            ("BROKER_IP1", "brokerIP1"),
+            ("TLS_SERVER_CERT_PATH", "tls.server.certPath"),
+            ("USE_TLS", "useTLS"),
+            ("ENABLE_DLEGER_COMMIT_LOG", "enableDLegerCommitLog"),
+            ("SEND_MESSAGE_THREAD_POOL_NUMS", "sendMessageThreadPoolNums"),
+            ("FLUSH_DISC_TYPE", "flushDiscType"),
+            ("", ""),
+        ] {
+            assert_eq!(broker_key(name), key);
+        }
+    }
+
+    #[test]
+    fn two_variables_for_one_key_must_agree() {
+        let of = |second: &str| {
+            let variables = [("METAQ_SET_brokerName", "a"), ("brokerName", "c"), ("METAQ_SET_BROKER_NAME", second)];
+            layers(variables.into_iter().map(|(name, value)| (name.into(), value.into())), broker_key)
+        };
+        assert_eq!(of("a").unwrap().last("brokerName"), Some("a"));
+        assert!(of("b").is_err());
+    }
+}

@@ -1,0 +1,170 @@
+//! The keys and values of all sources of settings, in the order of their precedence.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{anyhow, Context, Result};
+
+use crate::actors::overrides::Overrides;
+use crate::actors::settings_file::SettingsFile;
+use crate::admin::failure::UsageError;
+use crate::cli::support::output::tell;
+use crate::config::keys::{self, SetError};
+use crate::config::{near_miss, properties, values};
+use crate::env::real;
+
+/// Only the last value of a key counts, so a flag can override a value that a file may not have.
+#[derive(Default)]
+pub(super) struct Layers {
+    entries: Vec<Entry>,
+}
+
+struct Entry {
+    key: String,
+    value: String,
+    origin: Origin,
+}
+
+enum Origin {
+    File { path: PathBuf, line: usize },
+    Set,
+    Flag(String),
+}
+
+impl Entry {
+    /// A message about this entry, with the place where it can be corrected.
+    fn located(&self, message: &str) -> String {
+        match &self.origin {
+            Origin::File { path, line } => format!("{}: {message} (line {line})", path.display()),
+            Origin::Set => message.to_owned(),
+            Origin::Flag(flag) => format!("{flag}: {message}"),
+        }
+    }
+
+    fn error(&self, error: &SetError) -> String {
+        match values::doubt(&self.key, &self.value) {
+            Some(doubt) => self.located(&format!("{error}; {doubt}")),
+            None => self.located(&error.to_string()),
+        }
+    }
+}
+
+impl Layers {
+    /// The pairs of all `--set` flags.
+    pub(super) fn sets(pairs: &[String]) -> Result<Layers, UsageError> {
+        let mut layers = Layers::default();
+        for pair in pairs {
+            if pair.split_once('=').is_none_or(|(key, _)| key.trim().is_empty()) {
+                return Err(UsageError(format!("`--set {pair}` is not KEY=VALUE")));
+            }
+            let entry = |(key, value)| Entry { key, value, origin: Origin::Set };
+            layers.entries.extend(properties::parse(pair).into_iter().map(entry));
+        }
+        Ok(layers)
+    }
+
+    /// Adds a settings file.
+    pub(super) fn file(&mut self, path: &Path) -> Result<()> {
+        self.entries.extend(entries(path, SettingsFile::read(&*real::env().disk, path))?);
+        Ok(())
+    }
+
+    /// Adds the file in which requests saved their changes, if it exists. Earlier releases checked fewer values before they
+    /// saved them, and their folders must open: such a value is skipped with a warning.
+    pub(super) fn saved(&mut self, path: &Path) -> Result<()> {
+        for entry in entries(path, SettingsFile::read_if_there(&*real::env().disk, path))? {
+            match values::check(&entry.key, &entry.value) {
+                Err(reason) => {
+                    let error = SetError::bad_value(&entry.key, &entry.value, reason);
+                    tell!("warning: {}", entry.located(&format!("ignored: {error}")));
+                }
+                Ok(()) => self.entries.push(entry),
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the changes that the settings file could not take, and names them. They do not say where the store is, which may
+    /// have been moved with them.
+    pub(super) fn overrides(&mut self, overrides: &Overrides) -> Result<()> {
+        let mut added = Layers::default();
+        added.saved(overrides.path())?;
+        added.remove(super::STORE);
+        if !added.entries.is_empty() {
+            let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
+            let (path, keys) = (overrides.path().display(), keys.join(", "));
+            tell!("warning: {path} overrides the settings file for {keys}; delete a key there to use the settings file's value");
+        }
+        self.extend(added);
+        Ok(())
+    }
+
+    /// Adds the value that a flag or an environment variable gives a key.
+    pub(super) fn flag(&mut self, flag: &str, key: &str, value: &str) {
+        self.entries.push(Entry {
+            key: key.to_owned(),
+            value: value.to_owned(),
+            origin: Origin::Flag(flag.to_owned()),
+        });
+    }
+
+    /// Adds layers that win over these.
+    pub(super) fn extend(&mut self, later: Layers) {
+        self.entries.extend(later.entries);
+    }
+
+    /// Forgets the values that a key has so far.
+    pub(super) fn remove(&mut self, key: &str) {
+        self.entries.retain(|entry| entry.key != key);
+    }
+
+    /// Forgets the keys that are not `wanted`.
+    pub(super) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
+        self.entries.retain(|entry| wanted(&entry.key));
+    }
+
+    /// The value of a key that counts so far.
+    pub(super) fn last(&self, key: &str) -> Option<&str> {
+        self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())
+    }
+
+    /// Passes the last value of each key to `set`, and prints the warnings.
+    ///
+    /// # Errors
+    /// Lists every value that was refused. Missing features come first: they explain why other values do not fit.
+    pub(super) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
+        let mut failed = Vec::new();
+        for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {
+            match set(&entry.key, &entry.value).map_err(|error| near_miss::at_start(&entry.key, error)) {
+                Ok(()) => {
+                    if let Some(doubt) =
+                        values::doubt(&entry.key, &entry.value).filter(|_| !keys::is_harmless(&entry.key))
+                    {
+                        let (key, value) = (&entry.key, keys::shown(keys::hidden(&entry.key, &entry.value)));
+                        tell!("warning: {}", entry.located(&format!("`{key}` is `{value}`: {doubt}")));
+                    }
+                }
+                Err(error @ SetError::UnknownKey { .. }) => tell!("warning: {}", entry.located(&error.to_string())),
+                Err(error) => failed.push((entry, error)),
+            }
+        }
+        failed.sort_by_key(|(_, error)| !matches!(error, SetError::NotOffered { .. }));
+        let Some(((entry, error), earlier)) = failed.split_last() else { return Ok(()) };
+        for (entry, error) in earlier {
+            tell!("error: {}", entry.error(error));
+        }
+        match entry.origin {
+            Origin::File { .. } => Err(anyhow!(entry.error(error))),
+            Origin::Set | Origin::Flag(_) => Err(UsageError(entry.error(error)).into()),
+        }
+    }
+}
+
+fn entries(path: &Path, text: std::io::Result<String>) -> Result<Vec<Entry>> {
+    let text = text.with_context(|| format!("settings file {} cannot be read", path.display()))?;
+    let entry = |pair: properties::Pair| Entry {
+        key: pair.key,
+        value: pair.value,
+        origin: Origin::File { path: path.to_owned(), line: pair.line },
+    };
+    Ok(properties::pairs(&text).into_iter().map(entry).collect())
+}

@@ -1,0 +1,73 @@
+//! Runs a command's work on the cluster that its flags, the environment or a context name.
+
+use std::future::Future;
+use std::process::{ExitCode, Termination};
+use std::rc::Rc;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::login::LoginArgs;
+use super::output::{start_logging, write_talk};
+use super::show::Progress;
+use crate::admin::cluster::{Caller, Limits, ScopeArgs, Session};
+use crate::admin::Cluster;
+use crate::env::Env;
+
+/// Which cluster.
+#[derive(Clone, Debug, Args)]
+pub struct ClusterArgs {
+    #[command(flatten)]
+    login: LoginArgs,
+    #[command(flatten)]
+    scope: ScopeArgs,
+    /// See [`Session::awaits_brokers`].
+    #[arg(skip)]
+    pub awaits_brokers: bool,
+}
+
+impl ClusterArgs {
+    /// All brokers of these NameServers, or of the assumed ones.
+    pub fn all_at(nameservers: Option<String>) -> Result<ClusterArgs> {
+        Ok(ClusterArgs {
+            login: LoginArgs::of_environment(nameservers)?,
+            scope: ScopeArgs::default(),
+            awaits_brokers: false,
+        })
+    }
+
+    /// `work` returns nothing, or its exit code.
+    pub fn run<T: Termination, F: Future<Output = Result<T>>>(
+        &self,
+        work: impl FnOnce(Cluster) -> F,
+    ) -> Result<ExitCode> {
+        self.session()?.run(work).map(T::report)
+    }
+
+    fn session(&self) -> Result<Session> {
+        start_logging("error");
+        let login = self.login.resolve()?;
+        Ok(Session {
+            nameservers: login.nameservers().to_owned(),
+            options: login.client_options()?,
+            scope: self.scope.clone(),
+            awaits_brokers: self.awaits_brokers,
+            hint_flags: self.login.flags(),
+            limits: Limits::NONE,
+            caller: Rc::new(StandardError),
+        })
+    }
+}
+
+struct StandardError;
+
+impl Caller for StandardError {
+    fn note(&self, text: &str) {
+        write_talk(text);
+    }
+
+    fn progress(&self, env: &Env, what: &'static str, total: u64) -> Box<dyn FnMut(u64)> {
+        let mut progress = Progress::new(&env.clock, what, Some(total));
+        Box::new(move |done| progress.at(done))
+    }
+}

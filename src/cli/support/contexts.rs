@@ -1,0 +1,60 @@
+//! Named sets of connection options.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, Result};
+use serde::{Deserialize, Serialize};
+
+use super::login::Login;
+use crate::admin::Failure;
+use crate::env::real;
+use crate::store::private_file;
+
+const FILE_BYTES_MAX: usize = 1 << 20;
+
+/// The file's content.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Contexts {
+    pub current: Option<String>,
+    pub contexts: BTreeMap<String, Login>,
+}
+
+impl Contexts {
+    fn path() -> Option<PathBuf> {
+        let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+        let folder = || variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
+        variable("METAQ_CONFIG").or_else(|| Some(folder()?.join("metaq/contexts.json")))
+    }
+
+    /// A service account often has a home that it cannot enter. It has no contexts then.
+    pub fn load() -> Result<Contexts> {
+        let disk = real::env().disk;
+        let Some(path) = Contexts::path().filter(|path| disk.exists(path)) else { return Ok(Contexts::default()) };
+        let read = disk.read_to_end(&path, FILE_BYTES_MAX).and_then(|bytes| match bytes.trim_ascii_start() {
+            [] => Ok(Contexts::default()),
+            json => serde_json::from_slice(json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json))
+                .map_err(|error| std::io::Error::new(ErrorKind::InvalidData, error)),
+        });
+        read.with_context(|| format!("cannot read the contexts in {}", path.display()))
+    }
+
+    pub fn save(&self) -> Result<()> {
+        let path = Contexts::path().context("there is no place for contexts: set HOME or METAQ_CONFIG")?;
+        let (disk, json) = (real::env().disk, serde_json::to_string_pretty(self)? + "\n");
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+        Ok(runtime.block_on(private_file::save(&*disk, &disk.resolve(&path)?, json.as_bytes()))?)
+    }
+
+    pub fn current(&self) -> Result<Option<&Login>, Failure> {
+        self.current.as_deref().map(|name| self.get(name)).transpose()
+    }
+
+    pub fn get(&self, name: &str) -> Result<&Login, Failure> {
+        let missing =
+            || Failure::not_found(format!("context `{name}` not found")).hint("list all with `metaq context list`");
+        self.contexts.get(name).ok_or_else(missing)
+    }
+}

@@ -1,0 +1,90 @@
+//! The log on standard error: one line of bounded length for each event.
+
+mod json;
+
+use std::fmt;
+use std::io::{self, IsTerminal};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::{Arg, ArgMatches, Command};
+use tracing::Metadata;
+use tracing_subscriber::field::RecordFields;
+use tracing_subscriber::filter::filter_fn;
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
+use tracing_subscriber::fmt::FormatFields;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::EnvFilter;
+
+use crate::admin::text::bounded_line;
+
+/// The commands that run until they are stopped, and take `--log-format`.
+const SERVERS: [&str; 4] = ["up", "nameserver", "broker", "console"];
+const FORMAT: &str = "log_format";
+
+/// Whether standard error gets JSON. Global, as standard error is.
+static IS_JSON: AtomicBool = AtomicBool::new(false);
+
+/// Adds `--log-format` to a server's command. Their argument structs are public and cannot take another field.
+pub fn with_log_format(command: Command) -> Command {
+    if !SERVERS.contains(&command.get_name()) {
+        return command;
+    }
+    let format = Arg::new(FORMAT).long("log-format").value_name("FORMAT").value_parser(["text", "json"]);
+    let format = format.default_value("text").env("METAQ_LOG_FORMAT").hide_env_values(true);
+    command.arg(format.help("Format of the log on standard error"))
+}
+
+/// Takes the format from a parsed command line, if that starts a server.
+pub fn choose_log_format(matches: &ArgMatches) {
+    let server = matches.subcommand().filter(|(name, args)| SERVERS.contains(name) && args.subcommand().is_none());
+    if server.and_then(|(_, args)| args.get_one::<String>(FORMAT)).is_some_and(|format| format == "json") {
+        IS_JSON.store(true, Ordering::Relaxed);
+    }
+}
+
+/// A line of talk as standard error gets it.
+pub fn talk_line(text: &str) -> String {
+    if IS_JSON.load(Ordering::Relaxed) {
+        json::talk(text)
+    } else {
+        bounded_line(text)
+    }
+}
+
+/// Logs events of `level` and above, unless `METAQ_LOG` chooses others. Only the first call of a process counts.
+pub fn start_logging(level: &str) {
+    let filter = EnvFilter::try_from_env("METAQ_LOG").unwrap_or_else(|_| EnvFilter::new(level));
+    // openraft logs every failed heartbeat. The controller says once what matters.
+    let is_asked_for = std::env::var("METAQ_LOG").is_ok_and(|chosen| chosen.contains("openraft"));
+    let filter = "openraft=off".parse().into_iter().filter(|_| !is_asked_for).fold(filter, EnvFilter::add_directive);
+    let log = tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_ansi(std::env::var_os("NO_COLOR").is_none() && io::stderr().is_terminal())
+        .fmt_fields(EscapedFields)
+        .with_writer(io::stderr)
+        // The report of a closed standard error would go there, and panic.
+        .log_internal_errors(false);
+    let without_actors = filter_fn(|metadata| !is_actor_span(metadata));
+    let _ = if IS_JSON.load(Ordering::Relaxed) {
+        log.event_format(json::JsonLines).finish().with(without_actors).try_init()
+    } else {
+        log.finish().with(without_actors).try_init()
+    };
+}
+
+/// ractor runs each actor in a span that would prefix its lines with `Actor{id="0.12"}`, which tells a reader nothing.
+fn is_actor_span(metadata: &Metadata<'_>) -> bool {
+    metadata.is_span() && metadata.target().starts_with("ractor")
+}
+
+/// Formats the message and fields of events and spans, which are the only parts of a line that can hold clients' text.
+struct EscapedFields;
+
+impl<'writer> FormatFields<'writer> for EscapedFields {
+    fn format_fields<R: RecordFields>(&self, mut writer: Writer<'writer>, fields: R) -> fmt::Result {
+        let mut text = String::new();
+        DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
+        writer.write_str(&bounded_line(&text))
+    }
+}

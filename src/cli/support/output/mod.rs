@@ -1,0 +1,60 @@
+//! What the commands print: data to standard output, talk to standard error.
+//!
+//! `println!` and `eprintln!` panic when nobody reads, as behind `| head`. That is no failure of ours: whoever wanted to
+//! know knows enough. Data that cannot be written for another reason, a full disk say, fails the command when it ends.
+//!
+//! `say!`, `tell!` and the log each print one line with control characters escaped, so no caller has to escape text from
+//! clients. The words of a command in a hint go through `words!`.
+
+mod log;
+
+use std::io::{self, Write};
+use std::sync::OnceLock;
+
+use self::log::talk_line;
+pub use self::log::{choose_log_format, start_logging, with_log_format};
+
+/// The first such reason. Global, as standard output is.
+static UNWRITTEN: OnceLock<io::Error> = OnceLock::new();
+
+/// Whether a write of data has succeeded.
+pub fn written(result: io::Result<()>) -> bool {
+    let Err(error) = result else { return true };
+    if error.kind() != io::ErrorKind::BrokenPipe {
+        let _ = UNWRITTEN.set(error);
+    }
+    false
+}
+
+/// An error if data is missing from standard output that somebody wanted.
+pub fn all_written() -> anyhow::Result<()> {
+    UNWRITTEN.get().map_or(Ok(()), |error| Err(anyhow::anyhow!("cannot write to standard output: {error}")))
+}
+
+/// Writes a line of data as it is; `false` if nobody reads any more.
+pub fn write_data(line: &[u8]) -> bool {
+    let mut out = io::stdout().lock();
+    written(out.write_all(line).and_then(|()| out.write_all(b"\n")))
+}
+
+/// Writes a line to standard error, escaped and bounded.
+pub fn write_talk(text: &str) {
+    let _ = writeln!(io::stderr(), "{}", talk_line(text));
+}
+
+/// Prints a line of data.
+macro_rules! say {
+    ($($text:tt)*) => {{
+        let line = $crate::admin::text::data_line(&std::fmt::format(format_args!($($text)*)));
+        $crate::cli::support::output::write_data(line.as_bytes());
+    }};
+}
+
+/// Prints a line of talk: errors, hints, warnings.
+macro_rules! tell {
+    ($($text:tt)*) => {{
+        $crate::cli::support::output::write_talk(&std::fmt::format(format_args!($($text)*)));
+    }};
+}
+
+pub(crate) use {say, tell};

@@ -1,0 +1,64 @@
+//! One value of a table.
+
+use crate::admin::record::{Body, Cell, Listing, Pairs};
+use crate::admin::text::{self, time_text, Zone};
+
+/// The most characters of a body that a table shows.
+const SHORT_BODY_CHARS: usize = 60;
+/// Enough for one more: a character has at most four bytes.
+pub(super) const SHORT_BODY_BYTES: usize = 4 * (SHORT_BODY_CHARS + 1);
+
+impl Cell {
+    /// For eyes, with times in `zone`.
+    pub fn human(&self, zone: Zone) -> String {
+        match self {
+            Cell::None => "-".to_owned(),
+            Cell::Text(text) => escaped(text.as_bytes()),
+            Cell::Number(number) => number.to_string(),
+            Cell::Rate(rate) if *rate == 0.0 => "0".to_owned(),
+            Cell::Rate(rate) => format!("{rate:.1}"),
+            Cell::Time(time) => time_text(*time, zone),
+            Cell::Flag(flag) => if *flag { "yes" } else { "no" }.to_owned(),
+            Cell::Texts(texts) if texts.is_empty() => "-".to_owned(),
+            Cell::Texts(texts) => escaped(texts.join(" ").as_bytes()),
+            Cell::Body(Body(body)) => escaped(body),
+            Cell::List(listing) => listing.rows.len().to_string(),
+            Cell::Pairs(Pairs(pairs)) => {
+                let pairs: Vec<_> = pairs.iter().map(|(name, value)| format!("{name}={value}")).collect();
+                escaped(pairs.join(" ").as_bytes())
+            }
+        }
+    }
+
+    /// For templates: as for eyes, but nothing for what is missing, and on a pipe bodies as they are.
+    pub fn plain(&self, zone: Zone, terminal: bool) -> Vec<u8> {
+        match self {
+            Cell::None => Vec::new(),
+            Cell::Texts(texts) if texts.is_empty() => Vec::new(),
+            Cell::Text(text) if !terminal => text.clone().into_bytes(),
+            Cell::Body(Body(body)) if !terminal => body.clone(),
+            _ => self.human(zone).into_bytes(),
+        }
+    }
+
+    /// Whether it stands at the right of its column.
+    pub fn is_number(&self) -> bool {
+        matches!(self, Cell::Number(_) | Cell::Rate(_))
+    }
+}
+
+/// Bytes as text on a terminal: nothing in it moves the cursor.
+pub fn escaped(bytes: &[u8]) -> String {
+    text::escaped(&String::from_utf8_lossy(bytes))
+}
+
+/// Cuts long bodies, for a table.
+pub(super) fn shorten_bodies(listing: &mut Listing) {
+    for cell in listing.rows.iter_mut().flatten() {
+        let Cell::Body(Body(body)) = cell else { continue };
+        let text = escaped(&body[..body.len().min(SHORT_BODY_BYTES)]);
+        if text.chars().count() > SHORT_BODY_CHARS {
+            *cell = Cell::Text(text.chars().take(SHORT_BODY_CHARS - 1).chain(['…']).collect());
+        }
+    }
+}

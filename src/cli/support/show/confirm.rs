@@ -1,0 +1,77 @@
+//! Asking before something is changed that cannot be taken back.
+
+use std::io::{self, BufRead, IsTerminal, Write};
+
+use anyhow::Result;
+use clap::Args;
+
+use super::{table, ListArgs, Screen};
+use crate::admin::cluster::Limits;
+use crate::admin::record::Listing;
+use crate::admin::text::bounded_line;
+use crate::admin::{Failure, Plan};
+use crate::cli::support::output::tell;
+
+/// The most messages that a question lists.
+const ASKED_ROWS_MAX: usize = 20;
+
+/// Options of every command that destroys or moves something.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ConfirmArgs {
+    /// Do not ask for confirmation
+    #[arg(long, short = 'y')]
+    pub yes: bool,
+    /// Only show what would change
+    #[arg(long, conflicts_with = "yes")]
+    pub dry_run: bool,
+    #[command(flatten)]
+    pub list: ListArgs,
+}
+
+impl ConfirmArgs {
+    /// Lets an operation drop what will not be printed.
+    pub fn limit(&self, limits: &mut Limits) {
+        self.list.limit(limits);
+        if !self.dry_run {
+            limits.plan_rows = if self.yes { 0 } else { ASKED_ROWS_MAX };
+        }
+    }
+
+    /// Shows a plan's changes as `table` lays them out, asks, and applies it. With `--dry-run` the changes are the command's
+    /// data, and the result is `None`.
+    ///
+    /// # Errors
+    /// Also if nobody can be asked, or the answer is no.
+    pub async fn apply<C, D>(&self, plan: Plan<C, D>, table: impl FnOnce(C) -> Listing) -> Result<Option<D>> {
+        match plan.question {
+            Some((what, changes)) if self.dry_run => {
+                self.list.print(table(changes))?;
+                tell!("dry run: nothing was changed; this would {what}");
+                return Ok(None);
+            }
+            Some((what, changes)) if !self.yes => ask(&what, &table(changes))?,
+            Some(_) | None => {}
+        }
+        plan.apply.await.map(Some)
+    }
+}
+
+fn ask(what: &str, changes: &Listing) -> Result<()> {
+    if !io::stdin().is_terminal() {
+        let failure = Failure::usage(format!(
+            "this would {what}; cannot ask for confirmation because standard input is not a terminal"
+        ));
+        return Err(failure.hint("`--dry-run` shows what would change, `--yes` confirms").into());
+    }
+    for line in table::lines(changes, Screen { styled: false, ..Screen::new() }) {
+        tell!("{line}");
+    }
+    let mut out = io::stderr();
+    let _ = write!(out, "This will {}. Continue? [y/N] ", bounded_line(what)).and_then(|()| out.flush());
+    let mut answer = String::new();
+    io::stdin().lock().read_line(&mut answer)?;
+    if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {
+        return Ok(());
+    }
+    Err(Failure::refused("nothing was changed").into())
+}

@@ -1,0 +1,133 @@
+//! How commands show what they found: tables for eyes, JSON for programs, templates for scripts.
+
+mod cell;
+mod confirm;
+mod details;
+mod messages;
+mod progress;
+mod table;
+mod template;
+
+use std::io::{self, IsTerminal};
+
+use anyhow::Result;
+use clap::Args;
+use serde::Serialize;
+
+pub use self::cell::escaped;
+pub use self::confirm::ConfirmArgs;
+pub use self::messages::{message_listing, message_table};
+pub use self::progress::Progress;
+pub use self::template::Template;
+use super::output::write_data;
+use crate::admin::cluster::Limits;
+use crate::admin::record::{Listing, Record};
+use crate::admin::text::{append_json, Zone};
+
+/// How a list is to be printed.
+#[derive(Clone, Debug, Default, Args)]
+pub struct ListArgs {
+    #[command(flatten)]
+    pub json: JsonArg,
+    /// Print each row with this template: `{name}` is a JSON key of the row; `\t` and `\n` are escapes
+    #[arg(long, value_name = "TEMPLATE", conflicts_with = "json")]
+    pub format: Option<String>,
+}
+
+impl ListArgs {
+    /// Whether it is for eyes.
+    pub fn is_table(&self) -> bool {
+        !self.json.json && self.format.is_none()
+    }
+
+    /// Lets an operation drop what will not be printed.
+    pub fn limit(&self, limits: &mut Limits) {
+        if self.is_table() {
+            limits.listed_body_bytes = cell::SHORT_BODY_BYTES;
+        }
+    }
+
+    /// # Errors
+    /// If the template names a column that is not there.
+    pub fn print(&self, records: impl Into<Listing>) -> Result<()> {
+        self.print_listing(&records.into())
+    }
+
+    fn print_listing(&self, listing: &Listing) -> Result<()> {
+        let screen = Screen::new();
+        if self.json.json {
+            print_json(listing);
+        } else if let Some(text) = &self.format {
+            let template = Template::parse(text, listing)?;
+            for row in &listing.rows {
+                write_data(&template.fill(row, &screen));
+            }
+        } else {
+            print_lines(table::lines(listing, screen));
+        }
+        Ok(())
+    }
+}
+
+/// How one thing is to be printed.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct JsonArg {
+    /// Print JSON; times are milliseconds since 1970
+    #[arg(long)]
+    pub json: bool,
+}
+
+impl JsonArg {
+    /// For eyes, the fields with the `hidden` keys are left out.
+    pub fn print(self, record: impl Record, hidden: &[&str]) {
+        if self.json {
+            print_json(&record);
+        } else {
+            let listing = hidden.iter().fold(Listing::from(vec![record]), |listing, key| listing.titled(key, ""));
+            print_lines(details::lines(&listing, Screen::new()));
+        }
+    }
+}
+
+/// Prints a value as one line; `false` if nobody reads any more.
+pub fn print_json(value: &impl Serialize) -> bool {
+    let mut line = Vec::new();
+    append_json(&mut line, value, usize::MAX);
+    write_data(&line)
+}
+
+fn print_lines(lines: Vec<String>) {
+    for line in lines {
+        write_data(line.as_bytes());
+    }
+}
+
+/// Who reads standard output.
+#[derive(Clone, Copy, Debug)]
+pub struct Screen {
+    /// The zone of times that people type and read.
+    pub zone: Zone,
+    /// Standard output is a terminal that shows bold and colours.
+    styled: bool,
+    /// Standard output is a terminal.
+    pub terminal: bool,
+}
+
+impl Screen {
+    /// Standard output of this process.
+    pub fn new() -> Screen {
+        let terminal = io::stdout().is_terminal();
+        let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+            || std::env::var_os("TERM").is_none_or(|terminal| terminal == "dumb");
+        Screen { zone: Zone::LOCAL, styled: terminal && !plain, terminal }
+    }
+}
+
+/// Bold on a terminal.
+fn bold(text: &str, styled: bool) -> String {
+    if styled {
+        format!("\x1b[1m{text}\x1b[0m")
+    } else {
+        text.to_owned()
+    }
+}

@@ -1,0 +1,185 @@
+//! `/api/v1`: reads a request, checks who may make it, and runs its operation.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use http_body_util::{BodyExt, Limited};
+use hyper::body::Incoming;
+use hyper::header::{HeaderValue, SET_COOKIE};
+use hyper::http::request::Parts;
+use hyper::{Request, StatusCode};
+use percent_encoding::percent_decode_str;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{json, Map, Value};
+
+use super::guard::{header, Peer};
+use super::operation::{Operation, Parameters};
+use super::operations::OPERATIONS;
+use super::reply::{json_reply, success, Problem, Reply};
+use super::{login, openapi, Site};
+use crate::client::{ClientOptions, Credentials};
+use crate::env::real::process::on_blocking_thread;
+
+pub(super) const PREFIX: &str = "/api/v1/";
+/// Operations that run at one time. Each has a thread.
+pub(super) const OPERATIONS_MAX: usize = 4;
+const BODY_BYTES_MAX: usize = 1 << 20;
+/// How long a body may take to arrive, and an operation may wait for its turn.
+const WAIT_LIMIT: Duration = Duration::from_secs(10);
+
+pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incoming>) -> Result<Reply, Problem> {
+    let (head, body) = request.into_parts();
+    let (method, path) = (head.method.as_str(), &head.uri.path()[PREFIX.len() - 1..]);
+    if (method, path) == ("GET", "/openapi.json") {
+        return Ok(json_reply(StatusCode::OK, &openapi::document()));
+    }
+    let servers = site.servers.get().ok_or_else(|| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "starting"))?;
+    if path == "/session" {
+        return session(site, peer, &head, body).await;
+    }
+    let (operation, subject) = find(method, path)?;
+    let credentials = match login::is_required(site).await {
+        true => Some(login::identify(site, peer.remote, &head.headers).await?.ok_or_else(|| {
+            Problem::new(StatusCode::UNAUTHORIZED, "log in first").hint("programs use HTTP Basic authentication")
+        })?),
+        false => None,
+    };
+    let changes = method != "GET";
+    if changes && credentials.is_none() && !may_change_anonymously(site, peer, &head) {
+        let problem = Problem::forbidden("without access control, only the server's own machine may make changes");
+        return Err(problem.hint("turn access control on, or start with `--http-allow-changes`"));
+    }
+    let parameters = parameters(site, &head, body).await?;
+    let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
+    let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());
+    // Logged before it runs: the operation goes on if the client disconnects.
+    if changes && !is_dry_run {
+        tracing::info!(user, peer = %peer.remote, method, path, "a change is requested over HTTP");
+    }
+    let connection = (servers.nameservers.clone(), site.client_for(peer.remote, credentials));
+    let result = run(site, operation, subject, parameters, connection).await;
+    if let (true, Err(problem)) = (changes && !is_dry_run, &result) {
+        tracing::info!(user, method, path, status = problem.status().as_u16(), "the change has failed");
+        if [StatusCode::BAD_GATEWAY, StatusCode::GATEWAY_TIMEOUT].contains(&problem.status()) {
+            return result.map_err(|problem| problem.hint("the change may be incomplete"));
+        }
+    }
+    result
+}
+
+fn may_change_anonymously(site: &Site, peer: Peer, head: &Parts) -> bool {
+    site.args.http_allow_changes || peer.is_local(&head.headers)
+}
+
+fn find(method: &str, path: &str) -> Result<(&'static Operation, Option<String>), Problem> {
+    let here: Vec<_> = OPERATIONS.iter().filter_map(|operation| Some((operation, operation.matches(path)?))).collect();
+    match here.iter().find(|(operation, _)| operation.method == method) {
+        Some((operation, subject)) => {
+            Ok((operation, subject.map(|subject| percent_decode_str(subject).decode_utf8_lossy().into_owned())))
+        }
+        None if here.is_empty() => {
+            Err(Problem::new(StatusCode::NOT_FOUND, "no such operation").hint("/api/v1/openapi.json lists all"))
+        }
+        None => {
+            let methods: Vec<&str> = here.iter().map(|(operation, _)| operation.method).collect();
+            Err(Problem::new(StatusCode::METHOD_NOT_ALLOWED, format!("this path takes {}", methods.join(", "))))
+        }
+    }
+}
+
+/// Those of the query, and those of a JSON object in the body.
+async fn parameters(site: &Site, head: &Parts, body: Incoming) -> Result<Parameters, Problem> {
+    let mut parameters = Parameters::new();
+    for (name, value) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {
+        parameters.entry(name.into_owned()).or_default().push(value.into_owned());
+    }
+    let body = match select(Box::pin(Limited::new(body, BODY_BYTES_MAX).collect()), site.env.clock.sleep(WAIT_LIMIT))
+        .await
+    {
+        Either::Left((Ok(body), _)) => body.to_bytes(),
+        Either::Left((Err(_), _)) => {
+            return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "the body is incomplete or larger than 1 MiB"))
+        }
+        Either::Right(_) => return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
+    };
+    let object: Map<String, Value> = serde_json::from_slice(if body.is_empty() { b"{}" } else { &body[..] })
+        .map_err(|_| Problem::bad_request("the body is not a JSON object"))?;
+    for (name, value) in object {
+        for value in if let Value::Array(values) = value { values } else { vec![value] } {
+            let text = match value {
+                Value::Null => continue,
+                Value::String(text) => text,
+                Value::Bool(_) | Value::Number(_) => value.to_string(),
+                _ => return Err(Problem::bad_request(format!("`{name}` is no string, number or boolean"))),
+            };
+            parameters.entry(name.clone()).or_default().push(text);
+        }
+    }
+    Ok(parameters)
+}
+
+async fn run(
+    site: &Site,
+    operation: &'static Operation,
+    subject: Option<String>,
+    parameters: Parameters,
+    connection: (String, ClientOptions),
+) -> Result<Reply, Problem> {
+    let turn = match select(Box::pin(Arc::clone(&site.operations).acquire_owned()), site.env.clock.sleep(WAIT_LIMIT))
+        .await
+    {
+        Either::Left((turn, _)) => turn,
+        Either::Right(_) => return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many operations are running")),
+    };
+    let work = move || {
+        let _turn = turn;
+        operation.run(subject, parameters, connection)
+    };
+    on_blocking_thread(work).await.ok_or_else(Problem::internal)?
+}
+
+/// Who is logged in, and what they may do.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SessionState {
+    user: Option<String>,
+    login_required: bool,
+    may_change: bool,
+    /// Of the server.
+    version: &'static str,
+}
+
+/// Shows, begins or ends a login.
+async fn session(site: &Site, peer: Peer, head: &Parts, body: Incoming) -> Result<Reply, Problem> {
+    let is_required = login::is_required(site).await;
+    let (user, cookie) = match head.method.as_str() {
+        "GET" if is_required => {
+            (login::identify(site, peer.remote, &head.headers).await.ok().flatten().map(|it| it.user), None)
+        }
+        "GET" => (None, None),
+        "POST" if is_required => {
+            let mut given = parameters(site, head, body).await?;
+            let [user, secret] = ["user", "secret"].map(|name| given.remove(name).unwrap_or_default().concat());
+            (Some(user.clone()), Some(login::begin(site, peer.remote, Credentials::new(user, secret)).await?))
+        }
+        "POST" => return Err(Problem::bad_request("this cluster has no access control, so there is no login")),
+        "DELETE" => {
+            login::end(site, &head.headers);
+            (None, Some("; Max-Age=0".to_owned()))
+        }
+        _ => return Err(Problem::new(StatusCode::METHOD_NOT_ALLOWED, "this path takes GET, POST, DELETE")),
+    };
+    let may_change = if is_required { user.is_some() } else { may_change_anonymously(site, peer, head) };
+    let version = env!("CARGO_PKG_VERSION");
+    let data = json!(SessionState { user, login_required: is_required, may_change, version });
+    let mut reply = success(data.to_string().as_bytes(), Vec::new());
+    if let Some(value) = cookie {
+        let is_https = header(&head.headers, "origin").is_some_and(|origin| origin.starts_with("https:"));
+        let secure = if is_https { "; Secure" } else { "" };
+        let cookie = format!("{}={value}; Path=/api; HttpOnly; SameSite=Strict{secure}", login::COOKIE);
+        reply.headers_mut().insert(SET_COOKIE, HeaderValue::try_from(cookie).map_err(|_| Problem::internal())?);
+    }
+    Ok(reply)
+}

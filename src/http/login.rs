@@ -1,0 +1,228 @@
+//! Who a request comes from. The port keeps no users: it signs with the visitor's secret, and the brokers decide.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use base64::prelude::{Engine, BASE64_STANDARD};
+use hyper::{HeaderMap, StatusCode};
+
+use super::guard::header;
+use super::reply::Problem;
+use super::Site;
+use crate::client::{Client, ClientOptions, Credentials, Error, Scope};
+use crate::config::security::AccessConfig;
+use crate::env::LogLimit;
+use crate::proto::remoting::response;
+use crate::server::new_secret;
+
+pub(super) const COOKIE: &str = "metaq_session";
+const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
+/// How long the brokers' word on credentials, or on needing none, is believed.
+const VERDICT_LIFETIME: Duration = Duration::from_secs(30);
+/// How often refused logins from one address are logged.
+const LOG_EVERY: Duration = Duration::from_secs(1);
+const SESSIONS_MAX: usize = 1024;
+const CREDENTIALS_BYTES_MAX: usize = 4096;
+
+/// What this process knows about the cluster's access control.
+pub(crate) enum Protection {
+    Off,
+    /// `has_exceptions`: a broker may serve an address or a request without checking the secret.
+    On {
+        has_exceptions: bool,
+    },
+    /// It has no broker, and asks one, with these options if they differ from its own TLS settings.
+    Unknown(Option<Box<ClientOptions>>),
+}
+
+impl Protection {
+    pub(super) fn of(access: &AccessConfig) -> Protection {
+        match access.is_on() {
+            true => Protection::On { has_exceptions: access.acl_enable || !access.authentication_whitelist.is_empty() },
+            false => Protection::Off,
+        }
+    }
+
+    /// Whether every request is known to need a secret.
+    pub(super) fn is_strict(&self) -> bool {
+        matches!(self, Protection::On { has_exceptions: false })
+    }
+
+    pub(super) fn client(&self) -> Option<ClientOptions> {
+        match self {
+            Protection::Unknown(options) => options.as_deref().cloned(),
+            Protection::Off | Protection::On { .. } => None,
+        }
+    }
+}
+
+pub(super) struct Logins {
+    protection: Protection,
+    /// Whether brokers refused an anonymous request, and when.
+    needs_login: Mutex<Option<(bool, Duration)>>,
+    /// By cookie, or by `Authorization` header and address.
+    sessions: Mutex<BTreeMap<String, Session>>,
+    refusals: Mutex<LogLimit<IpAddr>>,
+}
+
+#[derive(Clone)]
+struct Session {
+    credentials: Credentials,
+    begun: Duration,
+    verified: Duration,
+}
+
+impl Logins {
+    pub(super) fn new(protection: Protection) -> Logins {
+        let refusals = Mutex::new(LogLimit::new(LOG_EVERY));
+        Logins { protection, refusals, needs_login: Mutex::default(), sessions: Mutex::default() }
+    }
+
+    fn save(&self, key: String, session: Session) {
+        let mut sessions = lock(&self.sessions);
+        sessions.insert(key, session);
+        if sessions.len() > SESSIONS_MAX {
+            let idlest = sessions.iter().min_by_key(|(_, session)| session.verified).map(|(key, _)| key.clone());
+            sessions.retain(|key, _| Some(key) != idlest.as_ref());
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Whether the cluster has access control. While no broker responds, the last verdict holds.
+pub(super) async fn is_required(site: &Site) -> bool {
+    let (now, known) = (site.env.clock.monotonic(), *lock(&site.logins.needs_login));
+    match (&site.logins.protection, known) {
+        (Protection::Off, _) => false,
+        (Protection::On { .. }, _) => true,
+        (Protection::Unknown(_), Some((verdict, at))) if now < at + VERDICT_LIFETIME => verdict,
+        (Protection::Unknown(_), _) => {
+            match is_accepted(site, ClientOptions { credentials: None, ..site.client.clone() }).await {
+                Ok(accepted) => lock(&site.logins.needs_login).insert((!accepted, now)).0,
+                Err(_) => known.is_some_and(|(verdict, _)| verdict),
+            }
+        }
+    }
+}
+
+/// The verified credentials of a request: from HTTP Basic authentication, or from its session.
+pub(super) async fn identify(
+    site: &Site,
+    visitor: SocketAddr,
+    headers: &HeaderMap,
+) -> Result<Option<Credentials>, Problem> {
+    let basic = header(headers, "authorization").filter(|value| value.starts_with("Basic "));
+    let basic_here = basic.map(|basic| format!("{basic};{}", visitor.ip()));
+    let Some(key) = basic_here.as_deref().or(token(headers)) else { return Ok(None) };
+    let (now, known) = (site.env.clock.monotonic(), lock(&site.logins.sessions).get(key).cloned());
+    let (credentials, begun) = match (known.filter(|session| now < session.begun + SESSION_LIFETIME), basic) {
+        (Some(session), _) if now < session.verified + VERDICT_LIFETIME => return Ok(Some(session.credentials)),
+        (Some(session), _) => {
+            verify(site, visitor, &session.credentials).await?;
+            (session.credentials, session.begun)
+        }
+        (None, Some(basic)) => (log_in(site, visitor, decode(basic).ok_or_else(wrong_credentials)?).await?, now),
+        (None, None) => return Ok(None),
+    };
+    site.logins.save(key.to_owned(), Session { credentials: credentials.clone(), begun, verified: now });
+    Ok(Some(credentials))
+}
+
+/// Returns the new session's token.
+pub(super) async fn begin(site: &Site, visitor: SocketAddr, credentials: Credentials) -> Result<String, Problem> {
+    let credentials = log_in(site, visitor, credentials).await?;
+    let (token, now) = (new_secret(&site.env), site.env.clock.monotonic());
+    site.logins.save(token.clone(), Session { credentials, begun: now, verified: now });
+    Ok(token)
+}
+
+pub(super) fn end(site: &Site, headers: &HeaderMap) {
+    if let Some(token) = token(headers) {
+        lock(&site.logins.sessions).remove(token);
+    }
+}
+
+fn token(headers: &HeaderMap) -> Option<&str> {
+    header(headers, "cookie")?.split(';').find_map(|cookie| cookie.trim().strip_prefix(COOKIE)?.strip_prefix('='))
+}
+
+fn decode(basic: &str) -> Option<Credentials> {
+    let text = String::from_utf8(BASE64_STANDARD.decode(basic.strip_prefix("Basic ")?.trim()).ok()?).ok()?;
+    text.split_once(':').map(|(user, secret)| Credentials::new(user, secret))
+}
+
+fn wrong_credentials() -> Problem {
+    Problem::new(StatusCode::UNAUTHORIZED, "the user does not exist, or the secret is wrong")
+}
+
+/// Verifies a new login, and logs the outcome.
+async fn log_in(site: &Site, visitor: SocketAddr, credentials: Credentials) -> Result<Credentials, Problem> {
+    let (verdict, user) = (verify(site, visitor, &credentials).await, credentials.user.as_str());
+    match verdict.as_ref().map_err(|problem| problem.status().as_u16()) {
+        Ok(()) => tracing::info!(peer = %visitor, user, "a login over HTTP"),
+        Err(status) => {
+            let (mut refusals, now) = (lock(&site.logins.refusals), site.env.clock.monotonic_ms());
+            for (peer, held_back) in refusals.on_tick(now).into_iter().filter(|(_, held_back)| *held_back > 0) {
+                tracing::warn!(%peer, held_back, "more logins over HTTP were refused");
+            }
+            if refusals.pass(visitor.ip(), now).is_some() {
+                tracing::warn!(peer = %visitor, status, user, "a login over HTTP was refused");
+            }
+        }
+    }
+    verdict.map(|()| credentials)
+}
+
+async fn verify(site: &Site, visitor: SocketAddr, credentials: &Credentials) -> Result<(), Problem> {
+    let is_too_long = credentials.user.len() + credentials.secret.reveal().len() > CREDENTIALS_BYTES_MAX;
+    if is_too_long || !is_accepted(site, site.client_for(visitor, Some(credentials.clone()))).await? {
+        return Err(wrong_credentials());
+    }
+    // If the brokers trust this process's address, their yes says nothing about the visitor.
+    let decoy = Credentials::new(&credentials.user, new_secret(&site.env));
+    let decoy = ClientOptions { credentials: Some(decoy), ..site.client.clone() };
+    if !site.logins.protection.is_strict() && is_accepted(site, decoy).await? {
+        let problem = Problem::forbidden("the brokers accept any secret from the console, so it cannot verify a login");
+        return Err(problem.hint("take the console's address and request 28 off the brokers' whitelists"));
+    }
+    Ok(())
+}
+
+/// Whether the first broker that responds authenticates these credentials. The user needs no right for that.
+async fn is_accepted(site: &Site, options: ClientOptions) -> anyhow::Result<bool> {
+    let _turn = site.operations.acquire().await?;
+    let nameservers = site.servers.get().map_or("", |servers| &servers.nameservers);
+    let client = Client::within(&site.env, nameservers, Scope::default(), options)?;
+    let verdict = ask_brokers(&client).await;
+    client.close().await;
+    verdict
+}
+
+async fn ask_brokers(client: &Client) -> anyhow::Result<bool> {
+    let admin = client.admin();
+    let mut failure = crate::admin::Failure::unreachable("no broker is registered").into();
+    let brokers = admin.clusters().await?.broker_addr_table;
+    let addresses: Vec<String> = brokers.into_values().flat_map(|broker| broker.broker_addrs.into_values()).collect();
+    for address in addresses {
+        match admin.broker_state(&address).await {
+            Ok(_) => return Ok(true),
+            // RocketMQ 4 refuses with SYSTEM_ERROR. Only the text tells a missing right from a wrong secret.
+            Err(Error::Refused { code: response::NO_PERMISSION | response::SYSTEM_ERROR, remark, .. }) => {
+                return Ok(lacks_only_a_right(&remark))
+            }
+            Err(error) => failure = error.into(),
+        }
+    }
+    Err(failure)
+}
+
+/// A refusal can repeat the user's name, so a wrong secret's is ruled out first.
+fn lacks_only_a_right(remark: &str) -> bool {
+    let is_right = ["access denied", "no permission to access", "Need admin permission"];
+    !remark.starts_with("authentication") && is_right.iter().any(|phrase| remark.contains(phrase))
+}

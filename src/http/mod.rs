@@ -1,0 +1,248 @@
+//! The HTTP port: metrics, health checks, the JSON API and the console. It has a thread of its own, so no page delays a send.
+
+mod api;
+mod guard;
+mod listen;
+mod login;
+mod openapi;
+mod operation;
+mod operations;
+mod pages;
+mod probes;
+mod probes_failover;
+mod reply;
+mod routes;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use anyhow::{Context, Result};
+use clap::Args;
+use tokio::runtime::Handle;
+use tokio::sync::{oneshot, Semaphore};
+
+pub(crate) use self::login::Protection;
+use crate::actors::controller::ControllerHandle;
+use crate::actors::nameserver::NameServerHandle;
+use crate::actors::security::{self, with_tls_file, Security};
+use crate::admin::address::{reachable, resolve, resolve_bind_address};
+use crate::client::{ClientOptions, Credentials};
+use crate::config::broker::{BrokerSettings, ExtraConfig};
+use crate::config::security::SecurityConfig;
+use crate::env::{Env, Executor, Millis};
+use crate::net::tls::self_signed;
+use crate::net::Entrance;
+use crate::server::BrokerHandle;
+use crate::server::Watched;
+
+/// Where `up` and `console` listen unless told otherwise. RocketMQ's dashboard has this port.
+pub(crate) const DEFAULT_ADDRESS: &str = "127.0.0.1:8082";
+const HEADING: &str = "HTTP";
+
+/// The HTTP options of a server.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct HttpArgs {
+    /// Serve the console, the API, /metrics, /healthz, /readyz and /masterz at this address, or `off` (default:
+    /// 127.0.0.1:8082 for `up` and `console`, otherwise off)
+    #[arg(long, value_name = "HOST:PORT", help_heading = HEADING)]
+    pub http: Option<String>,
+    /// Without access control, accept changes from other machines too
+    #[arg(long, help_heading = HEADING)]
+    http_allow_changes: bool,
+    /// A host name, besides `localhost`, that requests may use, such as a reverse proxy's; repeatable
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
+    http_host: Vec<String>,
+    /// Refuse other host names for the console and the API at every address, as over loopback; for containers
+    #[arg(long, help_heading = HEADING)]
+    http_check_host: bool,
+}
+
+/// The server that the port belongs to.
+pub(crate) struct Host {
+    pub security: SecurityConfig,
+    /// The folder of its self-signed certificate.
+    pub folder: PathBuf,
+    /// The names for that certificate.
+    pub names: Vec<String>,
+    pub protection: Protection,
+    /// Where `metricsExporterType` wants a port, and `metricsPlainText`.
+    pub exporter: Option<(SocketAddr, bool)>,
+}
+
+impl Host {
+    pub(crate) fn of_broker(settings: &BrokerSettings, address: SocketAddr) -> Result<Host> {
+        let BrokerSettings { config, extra, security, access, .. } = settings;
+        let exporter = extra.exports_metrics().then(|| exporter_address(extra, address)).transpose()?;
+        Ok(Host {
+            security: security.clone(),
+            folder: config.store_path_root_dir.as_str().into(),
+            names: settings.host_names(),
+            protection: Protection::of(access),
+            exporter: exporter.map(|address| (address, extra.metrics_plain_text)),
+        })
+    }
+}
+
+fn exporter_address(extra: &ExtraConfig, broker: SocketAddr) -> Result<SocketAddr> {
+    match extra.metrics_prom_exporter_host.trim() {
+        "" => Ok(SocketAddr::new(broker.ip(), extra.metrics_prom_exporter_port)),
+        host => resolve_bind_address(host, extra.metrics_prom_exporter_port),
+    }
+}
+
+/// What a port serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Console,
+    /// Only metrics and health checks. With `is_plain`, metrics need no TLS.
+    Exporter {
+        is_plain: bool,
+    },
+}
+
+/// The servers of this process, once they have started.
+struct Servers {
+    /// The NameServers that the API asks.
+    nameservers: String,
+    own_nameserver: Option<SocketAddr>,
+    nameserver_security: Option<Security>,
+    controller: Option<ControllerHandle>,
+    brokers: Vec<Watched>,
+}
+
+/// What all requests share.
+struct Site {
+    env: Env,
+    args: HttpArgs,
+    entrance: Arc<Entrance>,
+    /// How the API connects to the cluster, without credentials.
+    client: ClientOptions,
+    /// Names visitors to the brokers. It has the inner credentials only if there is no whitelist: one that holds a reverse
+    /// proxy's address would give every visitor all rights.
+    voucher: Env,
+    logins: login::Logins,
+    servers: OnceLock<Servers>,
+    /// The runtime of the servers.
+    runtime: Handle,
+    started: Millis,
+    operations: Arc<Semaphore>,
+    scrapes: Arc<Semaphore>,
+    /// Room for responses that clients have not read, in KiB.
+    unread: Arc<Semaphore>,
+}
+
+impl Site {
+    /// How the API connects for a visitor, whose address then counts for rights and in the brokers' logs.
+    fn client_for(&self, visitor: SocketAddr, credentials: Option<Credentials>) -> ClientOptions {
+        ClientOptions { credentials, on_behalf: Some(self.voucher.on_behalf_of(visitor)), ..self.client.clone() }
+    }
+}
+
+/// The HTTP ports of this process. Dropping it closes them.
+#[derive(Default)]
+pub(crate) struct Http {
+    running: Option<(Box<dyn Executor>, Arc<Site>)>,
+    /// The lines that name them, for standard output.
+    pub lines: Vec<String>,
+}
+
+impl Http {
+    /// Listens at once, so that health checks are answered while a store recovers. With `by_default` it tries the default
+    /// address if `args` names none. `note` gets what the operator should know.
+    pub(crate) async fn start(env: &Env, args: HttpArgs, by_default: bool, host: Host, note: fn(&str)) -> Result<Http> {
+        let console =
+            args.http.as_deref().or(by_default.then_some(DEFAULT_ADDRESS)).filter(|address| *address != "off");
+        let console = console.map(resolve).transpose()?.map(|address| (Purpose::Console, address));
+        let exporter = host.exporter.map(|(address, is_plain)| (Purpose::Exporter { is_plain }, address));
+        let ports: Vec<_> = console.into_iter().chain(exporter).collect();
+        if ports.is_empty() {
+            return Ok(Http::default());
+        }
+        let thread = env.net.start_thread("http".to_owned())?.context("HTTP needs a thread")?;
+        let (env, runtime, (started, outcome)) = (env.clone(), Handle::current(), oneshot::channel());
+        thread.spawn(Box::pin(async move {
+            let _ = started.send(open(env, runtime, args, host, ports, note).await);
+        }));
+        let (site, lines) = outcome.await??;
+        Ok(Http { running: Some((thread, site)), lines })
+    }
+
+    /// Serves these servers from now on.
+    pub(crate) fn serve(&self, nameservers: String, own: Option<&NameServerHandle>, brokers: &[BrokerHandle]) {
+        if let Some((_, site)) = &self.running {
+            let brokers = brokers.iter().map(BrokerHandle::watched).collect();
+            let own_nameserver = own.map(|own| reachable(own.address()));
+            let controller = own.and_then(NameServerHandle::controller);
+            let nameserver_security = own.map(|own| own.security.clone());
+            site.servers.get_or_init(|| Servers {
+                nameservers,
+                own_nameserver,
+                nameserver_security,
+                controller,
+                brokers,
+            });
+        }
+    }
+}
+
+/// Runs on the HTTP thread, which then owns the sockets.
+async fn open(
+    env: Env,
+    runtime: Handle,
+    args: HttpArgs,
+    Host { security, folder, mut names, protection, .. }: Host,
+    ports: Vec<(Purpose, SocketAddr)>,
+    note: fn(&str),
+) -> Result<(Arc<Site>, Vec<String>)> {
+    let mut listeners = Vec::new();
+    for (purpose, address) in ports {
+        names.push(address.ip().to_string());
+        match env.net.listen(address).await {
+            Ok(listener) => listeners.push((purpose, listener)),
+            Err(error) if purpose == Purpose::Console && args.http.is_none() => {
+                note(&format!(
+                    "warning: no console: cannot listen on {address}: {error}; choose an address with --http"
+                ));
+            }
+            Err(error) => return Err(error).with_context(|| format!("cannot listen on {address}")),
+        }
+    }
+    let security = with_tls_file(&env, &security)?;
+    let place = security::Site { folder: &folder, names, member_cas: "" };
+    let Security { entrance, env: member, .. } = Security::open(&env, &security, place).await?;
+    let is_enforcing = security.mode() == "enforcing";
+    let own = match security.server_cert_path.as_str() {
+        "" => Some(self_signed::files_in(&folder).certificate).filter(|file| env.disk.exists(file)),
+        path => Some(path.into()),
+    };
+    let tls = (security.client_tls || is_enforcing).then(|| security::client_options(&security, own));
+    let site = Arc::new(Site {
+        client: protection.client().unwrap_or(ClientOptions { tls, ..ClientOptions::new() }),
+        voucher: if protection.is_strict() { member } else { env.clone() },
+        logins: login::Logins::new(protection),
+        servers: OnceLock::new(),
+        started: env.clock.now(),
+        operations: Arc::new(Semaphore::new(api::OPERATIONS_MAX)),
+        scrapes: Arc::new(Semaphore::new(1)),
+        unread: Arc::new(Semaphore::new(listen::UNREAD_BYTES_MAX >> 10)),
+        env,
+        args,
+        entrance,
+        runtime,
+    });
+    let mut lines = Vec::new();
+    for (purpose, listener) in listeners {
+        let needs_tls = is_enforcing && purpose != Purpose::Exporter { is_plain: true };
+        if needs_tls && purpose != Purpose::Console {
+            note("note: /metrics needs TLS, like the other ports; `metricsPlainText=true` serves it without");
+        }
+        let url = format!("{}://{}", if needs_tls { "https" } else { "http" }, reachable(listener.local_addr()?));
+        lines.push(match purpose {
+            Purpose::Console => format!("console     {url}"),
+            Purpose::Exporter { .. } => format!("metrics     {url}/metrics"),
+        });
+        Handle::current().spawn(listen::accept(Arc::clone(&site), listener, purpose));
+    }
+    Ok((site, lines))
+}

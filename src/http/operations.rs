@@ -1,0 +1,94 @@
+//! The API's routes. Each has a request line, the command that does the same, a summary, and an operation of `admin`.
+//!
+//! A segment in braces is the operation's first positional argument. Its other arguments are the route's parameters.
+
+use std::sync::LazyLock;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::operation::Operation;
+use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats};
+use crate::admin::messages::records::Message;
+use crate::admin::messages::send::{SendMessages, SentMessage};
+use crate::admin::messages::{self, read, send, trace};
+use crate::admin::users::{self, CreateUser, Secret};
+use crate::admin::{dead_letters, groups, rights, topics, transactions, Cluster, Failure, Partial};
+
+/// Messages that a read of a topic returns at most, unless it says how many.
+const MESSAGES_DEFAULT: u64 = 100;
+
+#[rustfmt::skip]
+pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
+    Operation::new("GET /health", "cluster health", "Check the health of NameServers and brokers", async |cluster, args| Ok(health::check(&cluster, &args).await)),
+    Operation::new("GET /stats", "cluster stats", "Show each broker's throughput, log size and disk usage", stats::stats),
+    Operation::new("GET /stats/topics", "topic stats", "Show message counts and throughput per topic", topics::stats),
+    Operation::new("GET /brokers", "cluster list", "List brokers with their role, address and replication state", list::list),
+    Operation::new("GET /brokers/{name}/settings", "cluster config", "Show the settings of a broker or NameServer", settings::show),
+    Operation::new("PATCH /brokers/{name}/settings", "cluster config set", "Change settings of running servers", settings::set::set),
+    Operation::new("POST /brokers/{name}/drain", "broker drain", "Stop routing sends to a broker", drain::drain),
+    Operation::new("POST /brokers/{name}/undrain", "broker undrain", "Route sends to a drained broker again", drain::undrain),
+    Operation::planned("POST /brokers/{name}/promote", "broker promote", "Promote a slave to master", promote::promote),
+    Operation::planned("POST /brokers/{name}/forget", "broker forget", "Remove a member from a group with failover", orders::forget),
+    Operation::planned("POST /brokers/{name}/manual", "broker manual", "End automatic failover for a group", orders::manual),
+    Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
+    Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),
+    Operation::new("GET /topics", "topic list", "List topics", topics::list),
+    Operation::new("POST /topics", "topic create", "Create a topic on every broker", topics::change::create),
+    Operation::new("GET /topics/{topic}", "topic show", "Show a topic's queues, offsets and consumer groups", topics::show),
+    Operation::new("PATCH /topics/{topic}", "topic update", "Change a topic's queues, permission or attributes", topics::change::update),
+    Operation::planned("DELETE /topics/{topic}", "topic delete", "Delete a topic and its messages", topics::change::delete),
+    Operation::new("GET /topics/{topic}/messages", "tail", "Read messages of a topic", read_messages),
+    Operation::new("POST /topics/{topic}/messages", "send", "Send messages", send_messages),
+    Operation::new("GET /messages", "message find", "Find messages by key", async |cluster, args| messages::find(cluster, args).await?.complete()),
+    Operation::new("GET /messages/{id}", "message show", "Show a message by its id", messages::show),
+    Operation::new("GET /messages/{id}/trace", "message trace", "Show which clients sent and consumed a message", trace::trace),
+    Operation::new("GET /groups", "group list", "List consumer groups", groups::list),
+    Operation::new("POST /groups", "group create", "Create a group on every broker", groups::change::create),
+    Operation::new("GET /groups/{group}", "group show", "Show a group's settings, members and subscriptions", groups::show),
+    Operation::new("PATCH /groups/{group}", "group update", "Change a group's settings", groups::change::update),
+    Operation::planned("DELETE /groups/{group}", "group delete", "Delete a group's settings and offsets", groups::remove::delete),
+    Operation::new("GET /groups/{group}/lag", "group lag", "Show a group's lag in each queue", async |cluster, args| Ok(groups::lag::lag(cluster, args).await?.queues)),
+    Operation::planned("POST /groups/{group}/reset", "group reset", "Reset a group's offsets in a topic", groups::reset::reset),
+    Operation::new("GET /dead-letters", "dlq list", "List groups that have dead letters", dead_letters::list),
+    Operation::new("GET /dead-letters/{group}", "dlq show", "Show a group's dead letters", dead_letters::show),
+    Operation::planned("POST /dead-letters/{group}/redrive", "dlq redrive", "Redeliver a group's dead letters", async |cluster, args| {
+        Ok(dead_letters::redrive::redrive(cluster, args).await?.and_then(|done| done.map(Partial::complete).transpose()))
+    }),
+    Operation::new("GET /transactions", "txn list", "List unresolved transactions", transactions::list),
+    Operation::new("GET /transactions/{id}", "txn show", "Show a transaction's half message", async |cluster, args| Ok(transactions::show(cluster, args).await?.0)),
+    Operation::planned("POST /transactions/{id}/commit", "txn commit", "Commit a transaction on behalf of its producer", transactions::commit),
+    Operation::planned("POST /transactions/{id}/rollback", "txn rollback", "Roll back a transaction on behalf of its producer", transactions::rollback),
+    Operation::new("GET /users", "user list", "List the users", users::list),
+    Operation::new("POST /users", "user create", "Create a user without rights, and return its secret", create_user),
+    Operation::planned("DELETE /users/{name}", "user delete", "Delete a user and its rights", users::delete),
+    Operation::new("GET /users/{name}/rights", "acl list", "List a user's entries", rights::list),
+    Operation::new("POST /users/{name}/grant", "acl grant", "Add actions to a user's entries", rights::grant),
+    Operation::new("POST /users/{name}/revoke", "acl revoke", "Take actions out of a user's entries", rights::revoke),
+]);
+
+/// A released parameter of a route that changes nothing.
+#[derive(Args)]
+struct IdleDryRun {
+    /// Has no effect
+    #[arg(long)]
+    dry_run: bool,
+}
+
+async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result<Vec<Message>> {
+    args.max = args.max.or(args.last.is_none().then_some(MESSAGES_DEFAULT));
+    read::list(cluster, args).await
+}
+
+async fn send_messages(cluster: Cluster, args: SendMessages) -> Result<Vec<SentMessage>> {
+    if args.bodies.is_empty() {
+        return Err(Failure::usage("the parameter `body` is missing").into());
+    }
+    send::send(cluster, args).await
+}
+
+async fn create_user(cluster: Cluster, args: CreateUser) -> Result<String> {
+    let mut secret = String::new();
+    users::create(&cluster, args, Secret::Generated(&mut |generated| generated.clone_into(&mut secret))).await?;
+    Ok(secret)
+}

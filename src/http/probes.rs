@@ -1,0 +1,148 @@
+//! `/metrics`, `/healthz`, `/readyz` and `/masterz`: the state of this process's own servers. They need no login.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::{select, Either};
+use hyper::StatusCode;
+
+use super::probes_failover::{add_controller, controller_failure, member_failure};
+use super::reply::{reply, Problem, Reply};
+use super::Site;
+use crate::actors::broker::role::serving::check_master;
+use crate::admin::brokers::health::own_failure;
+use crate::client::{Client, Scope};
+use crate::env::real::{self, process};
+use crate::frontend::metrics::{add_broker, add_security, Report};
+use crate::frontend::Backend;
+use crate::server::Watched;
+
+const TEXT: &str = "text/plain; charset=utf-8";
+const METRICS_TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
+/// How long the servers' thread may take to run a task.
+const STALL_LIMIT: Duration = Duration::from_secs(5);
+const STALLED: &str = "the server's thread does not respond";
+
+const READY: (&str, &str) = ("metaq_ready", "1 if /readyz responds with 200.");
+const BROKERS: (&str, &str) = ("metaq_registered_brokers", "Masters and slaves that this NameServer knows.");
+
+/// Fails only if the servers' thread hangs, which a restart cures. Recovering a store may keep it busy.
+pub(super) async fn liveness(site: &Site) -> Reply {
+    let is_alive = site.servers.get().is_none()
+        || matches!(select(site.runtime.spawn(async {}), site.env.clock.sleep(STALL_LIMIT)).await, Either::Left(_));
+    verdict((!is_alive).then(|| STALLED.to_owned()))
+}
+
+pub(super) async fn readiness(site: &Arc<Site>) -> Result<Reply, Problem> {
+    in_turn(site, |site| verdict(failure(site))).await
+}
+
+/// Passes only where the master serves. It asks on the servers' thread, so a master that hangs fails it.
+pub(super) async fn mastership(site: &Site) -> Reply {
+    let brokers: Vec<_> = brokers(site).collect();
+    let asked = site.runtime.spawn(async move {
+        let mut failure = "no broker runs here".to_owned();
+        for broker in brokers {
+            failure = check_master(&broker.node, &broker.tables, &broker.replication).await.err()?.to_string();
+        }
+        Some(failure)
+    });
+    verdict(match select(asked, site.env.clock.sleep(STALL_LIMIT)).await {
+        Either::Left((Ok(failure), _)) => failure,
+        Either::Left((Err(_), _)) | Either::Right(_) => Some(STALLED.to_owned()),
+    })
+}
+
+pub(super) async fn metrics(site: &Arc<Site>) -> Result<Reply, Problem> {
+    let registered = match site.servers.get().and_then(|servers| servers.own_nameserver) {
+        Some(nameserver) => registered_brokers(site, nameserver).await,
+        None => None,
+    };
+    in_turn(site, move |site| {
+        let mut report = Report::default();
+        brokers(site).for_each(|broker| add_broker(&mut report, &broker));
+        registered.into_iter().for_each(|count| report.gauge(BROKERS, &[], count as f64));
+        if let Some(controller) = site.servers.get().and_then(|servers| servers.controller.as_ref()) {
+            add_controller(&mut report, &controller.status());
+        }
+        report.gauge(READY, &[], f64::from(u8::from(failure(site).is_none())));
+        add_other_guards(&mut report, site);
+        add_process(&mut report, site);
+        reply(StatusCode::OK, METRICS_TEXT, report.into_text())
+    })
+    .await
+}
+
+/// Runs work that may wait for the disk, one at a time.
+async fn in_turn(site: &Arc<Site>, work: impl FnOnce(&Site) -> Reply + Send + 'static) -> Result<Reply, Problem> {
+    let (turn, site) = (Arc::clone(&site.scrapes).acquire_owned().await, Arc::clone(site));
+    let reply = process::on_blocking_thread(move || {
+        let _turn = turn;
+        work(&site)
+    });
+    reply.await.ok_or_else(Problem::internal)
+}
+
+fn verdict(failure: Option<String>) -> Reply {
+    match failure {
+        None => reply(StatusCode::OK, TEXT, "ok\n"),
+        Some(why) => reply(StatusCode::SERVICE_UNAVAILABLE, TEXT, format!("{why}\n")),
+    }
+}
+
+fn brokers(site: &Site) -> impl Iterator<Item = Arc<Backend>> + use<'_> {
+    site.servers.get().into_iter().flat_map(|servers| &servers.brokers).filter_map(Watched::upgrade)
+}
+
+fn failure(site: &Site) -> Option<String> {
+    let Some(servers) = site.servers.get() else { return Some("starting".to_owned()) };
+    let of_controller = servers.controller.as_ref().and_then(|controller| controller_failure(&controller.status()));
+    of_controller.or_else(|| {
+        servers.brokers.iter().find_map(|broker| {
+            let Some(broker) = broker.upgrade() else { return Some("stopping".to_owned()) };
+            let of_member = broker.node.failover.as_ref().and_then(|failover| member_failure(&failover.standing()));
+            // Replicas fill their disks together, and consumers have no other address. A master that others can relieve hands over.
+            let has_one_address =
+                broker.node.failover.is_some() && !broker.node.settings().extra.service_address.is_empty();
+            of_member.or_else(|| (!has_one_address).then(|| own_failure(broker.status().runtime_info()))?)
+        })
+    })
+}
+
+async fn registered_brokers(site: &Site, nameserver: SocketAddr) -> Option<usize> {
+    let client = Client::within(&site.env, &nameserver.to_string(), Scope::default(), site.client.clone()).ok()?;
+    let clusters = client.admin().clusters().await;
+    client.close().await;
+    Some(clusters.ok()?.broker_addr_table.values().map(|broker| broker.broker_addrs.len()).sum())
+}
+
+/// The certificates and refusals of the NameServer, or those of `metaq console`.
+fn add_other_guards(report: &mut Report, site: &Site) {
+    let Some(servers) = site.servers.get() else { return };
+    let (kind, entrance, audit) = match &servers.nameserver_security {
+        Some(security) => ("nameserver", &security.entrance, Some(&*security.audit)),
+        None if servers.brokers.is_empty() => ("console", &site.entrance, None),
+        None => return,
+    };
+    report.set_common_labels(&[("node_type", kind)]);
+    add_security(report, entrance, audit);
+    report.set_common_labels(&[]);
+}
+
+/// Figures that the system does not have are left out.
+fn add_process(report: &mut Report, site: &Site) {
+    let id = std::process::id();
+    if let Ok(time) = process::cpu_time(id) {
+        report.counter(("process_cpu_seconds_total", "User and system CPU time."), &[], time.as_secs_f64());
+    }
+    for (name, value) in [
+        (("process_resident_memory_bytes", "Resident memory, with mapped files."), process::resident_memory().ok()),
+        (("metaq_anonymous_memory_bytes", "Resident memory without mapped files."), process::anonymous_memory(id).ok()),
+        (("process_open_fds", "Open file descriptors."), process::open_files(id).ok().map(|count| count as u64)),
+        (("process_max_fds", "The limit of open file descriptors."), Some(real::open_files_max() as u64)),
+        (("process_start_time_seconds", "Start time, in seconds since 1970."), Some(site.started.0 as u64 / 1000)),
+    ] {
+        value.into_iter().for_each(|value| report.gauge(name, &[], value as f64));
+    }
+}

@@ -1,0 +1,105 @@
+//! Responses, and the status code of each kind of failure.
+
+use hyper::header::{self, HeaderValue};
+use hyper::{Response, StatusCode};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{json, Value};
+
+use crate::admin::failure::{self, Kind};
+use crate::client::Error;
+use crate::proto::remoting::response;
+
+const POLICY: &str = "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
+
+pub(super) type Reply = Response<Vec<u8>>;
+
+/// A response with the headers that all have.
+pub(super) fn reply(status: StatusCode, content_type: &'static str, body: impl Into<Vec<u8>>) -> Reply {
+    let mut reply = Response::new(body.into());
+    *reply.status_mut() = status;
+    for (name, value) in [
+        (header::CONTENT_TYPE, content_type),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::REFERRER_POLICY, "same-origin"),
+        (header::CACHE_CONTROL, "no-store"),
+    ] {
+        reply.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    reply
+}
+
+pub(super) fn json_reply(status: StatusCode, value: &Value) -> Reply {
+    reply(status, "application/json", format!("{value}\n"))
+}
+
+/// The response of an operation that has succeeded. `data` is JSON.
+pub(super) fn success(data: &[u8], notes: Vec<String>) -> Reply {
+    let end = format!(",\"notes\":{}}}\n", Value::from(notes));
+    reply(StatusCode::OK, "application/json", [b"{\"data\":", data, end.as_bytes()].concat())
+}
+
+/// Why a request has failed.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Problem {
+    #[serde(skip)]
+    status: StatusCode,
+    error: String,
+    hints: Vec<String>,
+}
+
+impl Problem {
+    pub(super) fn new(status: StatusCode, error: impl Into<String>) -> Problem {
+        Problem { status, error: error.into(), hints: Vec::new() }
+    }
+
+    pub(super) fn bad_request(error: impl Into<String>) -> Problem {
+        Problem::new(StatusCode::BAD_REQUEST, error)
+    }
+
+    pub(super) fn forbidden(error: impl Into<String>) -> Problem {
+        Problem::new(StatusCode::FORBIDDEN, error)
+    }
+
+    /// For work that has panicked.
+    pub(super) fn internal() -> Problem {
+        Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error; see the server's log")
+    }
+
+    pub(super) fn hint(mut self, hint: impl Into<String>) -> Problem {
+        self.hints.push(hint.into());
+        self
+    }
+
+    pub(super) fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    pub(super) fn into_reply(self) -> Reply {
+        json_reply(self.status, &json!(self))
+    }
+}
+
+/// An operation's failure.
+impl From<anyhow::Error> for Problem {
+    fn from(error: anyhow::Error) -> Problem {
+        let status = match (error.chain().find_map(|cause| cause.downcast_ref::<Error>()), failure::kind(&error)) {
+            (Some(Error::Refused { code: response::NO_PERMISSION, remark, .. }), _) => {
+                match remark.starts_with("authentication") {
+                    true => StatusCode::UNAUTHORIZED,
+                    false => StatusCode::FORBIDDEN,
+                }
+            }
+            (Some(Error::NoRoute { .. }), _) => StatusCode::NOT_FOUND,
+            (Some(Error::TimedOut { .. }), _) => StatusCode::GATEWAY_TIMEOUT,
+            // Brokers have one code for what they refuse and what they lack.
+            (Some(Error::Refused { remark, .. }), _) if remark.contains("not found") => StatusCode::NOT_FOUND,
+            (_, Kind::Usage) => StatusCode::BAD_REQUEST,
+            (_, Kind::Unreachable) => StatusCode::BAD_GATEWAY,
+            (_, Kind::NotFound) => StatusCode::NOT_FOUND,
+            (_, Kind::Refused) => StatusCode::CONFLICT,
+        };
+        Problem { status, error: failure::story(&error), hints: failure::hints(&error) }
+    }
+}
