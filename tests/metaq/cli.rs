@@ -1,15 +1,11 @@
 //! The commands, run as a user runs them.
 
 use std::net::TcpListener;
-use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
 
-use metaq::env::real;
 use tempfile::TempDir;
 
-use self::process::{metaq, run, Process};
-use crate::cluster::support::{bodies, Client};
+use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, Process, Server, ANY, SMALL_FILES};
 
 mod apache;
 mod bench;
@@ -18,66 +14,34 @@ mod kept;
 mod letters;
 mod looking;
 mod operating;
-pub mod process;
 mod peers;
 mod popping;
 mod promoting;
 mod rolling;
 mod sending;
-pub mod tool;
 mod transactions;
-
-/// Small files, so that no test takes a gigabyte.
-const SMALL: [&str; 4] = ["--set", "mappedFileSizeCommitLog=4194304", "--set", "mappedFileSizeConsumeQueue=20000"];
-const ANY: &str = "127.0.0.1:0";
-/// How long anything may take before a test fails.
-const LIMIT: Duration = Duration::from_secs(20);
-
-fn up(data: &Path, more: &[&str]) -> Process {
-    Process::start(&[&up_args(data)[..], more].concat())
-}
-
-fn up_args(data: &Path) -> Vec<&str> {
-    [&["up", "--data", text(data), "--nameserver", ANY, "--broker", ANY], &SMALL[..]].concat()
-}
-
-/// A client of the broker that a process has said to be ready.
-async fn client_of(process: &mut Process) -> Client {
-    let line = process.line("broker ");
-    let address = line.split_whitespace().next().unwrap().trim_end_matches(',').parse().unwrap();
-    process.line("ready");
-    Client::connect(&real::env(), address).await
-}
-
-fn text(path: &Path) -> &str {
-    path.to_str().unwrap()
-}
 
 #[tokio::test]
 async fn up_stops_cleanly_when_asked_and_keeps_what_was_sent() {
     let directory = TempDir::new().unwrap();
     for (signal, before) in [(libc::SIGINT, 0), (libc::SIGTERM, 1)] {
-        let mut server = up(directory.path(), &[]);
-        let client = client_of(&mut server).await;
+        let server = Server::in_directory(directory.path(), &[]);
+        let client = server.client().await;
         assert_eq!(client.send("Orders", &before.to_string(), &[]).await.queue_offset, before);
-        server.signal(signal);
-        let ended = server.ended();
+        let ended = server.end(signal);
         assert_eq!(ended.code, Some(0), "{ended:?}");
         let check = run(&["store", "check", text(directory.path())]);
         assert_eq!(check.code, Some(0), "{check:?}");
         assert!(check.says("cleanly closed") && check.says("ok "), "{check:?}");
     }
-    let mut server = up(directory.path(), &[]);
-    assert_eq!(bodies(&client_of(&mut server).await.wait_messages("cg", "Orders", 0).await), ["0", "1"]);
+    let server = Server::in_directory(directory.path(), &[]);
+    assert_eq!(bodies(&server.client().await.wait_messages("cg", "Orders", 0).await), ["0", "1"]);
 }
 
 #[test]
 fn op_16_log_lines_name_no_actor_ids() {
     let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    server.line("ready");
-    server.signal(libc::SIGTERM);
-    let ended = server.ended();
+    let ended = Server::in_directory(directory.path(), &[]).end(libc::SIGTERM);
     // The NameServer logs the broker's registration from inside its actor.
     assert!(ended.says(" INFO metaq::nameserver::"), "{ended:?}");
     assert!(!ended.says("Actor{"), "{ended:?}");
@@ -86,30 +50,28 @@ fn op_16_log_lines_name_no_actor_ids() {
 #[tokio::test]
 async fn a_killed_broker_has_everything_when_it_starts_again() {
     let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    let client = client_of(&mut server).await;
+    let server = Server::in_directory(directory.path(), &[]);
+    let client = server.client().await;
     for n in 0..10 {
         client.send("Orders", &n.to_string(), &[]).await;
     }
-    server.signal(libc::SIGKILL);
-    assert_eq!(server.ended().code, None);
+    assert_eq!(server.end(libc::SIGKILL).code, None);
 
-    let mut server = up(directory.path(), &[]);
-    let client = client_of(&mut server).await;
+    let server = Server::in_directory(directory.path(), &[]);
+    let client = server.client().await;
     let came = client.wait_messages("cg", "Orders", 0).await;
     assert_eq!(bodies(&came), ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]);
     assert_eq!(client.send("Orders", "next", &[]).await.queue_offset, 10);
-    server.signal(libc::SIGTERM);
-    assert_eq!(server.ended().code, Some(0));
+    server.stop();
     assert_eq!(run(&["store", "check", text(directory.path())]).code, Some(0));
 }
 
 #[tokio::test]
 async fn a_folder_in_use_is_refused() {
     let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    let client = client_of(&mut server).await;
-    let second = up(directory.path(), &[]).ended();
+    let server = Server::in_directory(directory.path(), &[]);
+    let client = server.client().await;
+    let second = Process::spawn(serve::up(directory.path(), &[])).ended();
     assert_eq!(second.code, Some(1));
     assert!(second.says("is in use by another NameServer") && second.says("--data DIR"), "{second:?}");
     let second = run(&["broker", "--listen", ANY, "--data", text(directory.path())]);
@@ -126,15 +88,16 @@ async fn a_folder_in_use_is_refused() {
 fn a_port_that_is_taken_is_named() {
     let (directory, taken) = (TempDir::new().unwrap(), TcpListener::bind(ANY).unwrap());
     let address = taken.local_addr().unwrap().to_string();
-    let data = text(directory.path());
-    for args in [
-        ["up", "--data", data, "--nameserver", ANY, "--broker", &address].as_slice(),
-        &["up", "--data", data, "--broker", ANY, "--nameserver", &address],
-        &["nameserver", "--data", data, "--listen", &address],
-        &["broker", "--data", data, "--listen", &address],
+    let data = directory.path();
+    for command in [
+        serve::up(data, &["--broker", &address]),
+        serve::up(data, &["--nameserver", &address]),
+        serve::nameserver(data, &["--listen", &address]),
+        serve::broker(data, &["--listen", &address]),
     ] {
-        let refused = Process::start(&[args, if args[0] == "nameserver" { &[] } else { &SMALL }].concat()).ended();
-        assert_eq!(refused.code, Some(1), "{args:?}");
+        let args = format!("{:?}", command.get_args());
+        let refused = Process::spawn(command).ended();
+        assert_eq!(refused.code, Some(1), "{args}");
         assert!(refused.says(&format!("cannot listen on {address}")), "{refused:?}");
         assert!(refused.says("hint: stop the process that uses this address, or choose another one"), "{refused:?}");
     }
@@ -142,28 +105,21 @@ fn a_port_that_is_taken_is_named() {
 
 #[tokio::test]
 async fn a_nameserver_and_a_broker_are_processes_of_their_own() {
-    let directory = TempDir::new().unwrap();
-    let mut nameserver = Process::start(&["nameserver", "--listen", ANY, "--data", text(&directory.path().join("ns"))]);
-    let address = nameserver.line("nameserver ");
-    assert!(nameserver.line("ready").contains(&format!("metaq broker -n {}", address.trim())));
-    let args = ["broker", "-n", address.trim(), "--listen", ANY, "--data", text(directory.path())];
-    let mut broker = Process::start(&[&args, &SMALL[..]].concat());
-    let client = client_of(&mut broker).await;
+    let nameserver = Server::start_nameserver(&[]);
+    assert!(nameserver.process.announced("ready").contains(&format!("metaq broker -n {}", nameserver.nameserver())));
+    let broker = nameserver.start_broker("broker", &[]);
+    let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
-    for process in [broker, nameserver] {
-        process.signal(libc::SIGTERM);
-        assert_eq!(process.ended().code, Some(0));
-    }
+    broker.stop();
+    nameserver.stop();
 }
 
 /// Shells start programs with 1,024, and a broker with a thousand queues in use needs more.
 #[test]
 fn a_server_may_open_as_many_files_as_the_system_allows() {
     let directory = TempDir::new().unwrap();
-    let args = ["nameserver", "--listen", ANY, "--data", text(directory.path())];
-    let mut server = Process::start_with_files(64, &args);
-    server.line("ready");
-    let limits = std::fs::read_to_string(format!("/proc/{}/limits", server.id())).unwrap();
+    let server = Server::spawn(under_ulimit("-Sn 64", &serve::nameserver(directory.path(), &[])));
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", server.process.id())).unwrap();
     let line = limits.lines().find(|line| line.starts_with("Max open files")).unwrap();
     let [soft, hard] = [3, 4].map(|field| line.split_whitespace().nth(field).unwrap());
     assert_eq!(soft, hard, "{line}");
@@ -203,13 +159,10 @@ fn the_environment_names_name_servers_only_if_nothing_else_does() {
 #[test]
 fn a_broker_starts_with_a_host_name_and_without_an_idle_limit() {
     let directory = TempDir::new().unwrap();
-    let mut args = vec!["broker", "--data", text(directory.path()), "--listen", "127.0.0.1:0"];
-    args.extend(["--set", "brokerIP1=localhost", "--set", "serverChannelMaxIdleTimeSeconds=0"]);
-    let mut broker = Process::start(&args);
-    assert!(broker.line("broker").contains("clients are told localhost:"));
-    broker.line("ready");
-    broker.signal(libc::SIGTERM);
-    let ended = broker.ended();
+    let settings = set_flags(&["brokerIP1=localhost", "serverChannelMaxIdleTimeSeconds=0"]);
+    let broker = Server::spawn(serve::broker(directory.path(), &settings));
+    assert!(broker.process.announced("broker").contains("clients are told localhost:"));
+    let ended = broker.end(libc::SIGTERM);
     assert!(ended.code == Some(0) && !ended.says("panicked"), "{ended:?}");
 }
 
@@ -301,7 +254,7 @@ fn a_reader_that_goes_away_is_no_failure() {
     std::fs::create_dir_all(directory.path().join("commitlog")).unwrap();
     let store = text(directory.path());
     let probe = ["bench", "produce", "--start", "--messages", "100", "--seconds", "0.1", "--warmup", "0"];
-    let probe = [&probe[..], &["--data", store], &SMALL[..]].concat();
+    let probe = [&probe[..], &["--data", store], &set_flags(&SMALL_FILES)].concat();
     for args in [&["broker", "-p"][..], &["store", "check", store], &["store", "check", "--json", store], &probe] {
         let mut child = metaq(args).stdout(Stdio::piped()).spawn().unwrap();
         drop(child.stdout.take());
@@ -317,12 +270,11 @@ fn a_reader_that_goes_away_is_no_failure() {
 async fn up_stops_cleanly_when_nobody_hears_it_any_more() {
     let directory = TempDir::new().unwrap();
     for (signal, before) in [(libc::SIGTERM, 0), (libc::SIGHUP, 1)] {
-        let mut server = Process::start_unheard(&up_args(directory.path()));
-        let client = client_of(&mut server).await;
+        let server = Server::when_ready(Process::spawn_unheard(serve::up(directory.path(), &[])));
+        let client = server.client().await;
         assert_eq!(client.send("Orders", &before.to_string(), &[]).await.queue_offset, before);
         assert!(directory.path().join("abort").exists());
-        server.signal(signal);
-        let ended = server.ended();
+        let ended = server.end(signal);
         assert_eq!(ended.code, Some(0), "signal {signal}: {ended:?}");
         assert!(!directory.path().join("abort").exists(), "signal {signal}: the store was not closed");
     }

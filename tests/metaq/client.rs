@@ -18,5 +18,4 @@ mod scheduling;
 mod scripted;
 mod seeking;
 mod spans;
-pub mod support;
 mod transacting;

@@ -17,7 +17,6 @@ mod routes;
 mod saves;
 mod settings;
 mod slaves;
-pub mod support;
 mod threads;
 mod timers;
 mod transactions;

@@ -40,10 +40,10 @@ mod released;
 mod rules;
 #[cfg(feature = "tokio")]
 mod security;
-#[cfg(feature = "tokio")]
-mod session_threads;
 mod store;
 mod store_check;
+#[cfg(feature = "tokio")]
+mod support;
 #[path = "../tidy.rs"]
 mod tidy;
 mod vectors;

@@ -5,15 +5,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use flate2::read::GzDecoder;
-use metaq::env::real;
 use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
-use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse, UpdateConsumerOffset};
+use metaq::proto::remoting::requests::{GetKvConfig, GetKvConfigResponse};
 use metaq::proto::remoting::{request, Command};
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
-use crate::cli::process::{metaq, run, Process};
-use crate::cluster::support::{bodies, messages, until, Client, Message};
+use crate::support::{bodies, commit_offset, eventually, messages, run, set_flags, Client, Message, Server};
 
 const LEVELS: &str = "1s 60s";
 /// The settings that the fixtures were written with.
@@ -53,18 +51,17 @@ async fn opens_whole(version: u32, ending: &str) {
     let stores = [data.to_owned(), format!("{data}/slave-1")];
     check_stores(&stores);
 
-    let cluster = Cluster::start(data).await;
-    cluster.has_roles_and_settings().await;
-    cluster.has_topics_and_messages().await;
+    let fixture = Fixture::start(folder.path()).await;
+    fixture.has_roles_and_settings().await;
+    fixture.has_topics_and_messages().await;
     match version {
-        1 => cluster.has_topics_with_unserved_attributes().await,
-        _ => cluster.has_overrides_and_journaled_groups().await,
+        1 => fixture.has_topics_with_unserved_attributes().await,
+        _ => fixture.has_overrides_and_journaled_groups().await,
     }
-    cluster.has_groups_and_locks().await;
-    cluster.has_transactions().await;
-    cluster.delivers_what_waited().await;
-    cluster.process.signal(libc::SIGTERM);
-    assert_eq!(cluster.process.ended().code, Some(0));
+    fixture.has_groups_and_locks().await;
+    fixture.has_transactions().await;
+    fixture.delivers_what_waited().await;
+    fixture.server.stop();
 
     check_stores(&stores);
     assert!(run(&["store", "parked", data]).says("only on the old master"));
@@ -87,43 +84,22 @@ fn check_stores(stores: &[String]) {
 }
 
 /// `metaq up --slaves 1` on a fixture.
-struct Cluster {
-    process: Process,
+struct Fixture {
+    server: Server,
     nameserver: Client,
     broker: Client,
 }
 
-impl Cluster {
-    async fn start(data: &str) -> Cluster {
-        let mut args = vec!["up", "--data", data, "--slaves", "1"];
-        args.extend(["--nameserver", "127.0.0.1:0", "--broker", "127.0.0.1:0"]);
-        args.extend(SETTINGS.iter().flat_map(|pair| ["--set", pair]));
-        let mut process = Process::start(&args);
-        let mut address = |of| process.line(of).split([' ', ',']).next().unwrap().parse().unwrap();
-        let (nameserver, broker) = (address("nameserver "), address("broker "));
-        process.line("ready");
-        let env = real::env();
-        Cluster {
-            process,
-            nameserver: Client::connect(&env, nameserver).await,
-            broker: Client::connect(&env, broker).await,
-        }
-    }
-
-    fn tool(&self, args: &[&str]) -> String {
-        let output = metaq(args).env("NAMESRV_ADDR", self.nameserver.address.to_string()).output().unwrap();
-        assert!(output.status.success(), "{args:?}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    }
-
-    fn json(&self, args: &[&str]) -> Value {
-        serde_json::from_str(&self.tool(&[args, &["--json"]].concat())).unwrap()
+impl Fixture {
+    async fn start(data: &Path) -> Fixture {
+        let server = Server::in_directory(data, &[vec!["--slaves", "1"], set_flags(&SETTINGS)].concat());
+        Fixture { nameserver: Client::connect(server.nameserver()).await, broker: server.client().await, server }
     }
 
     /// The values of `keys` in each row that a command lists.
     fn rows(&self, args: &[&str], keys: &[&str]) -> Value {
         let row = |row: &Value| keys.iter().map(|key| row[key].clone()).collect::<Value>();
-        self.json(args).as_array().unwrap().iter().map(row).collect()
+        self.server.json(args).as_array().unwrap().iter().map(row).collect()
     }
 
     /// All of a topic's queue 0.
@@ -139,13 +115,12 @@ impl Cluster {
     }
 
     async fn queue_of_at_least(&self, topic: &str, length: usize) -> Vec<Message> {
-        until(&self.broker.env, async || Some(self.queue(topic).await).filter(|all| all.len() >= length)).await
+        eventually(async || Some(self.queue(topic).await).filter(|all| all.len() >= length)).await
     }
 
     async fn has_roles_and_settings(&self) {
         assert_eq!(self.rows(&["cluster", "list"], &["id", "role"]), json!([[0, "master"], [99, "slave"]]));
-        let settings = self.broker.get(Command::request(request::GET_BROKER_CONFIG)).await;
-        assert!(String::from_utf8_lossy(&settings.body).contains("maxMessageSize=12345\n"));
+        assert!(self.broker.settings().await.contains("maxMessageSize=12345\n"));
         let settings = self.nameserver.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
         assert!(String::from_utf8_lossy(&settings.body).contains("scanNotActiveBrokerInterval=4321\n"));
         let header = GetKvConfig { namespace: "fixture".into(), key: "key".into() };
@@ -166,7 +141,7 @@ impl Cluster {
         assert_eq!((orders[7].property("TAGS"), orders[7].property("n")), (Some("paid"), Some("7")));
         assert_eq!(bodies(&self.queue("Last").await), ["last"]);
         assert_eq!(
-            self.tool(&["tail", "Compressed", "--from", "begin", "--format", "{body}"]).trim(),
+            self.server.done(&["tail", "Compressed", "--from", "begin", "--format", "{body}"]).trim(),
             "x".repeat(5000)
         );
         for (topic, key, offset) in [("Orders", "key-0", 0), ("Orders", "key-99", 99), ("Last", "last", 0)] {
@@ -185,8 +160,7 @@ impl Cluster {
     }
 
     async fn has_overrides_and_journaled_groups(&self) {
-        let settings = self.broker.get(Command::request(request::GET_BROKER_CONFIG)).await;
-        assert!(String::from_utf8_lossy(&settings.body).contains("transactionCheckMax=7\n"));
+        assert!(self.broker.settings().await.contains("transactionCheckMax=7\n"));
         let settings = self.nameserver.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
         assert!(String::from_utf8_lossy(&settings.body).contains("maxBrokers=77\n"));
         let groups = self.broker.get(Command::request(request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG)).await;
@@ -200,16 +174,10 @@ impl Cluster {
             let rows = self.rows(&["group", "lag", group], &["topic", "queue", "committed"]);
             rows.as_array().unwrap().iter().find(|row| row[0] == "Orders" && row[1] == 0).unwrap()[2].clone()
         };
-        assert_eq!(self.json(&["group", "show", "billing"])["retriesMax"], 3);
+        assert_eq!(self.server.json(&["group", "show", "billing"])["retriesMax"], 3);
         assert_eq!(committed("billing"), 60);
         self.broker.join("member", "rewound", "Orders", metaq::proto::remoting::Language::Java).await;
-        let late = UpdateConsumerOffset {
-            consumer_group: "rewound".into(),
-            topic: "Orders".into(),
-            queue_id: Some(0),
-            commit_offset: Some(90),
-        };
-        self.broker.ask(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&late)).await;
+        self.broker.ask(commit_offset("rewound", 90)).await;
         assert_eq!(committed("rewound"), 10, "the reset still wins over a member's late commit");
         assert!(self.queue("%DLQ%billing").await[0].body.starts_with("order 0 "));
 
@@ -229,7 +197,7 @@ impl Cluster {
 
     async fn has_transactions(&self) {
         assert_eq!(self.rows(&["txn", "list"], &["id", "state"]), json!([["open", "open"], ["given up", "given up"]]));
-        self.tool(&["txn", "commit", "open", "--yes"]);
+        self.server.done(&["txn", "commit", "open", "--yes"]);
         assert_eq!(bodies(&self.queue_of_at_least("Payments", 2).await), ["committed", "open"]);
     }
 

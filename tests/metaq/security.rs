@@ -11,14 +11,13 @@ mod side_entrances;
 mod tls;
 mod users;
 
-use std::path::Path;
 use std::time::Duration;
 
 use metaq::env::Credentials;
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::{json, Value};
 
-use crate::cluster::support::{Broker, Client};
+use crate::support::{Broker, Client};
 
 const PROTECTED: &str = r#"
 authenticationEnabled=true
@@ -91,10 +90,4 @@ async fn protected(settings: &str) -> (Broker, User) {
     let broker = Broker::start(&format!("{PROTECTED}{settings}")).await;
     let admin = User::of(&broker, "admin").await;
     (broker, admin)
-}
-
-/// Writes a file and returns its path.
-fn put(folder: &Path, name: &str, content: impl AsRef<[u8]>) -> String {
-    std::fs::write(folder.join(name), content).unwrap();
-    folder.join(name).display().to_string()
 }

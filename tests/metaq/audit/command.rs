@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::cli::tool::Server;
+use crate::support::Server;
 
 fn arguments<'a>(topic: &'a str, histories: &'a str, more: &[&'a str]) -> Vec<&'a str> {
     let mut arguments = vec!["audit", "run", "--topic", topic, "--group", topic, "--history", histories];

@@ -9,16 +9,16 @@ use metaq::env::real;
 use metaq::proto::remoting::{request, response, Response};
 use tempfile::TempDir;
 
-use crate::client::support::Server;
+use crate::support::ScriptedServer;
 
 /// What is recorded of one send to a broker that answers so.
 async fn outcome(answer: impl Fn() -> Option<Response> + Send + Sync + 'static, message: Message, cut: bool) -> Event {
-    let broker = Server::start(move |command| match command.code {
+    let broker = ScriptedServer::start(move |command| match command.code {
         request::SEND_MESSAGE_V2 => answer(),
         _ => Some(Response::success()),
     })
     .await;
-    let nameserver = Server::nameserver("Orders", &[("broker-a", &broker.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
     let (env, directory) = (real::env(), TempDir::new().unwrap());
     let path = directory.path().join("x.history");
     let recorder = Recorder::create(&env, &path).unwrap();

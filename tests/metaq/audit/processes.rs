@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use super::real::plan::{Fault, Plan};
 use super::real::stage::{play, Played, Stage};
-use crate::cli::process::run;
+use crate::support::{run, session_threads};
 
 const METAQ: &str = env!("CARGO_BIN_EXE_metaq");
 
@@ -59,7 +59,7 @@ fn check(plan: &Plan, played: &Played) {
 
 #[tokio::test]
 async fn killed_stopped_and_cut_off_sync_flush_keeps_its_promises() {
-    let (plan, played, folder) = kept("processes-sync.json", crate::session_threads::count()).await;
+    let (plan, played, folder) = kept("processes-sync.json", session_threads()).await;
     check(&plan, &played);
     a_dropped_message_is_found(&folder.path().join("histories"));
 }

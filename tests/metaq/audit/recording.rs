@@ -11,7 +11,7 @@ use metaq::audit::merge::merge;
 use metaq::client::{Action, AutoBatch, Client, ConsumeFrom, Message, OrderlyAction, Recorder};
 use tempfile::TempDir;
 
-use crate::client::support::{until, Cluster};
+use crate::support::{eventually, Cluster};
 
 /// A cluster and the histories of its clients.
 struct Case {
@@ -84,12 +84,12 @@ fn verdict(histories: &[Recorded]) -> (Vec<&'static str>, Vec<&'static str>) {
     (broken, held)
 }
 
-async fn consumed(case: &Case, group: &str, recorder: &Recorder, path: &Path, messages: usize) {
-    until(&case.cluster.env, async || {
+async fn consumed(group: &str, recorder: &Recorder, path: &Path, messages: usize) {
+    eventually(async || {
         recorder.flush().unwrap();
         let history = read(path);
         let by = |event: &&&Event| matches!(event, Event::Consumed(by, ..) if **by == *group);
-        (events(&history).iter().filter(by).count() >= messages).then_some(())
+        events(&history).iter().filter(by).count() >= messages
     })
     .await;
 }
@@ -131,7 +131,7 @@ async fn all_ways_to_send_and_consume_are_recorded_and_hold() {
         polled += polling.poll(Duration::from_secs(5)).await.unwrap().len();
     }
     for group in ["many", "ordered"] {
-        consumed(&case, group, &takes, &case.path("takes"), all).await;
+        consumed(group, &takes, &case.path("takes"), all).await;
     }
     polling.close().await;
     many.stop(Duration::from_secs(5)).await;
@@ -201,7 +201,7 @@ async fn a_history_that_ends_early_accuses_nobody() {
         producer.send(Message::new("Orders", number.to_string())).await.unwrap();
         sends.flush().unwrap();
     }
-    consumed(&case, "cg", &takes, &case.path("takes"), 40).await;
+    consumed("cg", &takes, &case.path("takes"), 40).await;
     consumer.stop(Duration::from_secs(5)).await;
     case.read_all(&takes, 40).await;
     // As if the sender had been killed at some moment.

@@ -13,9 +13,7 @@ use metaq::proto::remoting::{response, Command, Head, RawFrame, Serialization};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::cluster::support::{pull_command, until, Broker};
-
-const LONG: Duration = Duration::from_secs(20);
+use crate::support::{eventually, pull_command, Broker, LIMIT};
 
 /// RES-4: port scans leaked a thread each. Connections that say nothing, or not enough for a frame, are closed after the
 /// idle time, and others go on.
@@ -33,8 +31,8 @@ async fn res_4_connections_that_say_nothing_are_freed() {
         silent.push(stream);
     }
     let shared = broker.handle().shared();
-    until(env, async || (shared.connections().len() == silent.len()).then_some(())).await;
-    until(env, async || shared.connections().is_empty().then_some(())).await;
+    eventually(async || shared.connections().len() == silent.len()).await;
+    eventually(async || shared.connections().is_empty()).await;
     for mut stream in silent {
         let end = poll_fn(|cx| stream.poll_read(cx, &mut [0; 8])).await;
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
@@ -59,13 +57,13 @@ async fn res_5_waits_that_end_leave_no_waiter() {
 
     let leaving = broker.client().await;
     let clock = &*leaving.env.clock;
-    let pulls = (0..100).map(|_| leaving.handle.call(clock, pull_command("cg", "Orders", 1, LONG), LONG));
+    let pulls = (0..100).map(|_| leaving.handle.call(clock, pull_command("cg", "Orders", 1, LIMIT), LIMIT));
     join(join_all(pulls), async {
-        until(&leaving.env, async || (waiting() == (100, 100)).then_some(())).await;
+        eventually(async || waiting() == (100, 100)).await;
         leaving.handle.close();
     })
     .await;
-    until(&client.env, async || (waiting() == (0, 0)).then_some(())).await;
+    eventually(async || waiting() == (0, 0)).await;
 }
 
 /// Answers each request with a mebibyte, and notes the most that the session held.
@@ -92,7 +90,7 @@ impl Service for Lavish {
 async fn owing(service: &Arc<Lavish>) -> (ConnectionHandle, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let session = connect(&real::env(), &address, Arc::clone(service), LONG).await.unwrap();
+    let session = connect(&real::env(), &address, Arc::clone(service), LIMIT).await.unwrap();
     let (mut peer, mut request) = (listener.accept().await.unwrap().0, Vec::new());
     Command::request(1).encode(Serialization::Json, &mut request).unwrap();
     peer.write_all(&request.repeat(200)).await.unwrap();
@@ -117,5 +115,5 @@ async fn a_peer_that_does_not_read_is_closed_all_the_same() {
     let service = Arc::default();
     let (session, _peer) = owing(&service).await;
     session.close();
-    until(&real::env(), async || (Arc::strong_count(&service) == 1).then_some(())).await;
+    eventually(async || Arc::strong_count(&service) == 1).await;
 }

@@ -2,46 +2,35 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use metaq::actors::broker::BrokerHandle;
-use metaq::config::broker::{BrokerConfig, BrokerSettings};
+use metaq::config::broker::BrokerSettings;
 use metaq::env::real;
-use metaq::proto::remoting::requests::UpdateConsumerOffset;
 use metaq::proto::remoting::{request, Command};
 use metaq::store::OpenError;
 use tempfile::TempDir;
 
-use crate::cluster::support::Client;
+use crate::support::{any_port, broker_settings, commit_offset, put, text, Client, LIMIT};
 
 mod checks;
 mod locks;
 mod refusals;
 mod system;
 
-const LIMIT: Duration = Duration::from_secs(20);
 /// Messages in a [`filled`] folder, in four segments.
 const MESSAGES: i64 = 40;
-const SETTINGS: &str = "brokerName=broker-a\nbrokerIP1=127.0.0.1\nmappedFileSizeCommitLog=8192\nmaxMessageSize=1024\n\
+const SETTINGS: &str = "mappedFileSizeCommitLog=8192\nmaxMessageSize=1024\n\
                         mappedFileSizeConsumeQueue=2000\nmaxHashSlotNum=100\nmaxIndexNum=400\n";
 
-fn any_port() -> SocketAddr {
-    SocketAddr::from(([127, 0, 0, 1], 0))
-}
-
 fn config(root: &Path, settings: &str) -> BrokerSettings {
-    let store_path_root_dir = root.display().to_string();
-    let mut config =
-        BrokerSettings::from(BrokerConfig { store_path_root_dir, listen_port: 0, ..BrokerConfig::default() });
-    config.apply(&format!("{SETTINGS}{}{settings}", crate::disk_space::SETTING)).unwrap();
-    config
+    broker_settings(root, &format!("{SETTINGS}{settings}"))
 }
 
 async fn start(root: &Path, settings: &str) -> (BrokerHandle, Client) {
     let broker = BrokerHandle::start_with(&real::env(), config(root, settings), any_port()).await.unwrap();
-    let client = Client::connect(&real::env(), broker.address()).await;
+    let client = Client::connect(broker.address()).await;
     (broker, client)
 }
 
@@ -79,13 +68,7 @@ async fn filled() -> TempDir {
         client.send("Orders", &format!("{n:400}"), &[]).await;
     }
     client.join("c", "cg", "Orders", metaq::proto::remoting::Language::Java).await;
-    let commit = UpdateConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: Some(0),
-        commit_offset: Some(30),
-    };
-    client.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&commit)).await;
+    client.get(commit_offset("cg", 30)).await;
     broker.stop(LIMIT).await.unwrap();
     root
 }
@@ -111,14 +94,4 @@ async fn assert_whole(root: &Path) {
     broker.stop(LIMIT).await.unwrap();
     let offsets = fs::read_to_string(root.join("config/consumerOffset.json")).unwrap();
     assert!(offsets.contains("\"0\":30"), "{offsets}");
-}
-
-fn put(root: &Path, path: &str, bytes: &[u8]) {
-    let path = root.join(path);
-    fs::create_dir_all(path.parent().unwrap()).unwrap();
-    fs::write(path, bytes).unwrap();
-}
-
-fn text(path: &Path) -> &str {
-    path.to_str().unwrap()
 }

@@ -9,28 +9,14 @@ use std::time::Duration;
 use metaq::client::Message as Outgoing;
 use metaq::env::Millis;
 use metaq::proto::message::batch::{push_item, Item};
-use metaq::proto::remoting::requests::{PullHeader, QueryMessage, UpdateAndCreateTopic};
+use metaq::proto::remoting::requests::{PullHeader, QueryMessage};
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::{json, Value};
 
-use crate::cli::tool::Server;
-use crate::client::support::Cluster;
-use crate::cluster::support::{bodies, heartbeat, messages, pull_command, send_command, until, Broker, Client};
-
-fn put_topic(topic: &str, (read, write): (i32, i32), attributes: &str) -> Command {
-    Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&UpdateAndCreateTopic {
-        topic: topic.into(),
-        default_topic: None,
-        read_queue_nums: read,
-        write_queue_nums: write,
-        perm: 6,
-        topic_filter_type: Some("SINGLE_TAG".into()),
-        topic_sys_flag: 0,
-        order: false,
-        attributes: Some(attributes.into()),
-        force: false,
-    })
-}
+use crate::support::{
+    bodies, commit_offset, delete_topic, eventually, heartbeat, messages, pull_command, send_command, Broker, Client,
+    Cluster, Server, Tools,
+};
 
 /// Adds a topic to the `topics.json` of a stopped broker, as another broker would have stored it.
 fn store_topic(store: &Path, topic: &str, attributes: &Value) {
@@ -87,20 +73,17 @@ async fn opn_9_a_topic_with_an_old_kind_of_name_is_shown_changed_read_and_delete
     assert_eq!(admin.topic_stats("shop.orders").await.unwrap().offset_table.len(), 2);
     assert_eq!(admin.create_topic("shop.new", 1).await.unwrap_err().code(), Some(29));
 
-    let nameserver = cluster.nameserver();
     let commands: [&[&str]; 3] = [
         &["topic", "show", "shop.orders"],
         &["tail", "shop.orders", "--from", "begin"],
         &["topic", "delete", "shop.orders", "--yes"],
     ];
     for args in commands {
-        let mut command = crate::cli::process::metaq(args);
-        command.env("NAMESRV_ADDR", &nameserver);
-        let ran = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
-        assert!(ran.status.success(), "{args:?}: {}", String::from_utf8_lossy(&ran.stderr));
+        let ran = Tools::new(cluster.nameserver()).run_async(args).await;
+        assert_eq!(ran.code, Some(0), "{args:?}: {ran:?}");
     }
     assert!(broker.handle().shared().topic_directory.get("shop.orders").is_none());
-    until(&cluster.env, async || admin.route("shop.orders").await.err()).await;
+    eventually(async || admin.route("shop.orders").await.err()).await;
     let producer = library.producer("pg").start().unwrap();
     assert!(producer.send(Outgoing::new("shop.orders", "makes no topic")).await.is_err());
 }
@@ -110,9 +93,8 @@ async fn opn_9_a_name_to_delete_is_never_a_path() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "kept", &[]).await;
-    let delete = |topic: &str| Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", topic);
     for topic in ["..", ".", "../config", "Orders/0", " "] {
-        assert_eq!(client.ask(delete(topic)).await.code, response::INVALID_PARAMETER, "{topic}");
+        assert_eq!(client.ask(delete_topic(topic)).await.code, response::INVALID_PARAMETER, "{topic}");
     }
     let broker = broker.restarted().await;
     assert_eq!(bodies(&broker.client().await.wait_messages("cg", "Orders", 0).await), ["kept"]);
@@ -135,7 +117,7 @@ async fn opn_20_a_query_by_key_keeps_to_its_times() {
         let answer = client.ask(Command::request(request::QUERY_MESSAGE).with_ext(&header)).await;
         bodies(&messages(&answer.body)).concat()
     };
-    until(&broker.env, async || (found("k", (stored[0], stored[4]), 9).await == "01234").then_some(())).await;
+    eventually(async || found("k", (stored[0], stored[4]), 9).await == "01234").await;
     assert_eq!(found("k", (stored[2], stored[2]), 9).await, "2");
     assert_eq!(found("k", (stored[1], stored[2]), 1).await, "2", "newer ones take no place");
     assert_eq!(found("k", (stored[2].plus(1), stored[3].plus(-1)), 9).await, "");
@@ -172,9 +154,7 @@ async fn opn_25_a_pull_without_a_commit_shows_in_no_lag() {
         )
     };
     assert_eq!(shown().await, (false, json!([]), json!([])));
-    let fields = [("consumerGroup", "looker"), ("topic", "Orders"), ("queueId", "0"), ("commitOffset", "0")];
-    let commit = Command::request(request::UPDATE_CONSUMER_OFFSET);
-    client.get(fields.into_iter().fold(commit, |command, (name, value)| command.with(name, value))).await;
+    client.get(commit_offset("looker", 0)).await;
     assert_eq!(shown().await, (true, json!(["looker"]), json!(["Orders"])));
 }
 

@@ -5,38 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all, FutureExt};
-use metaq::env::{real, Env};
-use metaq::proto::remoting::requests::{QueryConsumerOffset, QueryMessage, UpdateConsumerOffset, ViewMessageById};
+use metaq::proto::remoting::requests::ViewMessageById;
 use metaq::proto::remoting::{request, response, Command, Language};
 
-use crate::cluster::support::{bodies, messages, pull_command, send_command, until, Broker, Client};
-use crate::store::support::{Faults, TestDisk};
-
-const LIMIT: Duration = Duration::from_secs(20);
-
-/// The real world, with a disk that fails on request.
-fn failing_world() -> (Env, Arc<Faults>) {
-    let mut env = real::env();
-    let disk = TestDisk::new(env.disk);
-    let faults = Arc::clone(&disk.faults);
-    env.disk = Arc::new(disk);
-    (env, faults)
-}
-
-fn by_key(key: &str) -> Command {
-    Command::request(request::QUERY_MESSAGE).with_ext(&QueryMessage {
-        topic: "Orders".into(),
-        key: key.into(),
-        max_num: 10,
-        begin_timestamp: 0,
-        end_timestamp: i64::MAX,
-        unique_key_query: false,
-    })
-}
+use crate::store::support::failing_world;
+use crate::support::{
+    bodies, commit_offset, eventually, messages, pull_command, query_by_key, query_offset, send_command, Broker,
+    Client, LIMIT,
+};
 
 /// Asks until the index has come as far as the key.
 async fn found(client: &Client, key: &str) -> Command {
-    until(&client.env, async || Some(client.ask(by_key(key)).await).filter(|answer| answer.code == 0)).await
+    eventually(async || Some(client.ask(query_by_key("Orders", key, false)).await).filter(|answer| answer.code == 0))
+        .await
 }
 
 /// STO-4: after one unexpected error inside append, all later sends were refused as busy for ever.
@@ -61,7 +42,7 @@ async fn sto_4_a_failed_append_fails_alone() {
     for n in 0..5 {
         assert_eq!(client.send("Orders", &body, &[]).await.queue_offset, sent + n);
     }
-    until(&client.env, async || (broker.handle().shared().flow.used() == 0).then_some(())).await;
+    eventually(async || broker.handle().shared().flow.used() == 0).await;
 }
 
 /// STO-8: a clean stop while dispatch was behind lost messages for consumers. Here nothing of what was just sent is in
@@ -122,10 +103,8 @@ async fn dsk_4_a_read_only_disk_refuses_sends_and_serves_reads() {
         let send = send_command("Orders", "new", &[]);
         // The queues' files may be first to fail; the log is the more serious reason, and is told once it is known.
         let told = |answer: &Command| answer.remark.as_ref().is_some_and(|remark| remark.contains("commitlog"));
-        until(&client.env, async || {
-            Some(client.ask(send.clone()).await).filter(|answer| unavailable(answer) && told(answer))
-        })
-        .await;
+        eventually(async || Some(client.ask(send.clone()).await).filter(|answer| unavailable(answer) && told(answer)))
+            .await;
         assert!(unavailable(&client.ask(send).await), "it stays unwritable");
 
         assert_eq!(client.wait_messages("cg", "Orders", 0).await[0], old);
@@ -146,17 +125,11 @@ async fn off_2_a_stop_while_reading_moves_no_offset() {
     for n in 0..5 {
         client.send("Orders", &n.to_string(), &[]).await;
     }
-    let commit = UpdateConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: Some(0),
-        commit_offset: Some(5),
-    };
-    client.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&commit)).await;
+    client.get(commit_offset("cg", 5)).await;
     let waits = client.handle.call(&*client.env.clock, pull_command("cg", "Orders", 5, LIMIT), LIMIT);
     let (ended, broker) = join(waits, async {
         let shared = Arc::clone(broker.handle().shared());
-        until(&client.env, async || (shared.parked_pulls.load(Ordering::Relaxed) == 1).then_some(())).await;
+        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
         broker.restarted().await
     })
     .await;
@@ -164,12 +137,6 @@ async fn off_2_a_stop_while_reading_moves_no_offset() {
         let moves = [response::PULL_OFFSET_MOVED, response::SUCCESS].contains(&answer.code);
         assert!(!moves, "a stop is not an answer about offsets: {answer:?}");
     }
-    let query = QueryConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: 0,
-        set_zero_if_not_found: false,
-    };
-    let answer = broker.client().await.get(Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&query)).await;
+    let answer = broker.client().await.get(query_offset("cg", false)).await;
     assert_eq!(answer.ext("offset"), Some("5"));
 }

@@ -2,9 +2,7 @@
 
 use tempfile::TempDir;
 
-use super::process::run;
-use super::text;
-use super::tool::Server;
+use crate::support::{run, text, Server};
 
 #[test]
 fn mqadmins_names_and_options_work() {

@@ -3,15 +3,14 @@
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::process::{run, Ended};
-use super::{text, SMALL};
+use crate::support::{run, set_flags, text, Ended, SMALL_FILES};
 
 /// Runs a benchmark of one round in a folder below `parent`, which it has to leave empty.
 fn bench(parent: &str, words: &str) -> Ended {
     let data = TempDir::new_in(parent).unwrap();
     let common = "--rounds 1 --warmup 0 --set maxHashSlotNum=1000 --set maxIndexNum=100000";
     let words: Vec<&str> = words.split(' ').chain(common.split(' ')).collect();
-    let ended = run(&[&["bench"], &words[..], &["--data", text(data.path())], &SMALL[..]].concat());
+    let ended = run(&[&["bench"], &words[..], &["--data", text(data.path())], &set_flags(&SMALL_FILES)].concat());
     assert_eq!(data.path().read_dir().unwrap().count(), 0, "{ended:?}");
     ended
 }

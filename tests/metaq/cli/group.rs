@@ -4,20 +4,15 @@ use std::collections::BTreeMap;
 
 use metaq::client::Client;
 use metaq::env::real;
-use tempfile::TempDir;
 
-use super::process::Process;
-use super::{text, ANY, SMALL};
-use crate::cluster::support::{free_port, until};
+use crate::support::{eventually, free_address, set_flags, Server};
 
 /// A NameServer, a master that waits for two copies, and two slaves.
 pub struct Group {
-    pub directory: TempDir,
-    pub nameservers: String,
-    _nameserver: Process,
-    settings: Vec<String>,
     /// By broker id.
-    pub members: BTreeMap<u64, Process>,
+    pub members: BTreeMap<u64, Server>,
+    pub nameserver: Server,
+    settings: Vec<String>,
     /// Where each listens, which it keeps.
     addresses: BTreeMap<u64, String>,
 }
@@ -25,15 +20,8 @@ pub struct Group {
 impl Group {
     /// Starts all, with more `settings` for the brokers.
     pub fn start(settings: &[&str]) -> Group {
-        let directory = TempDir::new().unwrap();
-        let data = directory.path().join("nameserver");
-        let mut nameserver = Process::start(&["nameserver", "--listen", ANY, "--data", text(&data)]);
-        let nameservers = nameserver.line("nameserver ");
-        nameserver.line("ready");
         let mut group = Group {
-            directory,
-            nameservers,
-            _nameserver: nameserver,
+            nameserver: Server::start_nameserver(&[]),
             settings: settings.iter().map(|setting| setting.to_string()).collect(),
             members: BTreeMap::new(),
             addresses: BTreeMap::new(),
@@ -44,42 +32,30 @@ impl Group {
         group
     }
 
-    fn data(&self, id: u64) -> std::path::PathBuf {
-        self.directory.path().join(id.to_string())
-    }
-
     pub fn start_member(&mut self, id: u64) {
-        let (data, id_text) = (self.data(id), id.to_string());
-        let listen = self.addresses.entry(id).or_insert_with(|| format!("127.0.0.1:{}", free_port())).clone();
-        let mut args = vec!["broker", "-n", &self.nameservers, "--listen", &listen, "--data", text(&data)];
-        args.extend(["--broker-id", &id_text, "--set", "brokerName=broker-a", "--set", "defaultTopicQueueNums=4"]);
-        args.extend(["--set", "inSyncReplicas=2"]);
+        let (listen, id_text) = (self.addresses.entry(id).or_insert_with(free_address), id.to_string());
+        let mut args = vec!["--listen", listen, "--broker-id", &id_text];
+        args.extend(set_flags(&["brokerName=broker-a", "defaultTopicQueueNums=4", "inSyncReplicas=2"]));
         if id == 0 {
             args.extend(["--set", "brokerRole=SYNC_MASTER"]);
         }
         args.extend(self.settings.iter().flat_map(|setting| ["--set", setting]));
-        args.extend(SMALL);
-        let mut member = Process::start(&args);
-        member.line("ready");
-        self.members.insert(id, member);
+        self.members.insert(id, self.nameserver.start_broker(&id_text, &args));
     }
 
     /// Asks a member to stop, and waits until it has.
     pub fn stop_member(&mut self, id: u64) {
-        let member = self.members.remove(&id).unwrap();
-        member.signal(libc::SIGTERM);
-        let ended = member.ended();
-        assert_eq!(ended.code, Some(0), "{ended:?}");
+        self.members.remove(&id).unwrap().stop();
     }
 
     pub fn client(&self) -> Client {
-        Client::new(&real::env(), &self.nameservers).unwrap()
+        Client::new(&real::env(), self.nameserver.nameserver()).unwrap()
     }
 
     /// Waits until the master counts both slaves.
     pub async fn wait_in_sync(&self, client: &Client) {
         let admin = client.admin();
-        until(&real::env(), async || {
+        eventually(async || {
             let table = admin.clusters().await.ok()?.broker_addr_table;
             let master = table.get("broker-a")?.broker_addrs.get(&0)?.clone();
             (admin.replication(&master).await.ok()?.in_sync_slave_nums == 2).then_some(())

@@ -2,47 +2,30 @@
 
 use std::future::poll_fn;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::time::Duration;
 
 use futures::future::join_all;
-use metaq::env::real::process::anonymous_memory;
 use metaq::proto::remoting::{request, Command};
 use tempfile::TempDir;
 
-use super::process::Process;
-use super::{client_of, text, up, ANY, SMALL};
-use crate::cluster::support::{until, Client};
-
-async fn update(client: &Client, settings: &str) {
-    client.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body(settings)).await;
-}
-
-async fn shows(client: &Client, line: &str) -> bool {
-    let answer = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
-    String::from_utf8(answer.body).unwrap().lines().any(|shown| shown == line)
-}
-
-fn stop(process: Process) {
-    process.signal(libc::SIGTERM);
-    assert_eq!(process.ended().code, Some(0));
-}
+use crate::support::{eventually, serve, text, update_settings, Client, Server};
 
 /// They used to be lost at the next start.
 #[tokio::test]
 async fn settings_changed_by_request_are_kept_in_the_store() {
     let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    update(&client_of(&mut server).await, "maxMessageSize=1000\nfileReservedTime=5\n").await;
-    stop(server);
+    let server = Server::in_directory(directory.path(), &[]);
+    server.client().await.get(update_settings("maxMessageSize=1000\nfileReservedTime=5\n")).await;
+    server.stop();
     let kept = std::fs::read_to_string(directory.path().join("config/broker.properties")).unwrap();
     assert_eq!(kept, "maxMessageSize=1000\nfileReservedTime=5\n");
 
-    let mut server = up(directory.path(), &["--set", "fileReservedTime=7"]);
-    let client = client_of(&mut server).await;
-    assert!(shows(&client, "maxMessageSize=1000").await);
-    assert!(shows(&client, "fileReservedTime=7").await, "the command line wins");
-    stop(server);
+    let server = Server::in_directory(directory.path(), &["--set", "fileReservedTime=7"]);
+    let client = server.client().await;
+    assert!(client.has_setting("maxMessageSize=1000").await);
+    assert!(client.has_setting("fileReservedTime=7").await, "the command line wins");
+    server.stop();
 }
 
 /// With `-c` that file is the one that is kept up to date, and stays the operator's own.
@@ -53,19 +36,16 @@ async fn settings_changed_by_request_are_written_to_the_settings_file() {
     let own = "# our broker\nbrokerName = shop\n\nmaxMessageSize: 2000   \n# the end\n";
     std::fs::write(&file, own).unwrap();
     let data = directory.path().join("store");
-    let start = || {
-        let args = ["broker", "-c", text(&file), "--listen", ANY, "--data", text(&data)];
-        Process::start(&[&args, &SMALL[..]].concat())
-    };
-    let mut server = start();
-    update(&client_of(&mut server).await, "maxMessageSize=1000\ntraceOn=false\n").await;
+    let start = || Server::spawn(serve::broker(&data, &["-c", text(&file)]));
+    let server = start();
+    server.client().await.get(update_settings("maxMessageSize=1000\ntraceOn=false\n")).await;
     let kept = "# our broker\nbrokerName = shop\n\nmaxMessageSize=1000\n# the end\ntraceOn=false\n";
     assert_eq!(std::fs::read_to_string(&file).unwrap(), kept);
-    stop(server);
-    let mut server = start();
-    let client = client_of(&mut server).await;
-    assert!(shows(&client, "maxMessageSize=1000").await && shows(&client, "brokerName=shop").await);
-    stop(server);
+    server.stop();
+    let server = start();
+    let client = server.client().await;
+    assert!(client.has_setting("maxMessageSize=1000").await && client.has_setting("brokerName=shop").await);
+    server.stop();
     assert!(!data.join("config/broker.properties").exists());
 }
 
@@ -79,18 +59,15 @@ async fn a_nameservers_settings_are_kept_too() {
     for (config, kept) in
         [(["-c", text(&file)].as_slice(), file.clone()), (&[], directory.path().join("namesrv/namesrv.properties"))]
     {
-        let args = ["nameserver", "--listen", ANY, "--data", text(directory.path())];
         for changed in [true, false] {
-            let mut server = Process::start(&[&args, config].concat());
-            let address = server.line("nameserver ").parse().unwrap();
-            server.line("ready");
-            let client = Client::connect(&metaq::env::real::env(), address).await;
+            let server = Server::spawn(serve::nameserver(directory.path(), config));
+            let client = Client::connect(server.nameserver()).await;
             if changed {
                 client.get(change.clone()).await;
             }
             let shown = client.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
             assert!(String::from_utf8(shown.body).unwrap().contains("orderMessageEnable=true\n"), "{config:?}");
-            stop(server);
+            server.stop();
         }
         let kept = std::fs::read_to_string(kept).unwrap();
         assert_eq!(kept.lines().filter(|line| !line.starts_with('#')).collect::<Vec<_>>(), ["orderMessageEnable=true"]);
@@ -100,28 +77,22 @@ async fn a_nameservers_settings_are_kept_too() {
 
 #[tokio::test]
 async fn a_broker_that_takes_anothers_place_is_noticed_by_both_sides() {
-    let directory = TempDir::new().unwrap();
-    let mut first = up(directory.path(), &[]);
-    let nameserver = first.line("nameserver ");
-    first.line("ready");
-    let data = directory.path().join("second");
-    let args = ["broker", "-n", &nameserver, "--listen", ANY, "--data", text(&data), "--set", "brokerName=broker-a"];
-    let mut second = Process::start(&[&args, &SMALL[..]].concat());
-    second.line_with("this broker replaced another with the same brokerName");
-    first.line_with("registered with this brokerName and id; if both brokers run, give each its own brokerName");
-    stop(second);
-    stop(first);
+    let mut first = Server::start();
+    let second = first.start_broker("second", &["--set", "brokerName=broker-a"]);
+    second.process.wait_for("this broker replaced another with the same brokerName");
+    first
+        .process
+        .line_with("registered with this brokerName and id; if both brokers run, give each its own brokerName");
+    second.stop();
+    first.stop();
 }
 
 /// Anybody can open connections and send rubbish; that must not fill the log.
 #[tokio::test]
 async fn malformed_connections_are_logged_once_and_counted() {
     const CONNECTIONS: usize = 300;
-    let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    let line = server.line("broker ");
-    let address: SocketAddr = line.split_whitespace().next().unwrap().trim_end_matches(',').parse().unwrap();
-    server.line("ready");
+    let server = Server::start();
+    let address = server.broker();
     for _ in 0..CONNECTIONS {
         let mut connection = TcpStream::connect(address).unwrap();
         connection.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
@@ -129,8 +100,7 @@ async fn malformed_connections_are_logged_once_and_counted() {
         let closed = connection.read(&mut [0; 16]);
         assert!(matches!(closed, Ok(0)) || closed.is_err_and(|e| e.kind() == std::io::ErrorKind::ConnectionReset));
     }
-    server.signal(libc::SIGTERM);
-    let ended = server.ended();
+    let ended = server.end(libc::SIGTERM);
     let lines: Vec<_> = ended.lines_with("closed a connection: malformed input").collect();
     assert!((1..=3).contains(&lines.len()), "one in 10 s, not {}: {ended:?}", lines.len());
     let counted = |line: &str, name: &str| -> usize {
@@ -147,9 +117,8 @@ async fn malformed_connections_are_logged_once_and_counted() {
 #[tokio::test]
 async fn large_frames_leave_no_memory_behind() {
     const BYTES: usize = 12_000_000;
-    let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &[]);
-    let client = client_of(&mut server).await;
+    let server = Server::start();
+    let client = server.client().await;
     let mut frame = ((BYTES - 4) as u32).to_be_bytes().to_vec();
     let header = br#"{"code":34,"opaque":1}"#;
     frame.extend_from_slice(&(header.len() as u32).to_be_bytes());
@@ -169,7 +138,6 @@ async fn large_frames_leave_no_memory_behind() {
         });
         join_all(asking).await;
     }
-    let held = || anonymous_memory(server.id()).unwrap();
-    until(&client.env, async || (held() < 2 * BYTES as u64).then_some(())).await;
-    stop(server);
+    eventually(async || server.process.memory() < 2 * BYTES as u64).await;
+    server.stop();
 }

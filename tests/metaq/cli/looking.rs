@@ -7,9 +7,7 @@ use metaq::env::real;
 use metaq::proto::body::{to_vec, BrokerData, ClusterInfo, TopicConfig, TopicConfigSerializeWrapper};
 use metaq::proto::remoting::{request, Response};
 
-use super::process::{metaq, run};
-use super::tool::Server;
-use crate::client::support::Server as Scripted;
+use crate::support::{metaq, run, ScriptedServer, Server};
 
 #[test]
 fn topics_are_made_shown_changed_and_deleted() {
@@ -211,7 +209,7 @@ fn groups_are_made_and_changed() {
 async fn topics_are_listed_although_a_broker_does_not_answer() {
     let own = Arc::new(OnceLock::<String>::new());
     let address = Arc::clone(&own);
-    let with_topics = Scripted::start(move |command| {
+    let with_topics = ScriptedServer::start(move |command| {
         let body = match command.code {
             request::GET_BROKER_CLUSTER_INFO => {
                 let broker = |name: &str, address: &str| {

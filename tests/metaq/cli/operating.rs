@@ -3,28 +3,21 @@
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
-use super::process::{metaq, Process};
-use super::tool::{file, Ran, Server};
-use super::{text, up_args};
+use crate::support::{metaq, put, serve, text, Args, Ended, Process, Server};
 
 const SUPER_USER: &str = r#"initAuthenticationUser={"username":"root","password":"root-secret-1"}"#;
-
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
-}
 
 /// Runs a command that has to succeed, and returns all that it printed.
 #[track_caller]
 fn said(server: &Server, line: &str) -> String {
-    let Ran { code, out, err } = server.run(&words(line));
-    assert_eq!(code, Some(0), "{line}: {out}{err}");
+    let Ended { out, err, .. } = server.exits(line, 0, "");
     out + &err
 }
 
 #[test]
 fn op_16_settings_change_and_say_when_they_count() {
     let server = Server::start();
-    let effects = |line: &str| server.done(&[&words(line)[..], &["--format", "{key} {old} {new} {effect}"]].concat());
+    let effects = |line: &str| server.done(&[line.words(), vec!["--format", "{key} {old} {new} {effect}"]].concat());
     assert_eq!(
         effects("cluster config set broker-a fileReservedTime=48 flushDiskType=SYNC_FLUSH sendMessageThreadPoolNums=4")
             .lines()
@@ -32,9 +25,9 @@ fn op_16_settings_change_and_say_when_they_count() {
             .collect::<Vec<_>>(),
         ["now", "restart", "none"]
     );
-    server.fails(&words("cluster config set all fileReservedTime=1 traceOm=true"), 1, &["did you mean `traceOn`?"]);
-    server.fails(&words("cluster config set all fileReservedTime=1 aclEnable=true"), 1, &["settings file"]);
-    server.fails(&words("cluster config set all fileReservedTime"), 2, &["is not KEY=VALUE"]);
+    server.fails("cluster config set all fileReservedTime=1 traceOm=true", 1, &["did you mean `traceOn`?"]);
+    server.fails("cluster config set all fileReservedTime=1 aclEnable=true", 1, &["settings file"]);
+    server.fails("cluster config set all fileReservedTime", 2, &["is not KEY=VALUE"]);
     let changed = said(&server, "mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 24");
     assert!(changed.contains("48   24   now"), "the refused commands changed nothing: {changed}");
     assert_eq!(
@@ -49,38 +42,38 @@ fn op_16_settings_change_and_say_when_they_count() {
 #[test]
 fn op_16_a_drained_broker_serves_only_consumers_also_after_a_restart() {
     let data = TempDir::new().unwrap();
-    let server = Server::in_directory(data.path());
+    let server = Server::in_directory(data.path(), &[]);
     said(&server, "topic create Orders -q 1");
     said(&server, "send Orders one");
     assert!(said(&server, "broker drain broker-a").contains("lasts across restarts"));
     drop(server);
 
-    let server = Server::in_directory(data.path());
-    assert_ne!(server.run(&words("send Orders two --timeout 200ms")).code, Some(0));
-    assert_eq!(server.done(&words("tail Orders --from begin --format {body}")), "one\n");
+    let server = Server::in_directory(data.path(), &[]);
+    assert_ne!(server.run("send Orders two --timeout 200ms").code, Some(0));
+    assert_eq!(server.done("tail Orders --from begin --format {body}"), "one\n");
     assert!(said(&server, "broker undrain broker-a").contains("takes sends again"));
     said(&server, "mqadmin wipeWritePerm -b broker-a");
-    assert_ne!(server.run(&words("send Orders two --timeout 200ms")).code, Some(0));
+    assert_ne!(server.run("send Orders two --timeout 200ms").code, Some(0));
     said(&server, "mqadmin addWritePerm -b broker-a");
     assert!(said(&server, "send Orders two").starts_with("broker-a/0@1"));
-    server.fails(&words("broker drain all"), 2, &["neither a broker name"]);
+    server.fails("broker drain all", 2, &["neither a broker name"]);
 }
 
 #[test]
 fn op_16_mqadmin_imports_inspects_and_cleans() {
     let (server, directory) = (Server::start(), TempDir::new().unwrap());
-    let topics = file(&directory, "topics.json", br#"[{"topicName":"T","readQueueNums":1,"writeQueueNums":1}]"#);
+    let topics = put(&directory, "topics.json", br#"[{"topicName":"T","readQueueNums":1,"writeQueueNums":1}]"#);
     server.done(&["mqadmin", "updateTopicList", "-c", "DefaultCluster", "-f", &topics]);
-    let groups = file(&directory, "groups.json", br#"[{"groupName":"g","retryMaxTimes":3}]"#);
+    let groups = put(&directory, "groups.json", br#"[{"groupName":"g","retryMaxTimes":3}]"#);
     server.done(&["mqadmin", "updateSubGroupList", "-b", "broker-a", "-f", &groups]);
-    assert_eq!(server.json(&words("group show g"))["retriesMax"], 3);
+    assert_eq!(server.json("group show g")["retriesMax"], 3);
     server.fails(&["cluster", "import", "topics", &groups, "--yes"], 2, &["each with a `topicName`"]);
-    server.until(&words("mqadmin topicClusterList -t T"), |ran| ran.out.contains("DefaultCluster  broker-a"));
+    server.until("mqadmin topicClusterList -t T", |ran| ran.out.contains("DefaultCluster  broker-a"));
     said(&server, "send T one two");
-    let entries = server.until(&words("mqadmin queryCq -t T -q 0 -i 1"), |ran| ran.code == Some(0)).out;
+    let entries = server.until("mqadmin queryCq -t T -q 0 -i 1", |ran| ran.code == Some(0)).out;
     assert_eq!(entries.lines().nth(1).unwrap().split_whitespace().nth(1), Some("1"), "{entries}");
     said(&server, "group reset g T --to begin --yes");
-    assert_eq!(server.done(&words("broker lag all --format {group}/{topic}/{lag}")), "g/T/2\n");
+    assert_eq!(server.done("broker lag all --format {group}/{topic}/{lag}"), "g/T/2\n");
     assert!(said(&server, "mqadmin brokerConsumeStats -b broker-a -l 3").starts_with("no group has that much lag"));
     assert!(said(&server, "mqadmin producer -b broker-a").contains("metaq broker producers"));
     assert!(said(&server, "mqadmin haStatus -c DefaultCluster").contains("IN SYNC"));
@@ -88,18 +81,18 @@ fn op_16_mqadmin_imports_inspects_and_cleans() {
         assert!(said(&server, &format!("mqadmin {command}")).contains(" is deleting "));
     }
     said(&server, "mqadmin updateKvConfig -s space -k key -v value");
-    assert_eq!(server.json(&words("cluster kv list space")), json!([{"key": "key", "value": "value"}]));
+    assert_eq!(server.json("cluster kv list space"), json!([{"key": "key", "value": "value"}]));
     said(&server, "mqadmin deleteKvConfig -s space -k key");
-    assert_eq!(server.json(&words("cluster kv list space")), json!([]));
-    server.fails(&words("mqadmin updateStaticTopic -t T"), 2, &["metaq has no static topics"]);
+    assert_eq!(server.json("cluster kv list space"), json!([]));
+    server.fails("mqadmin updateStaticTopic -t T", 2, &["metaq has no static topics"]);
 }
 
 #[test]
 fn op_16_mqadmin_manages_users_and_prints_no_password() {
     let server = Server::with(&["--set", "authenticationEnabled=true", "--set", SUPER_USER]);
     let run = |(user, secret): (&str, &str), line: &str| {
-        let mut command = metaq(&words(line));
-        command.env("NAMESRV_ADDR", server.nameserver()).env("METAQ_USER", user).env("METAQ_SECRET", secret);
+        let mut command = server.command(line);
+        command.env("METAQ_USER", user).env("METAQ_SECRET", secret);
         Process::spawn(command).ended()
     };
     let done = |line: &str| {
@@ -122,7 +115,7 @@ fn op_16_mqadmin_manages_users_and_prints_no_password() {
 #[test]
 fn op_16_the_environment_ranks_between_file_and_flags() {
     let directory = TempDir::new().unwrap();
-    let conf = file(&directory, "broker.conf", b"brokerName=file\nfileReservedTime=1\nregionId=file\n");
+    let conf = put(&directory, "broker.conf", b"brokerName=file\nfileReservedTime=1\nregionId=file\n");
     let print = |args: &[&str], variables: &[(&str, &str)]| {
         let mut command = metaq(&[args, &["--data", text(directory.path()), "-p"]].concat());
         command.envs(variables.iter().map(|(name, value)| (format!("METAQ_SET_{name}"), value)));
@@ -146,12 +139,9 @@ fn op_16_the_environment_ranks_between_file_and_flags() {
 #[test]
 fn op_16_every_line_of_a_json_log_is_json() {
     let directory = TempDir::new().unwrap();
-    let mut command = metaq(&[&up_args(directory.path())[..], &["--log-format", "json"]].concat());
+    let mut command = serve::up(directory.path(), &["--log-format", "json"]);
     command.env("METAQ_SET_no\nSuchKey", "1");
-    let mut server = Process::spawn(command);
-    server.line("ready");
-    server.signal(libc::SIGTERM);
-    let ended = server.ended();
+    let ended = Server::spawn(command).end(libc::SIGTERM);
     let is_data = |line: &&str| {
         ["nameserver ", "broker ", "data ", "note ", "enforced ", "ready "].iter().any(|it| line.starts_with(it))
     };

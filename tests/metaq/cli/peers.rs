@@ -5,9 +5,7 @@ use std::net::TcpListener;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::process::run;
-use super::tool::Server;
-use super::{text, up, up_args};
+use crate::support::{run, serve, text, Process, Server, ANY};
 
 #[test]
 fn flags_that_cannot_work_with_peers_are_refused_before_anything_is_made() {
@@ -23,7 +21,7 @@ fn flags_that_cannot_work_with_peers_are_refused_before_anything_is_made() {
         (&["--peers", "a;b;c"], "`a` is not HOST:PORT"),
         (&["--set", "standbyRoutes=maybe"], "true or false"),
     ] {
-        let ended = run(&[&up_args(&data)[..], flags].concat());
+        let ended = Process::spawn(serve::up(&data, flags)).ended();
         assert!(ended.code == Some(2) && ended.says(says), "{flags:?}: {ended:?}");
     }
     let ended = run(&["up", "--data", text(&data), "--peers", "a.invalid:1;b.invalid:1"]);
@@ -39,14 +37,10 @@ fn the_flags_set_their_keys() {
 
 #[test]
 fn up_gives_its_nameserver_the_keys_that_it_has() {
-    let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &["--set", "orderMessageEnable=true"]);
-    let nameserver = server.line("nameserver ");
-    server.line("ready");
-    let shown = run(&["cluster", "config", "nameserver", "-n", &nameserver]);
+    let server = Server::with(&["--set", "orderMessageEnable=true"]);
+    let shown = server.run("cluster config nameserver");
     assert!(shown.lines_with("orderMessageEnable").any(|line| line.contains("true")), "{shown:?}");
-    server.signal(libc::SIGTERM);
-    assert!(!server.ended().says("unknown setting"));
+    assert!(!server.end(libc::SIGTERM).says("unknown setting"));
 }
 
 #[test]
@@ -65,17 +59,12 @@ fn without_controllers_the_commands_say_so() {
 
 #[test]
 fn a_node_starts_without_its_peers_and_health_says_what_is_missing() {
-    let directory = TempDir::new().unwrap();
     // The other two stay bound, so that no other test's server gets their ports.
-    let [own, second, third] = [(); 3].map(|()| TcpListener::bind(super::ANY).unwrap());
+    let [own, second, third] = [(); 3].map(|()| TcpListener::bind(ANY).unwrap());
     let addresses = [&own, &second, &third].map(|listener| listener.local_addr().unwrap().to_string());
     drop(own);
-    let (peers, mut args) = (addresses.join(";"), up_args(directory.path()));
-    let at = args.iter().position(|word| *word == "--nameserver").unwrap();
-    args[at + 1] = &addresses[0];
-    let mut node = super::Process::start(&[&args[..], &["--peers", &peers]].concat());
-    assert!(node.line("peers").contains(&addresses[2]));
-    node.line("ready");
+    let node = Server::with(&["--nameserver", &addresses[0], "--peers", &addresses.join(";")]);
+    assert!(node.process.announced("peers").contains(&addresses[2]));
     let health = run(&["cluster", "health", "-n", &addresses[0]]);
     let controllers = health.lines_with("FAILED").find(|line| line.contains("controller")).unwrap_or_default();
     assert!(health.code == Some(1) && controllers.contains(&addresses[1]), "{health:?}");

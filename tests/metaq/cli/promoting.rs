@@ -1,7 +1,6 @@
 //! A master and its slaves as processes: the master is killed under load, and one of the slaves takes its place.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -14,10 +13,7 @@ use metaq::proto::remoting::{own_request, request, response, Command, Response};
 use tempfile::TempDir;
 
 use super::group::Group;
-use super::process::{run, Ended};
-use super::{text, up, LIMIT};
-use crate::client::support::Server;
-use crate::cluster::support::until;
+use crate::support::{eventually, run, text, Ended, ScriptedServer, Server, Tools, LIMIT};
 
 /// Sends until it is told to stop, and keeps what was acknowledged.
 async fn load(producer: Arc<Producer>, name: usize, acknowledged: Arc<Mutex<BTreeSet<String>>>, stop: Arc<AtomicBool>) {
@@ -48,16 +44,15 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     let count = || acknowledged.lock().unwrap().len();
     let loads: Vec<_> =
         (0..8).map(|name| tokio::spawn(load(producer.clone(), name, acknowledged.clone(), stop.clone()))).collect();
-    until(&real::env(), async || (count() > 500).then_some(())).await;
+    eventually(async || count() > 500).await;
     let master = group.members.remove(&0).unwrap();
-    master.signal(libc::SIGKILL);
-    assert_eq!(master.ended().code, None);
+    assert_eq!(master.end(libc::SIGKILL).code, None);
 
-    let promoted = run(&["broker", "promote", "broker-a", "-n", &group.nameservers, "--yes"]);
+    let promoted = run(&["broker", "promote", "broker-a", "-n", group.nameserver.nameserver(), "--yes"]);
     assert_eq!(promoted.code, Some(0), "{promoted:?}");
     assert!(promoted.says("is the master of broker-a; its log ended at "), "{promoted:?}");
     let before = count();
-    until(&real::env(), async || (count() > before + 200).then_some(())).await;
+    eventually(async || count() > before + 200).await;
     stop.store(true, Ordering::Release);
     for load in loads {
         load.await.unwrap();
@@ -78,67 +73,57 @@ async fn a_master_is_killed_under_load_and_nothing_acknowledged_is_lost() {
     for id in [1, 2] {
         group.stop_member(id);
     }
-    let check = |id: u64| run(&["store", "check", text(&group.directory.path().join(id.to_string()))]).code;
+    let check = |id: u64| run(&["store", "check", text(&group.nameserver.directory().join(id.to_string()))]).code;
     assert_eq!((check(1), check(2)), (Some(0), Some(0)));
 }
 
 #[test]
 fn up_goes_on_with_the_master_that_was_promoted() {
     let directory = TempDir::new().unwrap();
-    let start = || {
-        let mut server = up(directory.path(), &["--slaves", "1"]);
-        let nameserver = server.line("nameserver ");
-        let slave = server.line("slave ");
-        server.line("ready");
-        (server, nameserver, slave)
-    };
-    let (server, nameserver, _) = start();
-    let promoted = run(&["broker", "promote", "broker-a", "-n", &nameserver, "--yes", "--force"]);
+    let start = || Server::in_directory(directory.path(), &["--slaves", "1"]);
+    let server = start();
+    let promoted = server.run("broker promote broker-a --yes --force");
     assert!(promoted.says("it is an ASYNC_MASTER"), "{promoted:?}");
-    server.signal(libc::SIGTERM);
-    assert_eq!(server.ended().code, Some(0));
+    server.stop();
 
-    let (_server, nameserver, slave) = start();
+    let server = start();
+    let slave = server.process.announced("slave ");
     assert!(slave.starts_with("99"), "the first master is the slave now: {slave}");
-    assert_eq!(run(&["send", "Orders", "a", "-n", &nameserver]).code, Some(0));
+    server.done("send Orders a");
     assert!(run(&["store", "parked", text(directory.path())]).says("no quarantined messages"));
 }
 
 /// `up --slaves` is ready once its slaves are in sync, and `cluster list` says so.
 #[test]
 fn up_starts_slaves_and_tells_how_they_are() {
-    let directory = TempDir::new().unwrap();
-    let mut server = up(directory.path(), &["--slaves", "2", "--set", "brokerRole=SYNC_MASTER"]);
-    let nameserver = server.line("nameserver ");
-    server.line("slave 1");
-    server.line("slave 2");
-    server.line("ready");
-    let list = run(&["cluster", "list", "-n", &nameserver, "--json"]);
+    let server = Server::with(&["--slaves", "2", "--set", "brokerRole=SYNC_MASTER"]);
+    server.process.announced("slave 1");
+    server.process.announced("slave 2");
+    let list = server.run("cluster list --json");
     assert_eq!(list.code, Some(0), "{list:?}");
     for shown in ["\"role\":\"slave\"", "\"inSync\":\"2 of 2\"", "\"inSync\":\"yes\"", "\"lagBytes\":0"] {
         assert!(list.says(shown) || list.says(&shown.replace("\":", "\": ")), "{shown}: {list:?}");
     }
-    let refused = run(&["broker", "promote", "broker-a", "-n", &nameserver, "--yes"]);
+    let refused = server.run("broker promote broker-a --yes");
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.says("the master of broker-a is still responding at"), "{refused:?}");
-    assert!(Path::new(directory.path()).join("slave-2/commitlog").exists());
-    server.signal(libc::SIGTERM);
-    assert_eq!(server.ended().code, Some(0));
+    assert!(server.directory().join("slave-2/commitlog").exists());
+    server.stop();
 }
 
 /// A NameServer that knows these slaves of `broker-a`, by id from 1 on, and no master of it.
-async fn nameserver_of(slaves: &[&Server]) -> Server {
+async fn nameserver_of(slaves: &[&ScriptedServer]) -> ScriptedServer {
     let addresses = slaves.iter().map(|slave| slave.address.clone());
     let broker = BrokerData { broker_addrs: (1..).zip(addresses).collect(), ..BrokerData::default() };
     let info = ClusterInfo { broker_addr_table: [("broker-a".into(), broker)].into(), ..ClusterInfo::default() };
-    Server::start(move |_| Some(Response::success().with_body(to_vec(&info)))).await
+    ScriptedServer::start(move |_| Some(Response::success().with_body(to_vec(&info)))).await
 }
 
 /// A slave whose log ends at each of these positions in turn, and at the last one from then on; asked to be the master it
 /// refuses as long as `longest` is not there.
-async fn slave(ends: &'static [i64], longest: i64) -> Server {
+async fn slave(ends: &'static [i64], longest: i64) -> ScriptedServer {
     let looks = AtomicUsize::new(0);
-    Server::start(move |command: &Command| {
+    ScriptedServer::start(move |command: &Command| {
         let now = looks.load(Ordering::Acquire).min(ends.len() - 1);
         Some(match command.code {
             request::GET_BROKER_HA_STATUS => {
@@ -156,11 +141,9 @@ async fn slave(ends: &'static [i64], longest: i64) -> Server {
     .await
 }
 
-async fn promote(slaves: &[&Server], more: &'static [&'static str]) -> Ended {
+async fn promote(slaves: &[&ScriptedServer], more: &[&str]) -> Ended {
     let nameserver = nameserver_of(slaves).await;
-    let promoted =
-        move || run(&[&["broker", "promote", "broker-a", "-n", &nameserver.address, "--yes"], more].concat());
-    tokio::task::spawn_blocking(promoted).await.unwrap()
+    Tools::new(nameserver.address).run_async(&[&["broker", "promote", "broker-a", "--yes"], more].concat()).await
 }
 
 /// The slave that seemed to have most of the log was asked while another one still wrote what its socket held: that one is

@@ -6,11 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metaq::client::{Action, ConsumeFrom, Durability, Message, Producer};
-use metaq::env::real;
 
 use super::group::Group;
-use super::LIMIT;
-use crate::cluster::support::until;
+
+use crate::support::{eventually, LIMIT};
 
 /// More than a broker takes to stop and start, and its slaves to find it again.
 const RETRIES: u32 = 12;
@@ -55,9 +54,9 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
         let (before, before_got) = (sent.lock().unwrap().len(), got.lock().unwrap().len());
         let grown = async || {
             let (now, now_got) = (sent.lock().unwrap().len(), got.lock().unwrap().len());
-            (now >= before + 100 && now_got >= before_got + 100).then_some(())
+            now >= before + 100 && now_got >= before_got + 100
         };
-        until(&real::env(), grown).await;
+        eventually(grown).await;
     };
 
     for id in [2, 1, 0] {
@@ -72,8 +71,8 @@ async fn a_group_is_restarted_under_load_and_no_client_notices() {
         load.await.expect("a send failed");
     }
 
-    let all = async || sent.lock().unwrap().is_subset(&got.lock().unwrap()).then_some(());
-    until(&real::env(), all).await;
+    let all = async || sent.lock().unwrap().is_subset(&got.lock().unwrap());
+    eventually(all).await;
     consumer.stop(Duration::from_secs(1)).await;
     client.close().await;
 }

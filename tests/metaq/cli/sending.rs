@@ -5,8 +5,7 @@ use std::process::Stdio;
 
 use tempfile::TempDir;
 
-use super::process::{metaq, Process};
-use super::tool::{file, Server};
+use crate::support::{metaq, put, Process, Server};
 
 #[test]
 fn what_is_sent_is_shown() {
@@ -128,10 +127,10 @@ fn lines_and_files_become_messages() {
             assert!(before < body && at == queue, "{line}");
         }
     }
-    let unordered = server.run_with(&["send", "Lines", "-q"], &"x\n".repeat(300));
+    let unordered = server.run_with(&["send", "Lines", "-q"], "x\n".repeat(300));
     assert_eq!((unordered.code, unordered.out.as_str()), (Some(0), ""), "{unordered:?}");
 
-    let binary = file(&directory, "binary", b"\xff\x00line\nline");
+    let binary = put(&directory, "binary", b"\xff\x00line\nline");
     server.done(&["send", "Files", "-f", &binary]);
     let one = server.json(&["tail", "Files"]);
     assert_eq!(one["body"]["base64"], "/wBsaW5lCmxpbmU=");
@@ -148,7 +147,7 @@ fn delayed_messages_come_later() {
     let server = Server::start();
     server.done(&["topic", "create", "Later"]);
     server.done(&["send", "Later", "--delay", "1s", "a reminder"]);
-    let mut tail = follow(&server, &["tail", "Later", "--follow", "--max", "1", "--format", "{body}"]);
+    let mut tail = Process::spawn(server.command(&["tail", "Later", "--follow", "--max", "1", "--format", "{body}"]));
     assert_eq!(tail.line("a "), "reminder");
     assert_eq!(tail.ended().code, Some(0));
     // No broker has a level for it.
@@ -172,10 +171,6 @@ fn a_message_that_waits_is_taken_back() {
     server.fails(&["message", "recall", waits["id"].as_str().unwrap()], 2, &["is not a recall handle", "--json"]);
 }
 
-fn follow(server: &Server, args: &[&str]) -> Process {
-    Process::start(&[args, &["-n", server.nameserver()]].concat())
-}
-
 #[test]
 fn a_group_consumes_and_goes_on_where_it_was() {
     let server = Server::start();
@@ -185,18 +180,17 @@ fn a_group_consumes_and_goes_on_where_it_was() {
     assert_eq!(server.done(&[&consume[..], &["--max", "2"]].concat()), "1\n2\n");
     assert_eq!(server.done(&consume), "3\n");
     assert_eq!(server.json(&["group", "lag", "billing"])[0]["lag"], 0);
-    let mut tail = follow(&server, &["tail", "Orders", "-g", "billing", "-f", "--format", "{body}"]);
+    let mut tail = Process::spawn(server.command(&["tail", "Orders", "-g", "billing", "-f", "--format", "{body}"]));
     server.done(&["send", "Orders", "four"]);
     assert_eq!(tail.line("fo"), "ur");
-    tail.signal(libc::SIGINT);
-    assert_eq!(tail.ended().code, Some(0));
+    assert_eq!(tail.end(libc::SIGINT).code, Some(0));
     assert_eq!(server.json(&["group", "lag", "billing"])[0]["lag"], 0, "it commits when it is stopped");
 }
 
 #[test]
 fn a_pipe_that_closes_ends_it() {
     let server = Server::start();
-    server.run_with(&["send", "Orders", "-q"], &"x\n".repeat(2000));
+    server.run_with(&["send", "Orders", "-q"], "x\n".repeat(2000));
     let args = ["tail", "Orders", "--from", "begin", "-n", server.nameserver()];
     let mut child = metaq(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut line = String::new();

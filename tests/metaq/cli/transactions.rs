@@ -3,7 +3,7 @@
 use metaq::client::{Client, LocalTransaction, Message};
 use metaq::env::real;
 
-use super::tool::Server;
+use crate::support::Server;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transactions_are_listed_shown_and_decided() {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use metaq::client::{Action, Client, ConsumeFrom, Error, Message, MessageQueue, ResetTo};
+use metaq::client::{Client, ConsumeFrom, Error, Message, MessageQueue, ResetTo};
 use metaq::env::{real, Millis};
 use metaq::proto::body::{to_vec, SubscriptionGroupConfig, TopicConfig};
 use metaq::proto::remoting::Response;
 
 use super::consuming::{send, Seen};
-use super::support::{route, until, Cluster, Server, LIMIT};
+use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
 
 #[tokio::test]
 async fn topics_are_made_changed_and_deleted() {
@@ -38,8 +38,7 @@ async fn topics_are_made_changed_and_deleted() {
 
 #[tokio::test]
 async fn groups_offsets_and_messages_are_shown_and_changed() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let admin = client.admin();
     let producer = client.producer("pg").start().unwrap();
@@ -52,16 +51,9 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     assert_eq!(admin.groups().await.unwrap()["cg"].retry_max_times, 3);
 
     let seen = Seen::default();
-    let heard = seen.clone();
     let consumer = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
-    let consumer = consumer
-        .concurrently(move |message| {
-            heard.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
-    seen.wait(&cluster, 5).await;
+    let consumer = consumer.concurrently(seen.listener()).await.unwrap();
+    seen.wait(5).await;
     let members = admin.consumers("cg").await.unwrap().unwrap();
     assert_eq!(members.connection_set[0].client_id, client.id());
     assert!(members.subscription_table.contains_key("Orders"));
@@ -88,7 +80,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
     assert_eq!(admin.topics_of_group("cg").await.unwrap(), BTreeSet::from(["Orders".to_owned()]));
     assert!(admin.groups_of_topic("Orders").await.unwrap().contains("cg"));
 
-    let found = until(&cluster.env, async || {
+    let found = eventually(async || {
         let found = admin.messages_by_key("Orders", "k1", Millis(0), Millis(i64::MAX), 10).await.unwrap();
         (!found.is_empty()).then_some(found)
     })
@@ -108,7 +100,7 @@ async fn groups_offsets_and_messages_are_shown_and_changed() {
 #[tokio::test]
 async fn nothing_is_reset_or_deleted_past_a_broker_without_a_master() {
     let only_a_slave = to_vec(&route([("broker-a", 1, "127.0.0.1:1")].into_iter()));
-    let nameserver = Server::start(move |_| Some(Response::success().with_body(only_a_slave.clone()))).await;
+    let nameserver = ScriptedServer::start(move |_| Some(Response::success().with_body(only_a_slave.clone()))).await;
     let admin = Client::new(&real::env(), &nameserver.address).unwrap().admin();
     let queue = MessageQueue { topic: "Orders".into(), broker_name: "broker-a".into(), queue_id: 0 };
     let refusal = Err(Error::NoBroker { broker: "broker-a".into() });

@@ -8,7 +8,7 @@ use metaq::proto::message::{encode_record, parse, sys_flag, BodyCrc, NewRecord, 
 use proptest::prelude::{any, prop, ProptestConfig};
 use proptest::proptest;
 
-use super::support::Cluster;
+use crate::support::Cluster;
 use crate::vectors::compressed;
 
 /// The sysFlag's type bits and the name of each compression that a client may write.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use metaq::client::{Action, Client, ConsumeFrom, Message, Producer, PushConsumerBuilder, Received};
 use tempfile::TempDir;
 
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// Levels of one second each.
 const QUICK: &str = "messageDelayLevel=1s 1s 1s 1s 1s 1s\n";
@@ -30,8 +30,17 @@ impl Seen {
         self.all().iter().map(|message| String::from_utf8_lossy(&message.body).into_owned()).collect()
     }
 
-    pub async fn wait(&self, cluster: &Cluster, count: usize) -> Vec<Arc<Received>> {
-        until(&cluster.env, async || (self.all().len() >= count).then(|| self.all())).await
+    /// A listener that adds each message and is done with it.
+    pub fn listener(&self) -> impl Fn(Arc<Received>) -> std::future::Ready<Action> + Clone {
+        let seen = self.clone();
+        move |message| {
+            seen.add(&message);
+            std::future::ready(Action::Done)
+        }
+    }
+
+    pub async fn wait(&self, count: usize) -> Vec<Arc<Received>> {
+        eventually(async || (self.all().len() >= count).then(|| self.all())).await
     }
 }
 
@@ -47,8 +56,7 @@ fn first(client: &Client, group: &str, topic: &str) -> PushConsumerBuilder {
 
 #[tokio::test]
 async fn a_listener_gets_what_its_group_wants() {
-    let cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(2, 2).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     for number in 0..12 {
@@ -58,15 +66,8 @@ async fn a_listener_gets_what_its_group_wants() {
     producer.send(Message::new("Orders", b"x".repeat(20_000)).tag("paid")).await.unwrap();
     let seen = Seen::default();
     let consumer = client.push_consumer("cg").subscribe("Orders", "paid || refunded").consume_from(ConsumeFrom::First);
-    let heard = seen.clone();
-    let consumer = consumer
-        .concurrently(move |message| {
-            heard.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
-    let got = seen.wait(&cluster, 9).await;
+    let consumer = consumer.concurrently(seen.listener()).await.unwrap();
+    let got = seen.wait(9).await;
     assert_eq!(got.iter().map(|message| message.message_id()).collect::<BTreeSet<_>>().len(), 9);
     assert!(got.iter().all(|message| &*message.topic == "Orders" && message.tag() != Some("open")));
     assert!(got.iter().any(|message| message.body.len() == 20_000 && message.size < 1000));
@@ -100,7 +101,7 @@ async fn rty_7_what_fails_comes_again_after_the_delay_that_was_chosen() {
         })
         .await
         .unwrap();
-    let got = seen.wait(&cluster, 5).await;
+    let got = seen.wait(5).await;
     for body in ["m0", "m1"] {
         let [once, again] = &got.iter().filter(|message| message.body == body.as_bytes()).collect::<Vec<_>>()[..]
         else {
@@ -136,7 +137,7 @@ async fn rty_6_hopeless_messages_end_in_the_dead_letters() {
         })
         .await
         .unwrap();
-    let dead = until(&cluster.env, async || {
+    let dead = eventually(async || {
         let queues = client.admin().queues("%DLQ%cg").await.ok()?;
         let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
         let dead = reader.poll(Duration::from_millis(500)).await.unwrap();
@@ -182,15 +183,14 @@ async fn rty_4_a_listener_that_takes_too_long_loses_its_message() {
         })
         .await
         .unwrap();
-    let got = seen.wait(&cluster, 2).await;
+    let got = seen.wait(2).await;
     assert_eq!((got[1].reconsume_times, most_seen.load(Ordering::SeqCst)), (1, 1));
     consumer.stop(LIMIT).await;
 }
 
 #[tokio::test]
 async fn members_share_queues_and_take_over() {
-    let cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 4).await;
+    let cluster = Cluster::with_orders(2, 4).await;
     let (one, two) = (cluster.client(), cluster.client());
     let producer = one.producer("pg").start().unwrap();
     let (seen, heard) = (Seen::default(), Seen::default());
@@ -215,25 +215,21 @@ async fn members_share_queues_and_take_over() {
         .unwrap();
     let of_topic =
         |queues: Vec<metaq::client::MessageQueue>| queues.iter().filter(|queue| queue.topic == "Orders").count();
-    until(&cluster.env, async || {
-        (of_topic(first_member.queues()) == 4 && of_topic(second_member.queues()) == 4).then_some(())
-    })
-    .await;
+    eventually(async || of_topic(first_member.queues()) == 4 && of_topic(second_member.queues()) == 4).await;
     send(&producer, "Orders", 0..40).await;
-    until(&cluster.env, async || (seen.all().len() + heard.all().len() >= 40).then_some(())).await;
+    eventually(async || seen.all().len() + heard.all().len() >= 40).await;
     assert_eq!((seen.all().len(), heard.all().len()), (20, 20));
     first_member.stop(LIMIT).await;
-    until(&cluster.env, async || (of_topic(second_member.queues()) == 8).then_some(())).await;
+    eventually(async || of_topic(second_member.queues()) == 8).await;
     send(&producer, "Orders", 40..60).await;
-    heard.wait(&cluster, 40).await;
+    heard.wait(40).await;
     second_member.stop(LIMIT).await;
     assert_eq!(seen.all().len() + heard.all().len(), 60, "nothing twice");
 }
 
 #[tokio::test]
 async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(1, 2).await;
     let producer = cluster.client().producer("pg").start().unwrap();
     send(&producer, "Orders", 0..4).await;
     let directories = [TempDir::new().unwrap(), TempDir::new().unwrap()];
@@ -251,7 +247,7 @@ async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
                 })
                 .await
                 .unwrap();
-            seen.wait(&cluster, expected).await;
+            seen.wait(expected).await;
             consumer.stop(LIMIT).await;
             assert_eq!(seen.all().len(), expected, "no repetitions, and nobody retries: {:?}", seen.bodies());
             let file = std::fs::read_to_string(directory.path().join("cg/offsets.json")).unwrap();
@@ -262,16 +258,15 @@ async fn each_member_of_a_broadcasting_group_gets_all_and_keeps_its_place() {
 
 #[tokio::test]
 async fn a_new_group_begins_where_it_is_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     send(&producer, "Orders", 0..2).await;
-    until(&cluster.env, async || {
+    eventually(async || {
         // A time between the two.
         let later = cluster.env.clock.now();
         let queue = client.admin().queues("Orders").await.unwrap().remove(0);
-        (client.admin().search_offset(&queue, later).await.unwrap() == 2).then_some(())
+        client.admin().search_offset(&queue, later).await.unwrap() == 2
     })
     .await;
     let middle = cluster.env.clock.now();
@@ -283,16 +278,9 @@ async fn a_new_group_begins_where_it_is_told() {
         ("time", ConsumeFrom::Time(middle), BTreeSet::from(["m2", "m3"])),
     ] {
         let seen = Seen::default();
-        let heard = seen.clone();
         let consumer = client.push_consumer(group).subscribe("Orders", "*").consume_from(from);
-        let consumer = consumer
-            .concurrently(move |message| {
-                heard.add(&message);
-                async { Action::Done }
-            })
-            .await
-            .unwrap();
-        seen.wait(&cluster, expected.len()).await;
+        let consumer = consumer.concurrently(seen.listener()).await.unwrap();
+        seen.wait(expected.len()).await;
         assert_eq!(seen.bodies().iter().map(String::as_str).collect::<BTreeSet<_>>(), expected, "{group}");
         consumer.stop(LIMIT).await;
     }
@@ -300,8 +288,7 @@ async fn a_new_group_begins_where_it_is_told() {
 
 #[tokio::test]
 async fn no_more_is_held_than_flow_control_allows() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     let batch = (0..100).map(|number| Message::new("Orders", format!("m{number}")));
@@ -323,17 +310,17 @@ async fn no_more_is_held_than_flow_control_allows() {
         })
         .await
         .unwrap();
-    seen.wait(&cluster, 1).await;
+    seen.wait(1).await;
     let held = async || -> u64 {
         let info = client.admin().running_info("cg", client.id()).await.unwrap();
         let text = String::from_utf8(info).unwrap();
         let counts = text.split("\"cachedMsgCount\":").skip(1);
         counts.map(|rest| rest.split(',').next().unwrap().parse::<u64>().unwrap()).sum()
     };
-    until(&cluster.env, async || (held().await > 10).then_some(())).await;
+    eventually(async || held().await > 10).await;
     assert!(held().await <= 14, "a limit of 10 and one pull of 4");
     gate.add_permits(1000);
-    seen.wait(&cluster, 100).await;
+    seen.wait(100).await;
     consumer.stop(LIMIT).await;
     assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
 }
@@ -341,25 +328,17 @@ async fn no_more_is_held_than_flow_control_allows() {
 /// SUB-2: what only looks like a wanted tag, by its hash, held the group up.
 #[tokio::test]
 async fn sub_2_a_tag_of_the_same_hash_is_passed_over() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     for _ in 0..3 {
         producer.send(Message::new("Orders", "wrong").tag("BB")).await.unwrap();
     }
     let seen = Seen::default();
-    let heard = seen.clone();
     let consumer = client.push_consumer("cg").subscribe("Orders", "Aa").consume_from(ConsumeFrom::First);
-    let consumer = consumer
-        .concurrently(move |message| {
-            heard.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
+    let consumer = consumer.concurrently(seen.listener()).await.unwrap();
     producer.send(Message::new("Orders", "right").tag("Aa")).await.unwrap();
-    seen.wait(&cluster, 1).await;
+    seen.wait(1).await;
     consumer.stop(LIMIT).await;
     assert_eq!(seen.bodies(), ["right"]);
     assert_eq!(client.admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
@@ -368,8 +347,7 @@ async fn sub_2_a_tag_of_the_same_hash_is_passed_over() {
 /// SUB-4: members changed their subscriptions at once, and the broker answered none of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sub_4_subscriptions_that_change_at_once_are_all_answered() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let mut members = Vec::new();
     for _ in 0..4 {
         let client = cluster.client();
@@ -408,7 +386,7 @@ async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
         })
         .await
         .unwrap();
-    seen.wait(&cluster, 6).await;
+    seen.wait(6).await;
     consumer.stop(LIMIT).await;
     let retry = client.admin().queues("%RETRY%cg").await.unwrap().remove(0);
     assert_eq!(client.admin().max_offset(&retry).await.unwrap(), 0, "none was handed back");
@@ -418,8 +396,7 @@ async fn rty_5_a_message_that_waits_for_its_turn_is_not_too_slow() {
 /// OFF-9: a broadcasting member forgot its place in the queues of a broker that was away.
 #[tokio::test]
 async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
-    let mut cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let mut cluster = Cluster::with_orders(2, 1).await;
     let producer = cluster.client().producer("pg").start().unwrap();
     let directory = TempDir::new().unwrap();
     let file = || std::fs::read_to_string(directory.path().join("cg/offsets.json")).unwrap();
@@ -433,7 +410,7 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
             async { Action::Done }
         };
         let consumer = builder.concurrently(listen).await.unwrap();
-        seen.wait(&cluster, 6).await;
+        seen.wait(6).await;
         consumer.stop(LIMIT).await;
         if round == 0 {
             assert!(file().contains("broker-b"), "{}", file());
@@ -446,8 +423,7 @@ async fn off_9_a_broker_that_is_away_does_not_lose_a_member_its_place() {
 /// OFF-10: what ended while the consumer stopped came again.
 #[tokio::test]
 async fn off_10_calls_that_end_within_the_grace_count() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
     let gate = Arc::new(tokio::sync::Semaphore::new(0));
@@ -464,7 +440,7 @@ async fn off_10_calls_that_end_within_the_grace_count() {
         })
         .await
         .unwrap();
-    seen.wait(&cluster, 10).await;
+    seen.wait(10).await;
     let stopping = tokio::spawn(consumer.stop(LIMIT));
     tokio::task::yield_now().await;
     gate.add_permits(10);
@@ -475,32 +451,24 @@ async fn off_10_calls_that_end_within_the_grace_count() {
 /// SUB-3: a tag was added, and for a while its messages were passed over.
 #[tokio::test]
 async fn sub_3_messages_of_a_new_tag_come_at_once() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     cluster.make_topic("Other", 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     let seen = Seen::default();
-    let heard = seen.clone();
     let consumer = client.push_consumer("cg").subscribe("Orders", "A").consume_from(ConsumeFrom::First);
-    let consumer = consumer
-        .concurrently(move |message| {
-            heard.add(&message);
-            async { Action::Done }
-        })
-        .await
-        .unwrap();
+    let consumer = consumer.concurrently(seen.listener()).await.unwrap();
     producer.send(Message::new("Orders", "a1").tag("A")).await.unwrap();
     producer.send(Message::new("Orders", "b0").tag("B")).await.unwrap();
-    seen.wait(&cluster, 1).await;
+    seen.wait(1).await;
     consumer.subscribe("Orders", "A || B").await.unwrap();
     producer.send(Message::new("Orders", "b1").tag("B")).await.unwrap();
-    seen.wait(&cluster, 2).await;
+    seen.wait(2).await;
     consumer.subscribe("Other", "*").await.unwrap();
     consumer.unsubscribe("Orders").await.unwrap();
     producer.send(Message::new("Other", "c1")).await.unwrap();
-    until(&cluster.env, async || seen.bodies().contains(&"c1".to_owned()).then_some(())).await;
-    until(&cluster.env, async || consumer.queues().iter().all(|queue| queue.topic != "Orders").then_some(())).await;
+    eventually(async || seen.bodies().contains(&"c1".to_owned())).await;
+    eventually(async || consumer.queues().iter().all(|queue| queue.topic != "Orders")).await;
     assert_eq!(seen.bodies().iter().filter(|body| *body == "b1").count(), 1, "{:?}", seen.bodies());
     assert!(consumer.subscribe("Orders", "||").await.is_err());
     consumer.stop(LIMIT).await;
@@ -508,8 +476,7 @@ async fn sub_3_messages_of_a_new_tag_come_at_once() {
 
 #[tokio::test]
 async fn off_7_a_running_group_can_be_reset() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(1, 2).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
     let seen = Seen::default();
@@ -522,10 +489,10 @@ async fn off_7_a_running_group_can_be_reset() {
         })
         .await
         .unwrap();
-    seen.wait(&cluster, 10).await;
+    seen.wait(10).await;
     let offsets = client.admin().reset("cg", "Orders", metaq::client::ResetTo::Begin).await.unwrap();
     assert_eq!(offsets.values().copied().collect::<Vec<_>>(), [0, 0]);
-    seen.wait(&cluster, 20).await;
+    seen.wait(20).await;
     consumer.stop(LIMIT).await;
     let mut counts = BTreeMap::new();
     seen.bodies().into_iter().for_each(|body| *counts.entry(body).or_insert(0) += 1);

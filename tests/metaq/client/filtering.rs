@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metaq::client::{Action, Client, ConsumeFrom, Error, Message, PullConsumer};
-use metaq::proto::remoting::{request, Command};
+use metaq::client::{Action, Client, ConsumeFrom, Error, Message};
 
-use super::support::{until, Cluster, LIMIT};
+use super::polling::poll;
+use crate::support::{eventually, update_settings, Cluster, LIMIT};
 
 const ON: &str = "enablePropertyFilter=true\n";
 
@@ -16,16 +16,6 @@ async fn send(client: &Client, numbers: std::ops::Range<u32>) {
         let message = Message::new("Orders", n.to_string()).property("n", n.to_string());
         producer.send(if n % 2 == 1 { message.property("kind", "odd") } else { message }).await.unwrap();
     }
-}
-
-async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
-    let mut got = Vec::new();
-    while got.len() < count {
-        let messages = consumer.poll(LIMIT).await.unwrap();
-        assert!(!messages.is_empty(), "only {got:?}");
-        got.extend(messages.iter().map(|message| String::from_utf8_lossy(&message.body).into_owned()));
-    }
-    got
 }
 
 #[tokio::test]
@@ -46,7 +36,7 @@ async fn a_group_gets_what_matches_and_waits_for_more() {
     // The next pull waits. Messages it does not want leave it waiting, the one it wants comes.
     send(&client, 1000..1004).await;
     assert_eq!([came.recv().await.unwrap(), came.recv().await.unwrap()], ["1001", "1003"]);
-    until(&cluster.env, async || {
+    eventually(async || {
         let lag = client.admin().lag("cg", Some("Orders")).await.ok()?;
         (lag.total() == 0).then_some(())
     })
@@ -73,8 +63,7 @@ async fn a_reader_brings_its_expression_along() {
 /// A consumer does not start with an expression that its broker would not evaluate.
 #[tokio::test]
 async fn what_cannot_be_evaluated_is_refused_at_the_start() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let start = async |group: &str, expression: &str| {
         let builder = client.pull_consumer(group).subscribe_sql("Orders", expression);
@@ -89,8 +78,8 @@ async fn what_cannot_be_evaluated_is_refused_at_the_start() {
     let off = start("cg", "n > 5").await.unwrap_err();
     assert_eq!(off.code(), Some(1), "{off}");
     assert!(off.to_string().contains("does not support consumer to filter message by SQL92"), "{off}");
-    let broker = cluster.brokers[0].as_ref().unwrap().client().await;
-    broker.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body("enablePropertyFilter=true")).await;
+    let broker = cluster.broker(0).client().await;
+    broker.get(update_settings("enablePropertyFilter=true")).await;
     start("cg", "n > 5").await.unwrap();
     let broken = start("cg2", "n > 5 AND kind =").await.unwrap_err();
     assert!(matches!(&broken, Error::Refused { code: 23, .. }), "{broken:?}");

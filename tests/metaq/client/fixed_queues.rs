@@ -8,7 +8,7 @@ use metaq::client::Message;
 use metaq::proto::body::{permission, TopicConfig};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// Without fixed queues keys move to other queues while a broker is away, and their order is lost.
 #[tokio::test]
@@ -27,7 +27,7 @@ async fn keys_stay_in_their_queues_while_a_broker_is_away() {
 
     // Brokers hear of it with their next registration.
     cluster.make_topic("Other", 1).await;
-    until(&cluster.env, async || {
+    eventually(async || {
         let configs = admin.topic_configs("Orders").await.ok()?;
         configs.values().all(|config| config.order).then_some(())
     })
@@ -41,7 +41,7 @@ async fn keys_stay_in_their_queues_while_a_broker_is_away() {
         homes.insert(key, sent.queue);
     }
     cluster.stop_broker(1).await;
-    until(&cluster.env, async || {
+    eventually(async || {
         let route = admin.route("Orders").await.ok()?;
         (route.queue_datas.len() == 1).then_some(())
     })

@@ -10,11 +10,11 @@ use metaq::proto::body::to_vec;
 use metaq::proto::remoting::{response, Response};
 use tokio::time::timeout;
 
-use super::support::{route, until, Cluster, Server, LIMIT};
+use crate::support::{eventually, route, Cluster, ScriptedServer, LIMIT};
 
 #[tokio::test]
 async fn a_nameserver_that_hangs_stops_no_send() {
-    let (cluster, hangs) = (Cluster::start(1, "").await, Server::start(|_| None).await);
+    let (cluster, hangs) = (Cluster::start(1, "").await, ScriptedServer::start(|_| None).await);
     cluster.make_topic("Orders", 1).await;
     for (list, topic) in
         [([&hangs.address, &cluster.nameserver()], "Orders"), ([&cluster.nameserver(), &hangs.address], "New")]
@@ -28,8 +28,9 @@ async fn a_nameserver_that_hangs_stops_no_send() {
 async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
     let body = |address| to_vec(&route([("a", 0, address)].into_iter()));
     let (old, new) = (Response::success().with_body(body("old:1")), Response::success().with_body(body("new:1")));
-    let stale = Server::start(move |_| Some(old.clone().with("mayBeStale", "true"))).await;
-    let (fresh, hangs) = (Server::start(move |_| Some(new.clone())).await, Server::start(|_| None).await);
+    let stale = ScriptedServer::start(move |_| Some(old.clone().with("mayBeStale", "true"))).await;
+    let (fresh, hangs) =
+        (ScriptedServer::start(move |_| Some(new.clone())).await, ScriptedServer::start(|_| None).await);
     for (others, expected) in [([&fresh, &hangs], "new:1"), ([&hangs, &stale], "old:1")] {
         let list = format!("{};{};{}", stale.address, others[0].address, others[1].address);
         let route = Client::new(&real::env(), &list).unwrap().admin().route("Orders").await.unwrap();
@@ -39,10 +40,10 @@ async fn a_route_that_may_be_stale_counts_only_if_no_nameserver_knows_better() {
 
 #[tokio::test]
 async fn looking_for_a_new_route_ends_with_the_send() {
-    let broker = Server::start(|_| Some(Response::error(response::TOPIC_NOT_EXIST, "deleted"))).await;
+    let broker = ScriptedServer::start(|_| Some(Response::error(response::TOPIC_NOT_EXIST, "deleted"))).await;
     let (known, asked) = (to_vec(&route([("a", 0, broker.address.as_str())].into_iter())), AtomicBool::new(false));
     let once = move |_: &_| (!asked.swap(true, Ordering::SeqCst)).then(|| Response::success().with_body(known.clone()));
-    let client = Client::new(&real::env(), &Server::start(once).await.address).unwrap();
+    let client = Client::new(&real::env(), &ScriptedServer::start(once).await.address).unwrap();
     let producer = client.producer("pg").timeout(Duration::from_millis(500)).start().unwrap();
     // A NameServer is waited for 3 s.
     timeout(Duration::from_millis(2_900), producer.send(Message::new("Orders", "a"))).await.unwrap().unwrap_err();
@@ -57,11 +58,10 @@ async fn a_reader_goes_on_behind_what_has_expired() {
     for _ in 0..20 {
         producer.send(Message::new("Orders", [b'x'; 2000])).await.unwrap();
     }
-    let store = &cluster.brokers[0].as_ref().unwrap().handle().shared().store;
-    until(&cluster.env, async || (store.delete_oldest_segments(1).await.unwrap().0 > 0).then_some(())).await;
+    let store = &cluster.broker(0).handle().shared().store;
+    eventually(async || store.delete_oldest_segments(1).await.unwrap().0 > 0).await;
     let queues = client.admin().queues("Orders").await.unwrap();
-    let min =
-        until(&cluster.env, async || client.admin().min_offset(&queues[0]).await.ok().filter(|min| *min > 0)).await;
+    let min = eventually(async || client.admin().min_offset(&queues[0]).await.ok().filter(|min| *min > 0)).await;
     let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
     assert_eq!(reader.poll(LIMIT).await.unwrap().first().map(|message| message.offset), Some(min));
 }
@@ -69,7 +69,7 @@ async fn a_reader_goes_on_behind_what_has_expired() {
 /// RES-3: stops while a route is looked for, in the first rebalance, and by the listener itself.
 #[tokio::test]
 async fn res_3_a_stop_ends_whatever_is_under_way() {
-    let (cluster, hangs) = (Cluster::start(1, "").await, Server::start(|_| None).await);
+    let (cluster, hangs) = (Cluster::start(1, "").await, ScriptedServer::start(|_| None).await);
     cluster.make_topic("Orders", 4).await;
     let lost = Client::new(&cluster.env, &hangs.address).unwrap();
     let admin = lost.admin();
@@ -94,15 +94,15 @@ async fn res_3_a_stop_ends_whatever_is_under_way() {
     *own.lock().unwrap() = Some(consumer);
     client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
     // The group's place is free once the last one has ended.
-    until(&cluster.env, async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
+    eventually(async || member().concurrently(|_| async { Action::Done }).await.ok()).await;
 }
 
 /// OTH-4: one of several sends under way was dropped, and nobody heard of it.
 #[tokio::test]
 async fn oth_4_of_ten_sends_the_one_without_an_answer_is_told() {
     let stored = || Response::success().with("msgId", "00").with("queueId", "0").with("queueOffset", "0");
-    let broker = Server::start(move |command| (command.body != b"4").then(stored)).await;
-    let nameserver = Server::nameserver("Orders", &[("a", &broker.address)]).await;
+    let broker = ScriptedServer::start(move |command| (command.body != b"4").then(stored)).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;
     let producer = Client::new(&real::env(), &nameserver.address).unwrap().producer("pg").start().unwrap();
     let sends = (0..10).map(|number| producer.send(Message::new("Orders", number.to_string())));
     for (number, result) in futures::future::join_all(sends).await.into_iter().enumerate() {

@@ -9,7 +9,7 @@ use metaq::Embedded;
 use tempfile::TempDir;
 
 use super::consuming::send;
-use super::support::{Cluster, LIMIT};
+use crate::support::{Cluster, ANY_DISK_SPACE, LIMIT};
 
 #[tokio::test]
 async fn two_clients_in_one_process_have_two_clusters() {
@@ -17,7 +17,7 @@ async fn two_clients_in_one_process_have_two_clusters() {
     let folders = [TempDir::new().unwrap(), TempDir::new().unwrap()];
     let mut clusters = Vec::new();
     for (number, folder) in folders.iter().enumerate() {
-        let settings = format!("{}autoCreateTopicEnable=true", crate::disk_space::SETTING);
+        let settings = format!("{}autoCreateTopicEnable=true", ANY_DISK_SPACE);
         let cluster = Embedded::start(&env, folder.path(), &settings).await.unwrap();
         let client = Client::new(&env, cluster.nameserver()).unwrap();
         let producer = client.producer("shop").start().unwrap();
@@ -49,8 +49,7 @@ async fn a_cluster_in_a_process_refuses_settings_that_are_none() {
 /// of the group's member.
 #[tokio::test]
 async fn nobody_takes_anothers_place_along() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let first = client.producer("pg").start().unwrap();
     first.close().await;
@@ -72,8 +71,7 @@ async fn nobody_takes_anothers_place_along() {
 /// A start that was given up left a consumer behind that nobody could stop, and that kept its group from every other one.
 #[tokio::test]
 async fn a_consumer_whose_start_is_given_up_is_gone() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let (heard, mut hears) = tokio::sync::mpsc::unbounded_channel();
     let start = |who: usize| {

@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 
 use super::consuming::send;
 use super::scripted::broker;
-use super::support::{until, Cluster, Server, LIMIT};
+use crate::support::{eventually, sent_response, Cluster, ScriptedServer, LIMIT};
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -106,19 +106,21 @@ async fn an_option_beyond_its_range_is_named() {
 }
 
 /// A broker with one queue of `Orders` that answers sends as told, and a client for it.
-async fn sent_to(answer: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static) -> (Server, Client, Server) {
-    let broker = Server::start(move |command| match command.code {
+async fn sent_to(
+    answer: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static,
+) -> (ScriptedServer, Client, ScriptedServer) {
+    let broker = ScriptedServer::start(move |command| match command.code {
         request::SEND_MESSAGE_V2 | request::SEND_BATCH_MESSAGE => answer(command),
         _ => Some(Response::success()),
     });
     let broker = broker.await;
-    let nameserver = Server::nameserver("Orders", &[("a", &broker.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;
     let client = Client::new(&real::env(), &nameserver.address).unwrap();
     (broker, client, nameserver)
 }
 
 fn stored(_: &Command) -> Option<Response> {
-    Some(Response::success().with("msgId", "0".repeat(32)).with("queueId", "0").with("queueOffset", "7"))
+    Some(sent_response())
 }
 
 fn order(len: usize) -> Message {
@@ -173,8 +175,8 @@ async fn no_more_is_under_way_than_the_producer_may_have() {
         let producer = producer.start().unwrap();
         // These are not polled any further, so they keep their room whichever time runs out first.
         let mut first = join_all((0..under_way).map(|_| producer.send(order(1024))));
-        let sent = async || (broker.asked(request::SEND_MESSAGE_V2).len() == under_way).then_some(());
-        assert!(matches!(select(Box::pin(until(client.env(), sent)), &mut first).await, Either::Left(_)));
+        let sent = async || broker.asked(request::SEND_MESSAGE_V2).len() == under_way;
+        assert!(matches!(select(Box::pin(eventually(sent)), &mut first).await, Either::Left(_)));
         assert!(matches!(producer.send(order(1024)).await.unwrap_err().error, Error::Busy { .. }));
         assert_eq!(broker.asked(request::SEND_MESSAGE_V2).len(), under_way);
     };
@@ -193,7 +195,7 @@ async fn a_batch_is_sent_when_it_is_full_or_held_long_enough() {
             tokio::spawn(async move { full.send(order(300)).await })
         })
         .collect();
-    let sent = until(&real::env(), async || broker.asked(request::SEND_BATCH_MESSAGE).pop()).await;
+    let sent = eventually(async || broker.asked(request::SEND_BATCH_MESSAGE).pop()).await;
     assert!((600..1000).contains(&sent.body.len()), "{} bytes", sent.body.len());
     sends.iter().for_each(|send| send.abort());
     let held = client.producer("held").auto_batch(batch(1000, 200 * MS)).start().unwrap();
@@ -208,7 +210,7 @@ async fn a_new_topic_has_the_queues_its_first_producer_wants() {
     let cluster = Cluster::start(1, "").await;
     let client = cluster.client();
     producer(&client).default_queues(2).start().unwrap().send(order(1)).await.unwrap();
-    let queues = until(&cluster.env, async || client.admin().queues("Orders").await.ok()).await;
+    let queues = eventually(async || client.admin().queues("Orders").await.ok()).await;
     assert_eq!(queues.len(), 2);
 }
 
@@ -235,7 +237,7 @@ async fn a_consumer_asks_as_it_is_told() {
         let client = Client::new(&env, &nameserver.address).unwrap();
         let consumer = push(&client).consume_from(from).pull_batch(7).long_poll(1_234 * MS).max_reconsume_times(5);
         let _consumer = consumer.concurrently(|_| async { Action::Done }).await.unwrap();
-        let pull = until(&env, async || broker.asked(request::PULL_MESSAGE).pop()).await;
+        let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
         let asked = ["queueOffset", "maxMsgNums", "suspendTimeoutMillis"].map(|name| pull.ext(name).unwrap());
         assert_eq!(asked, [begins, "7", "1234"]);
         // OFF-8: what comes until the first regular commit would be passed over by the next start, were it not the first.
@@ -275,31 +277,29 @@ impl Gate {
 
 #[tokio::test]
 async fn so_many_calls_run_at_a_time_as_the_consumer_is_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(1, 2).await;
     let client = cluster.client();
     send(&producer(&client).start().unwrap(), "Orders", 0..12).await;
     let gate = Gate::shut();
     let at = gate.clone();
     let consumer = push(&client).concurrency(3).concurrently(move |_| at.clone().pass()).await.unwrap();
     for passed in 0..=9 {
-        until(&cluster.env, async || {
+        eventually(async || {
             let there = (gate.passed.load(Ordering::SeqCst), gate.inside.load(Ordering::SeqCst));
-            (there == (passed, 3)).then_some(())
+            there == (passed, 3)
         })
         .await;
         gate.open.add_permits(1);
     }
     gate.open.add_permits(2);
-    until(&cluster.env, async || (gate.passed.load(Ordering::SeqCst) == 12).then_some(())).await;
+    eventually(async || gate.passed.load(Ordering::SeqCst) == 12).await;
     assert_eq!(gate.most.load(Ordering::SeqCst), 3);
     consumer.stop(LIMIT).await;
 }
 
 #[tokio::test]
 async fn a_call_gets_so_many_messages_as_the_consumer_is_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let batch = (0..10).map(|number| Message::new("Orders", format!("m{number}"))).collect();
     producer(&client).start().unwrap().send_batch(batch).await.unwrap();
@@ -310,7 +310,7 @@ async fn a_call_gets_so_many_messages_as_the_consumer_is_told() {
         async { Action::Done }
     });
     let consumer = consumer.await.unwrap();
-    until(&cluster.env, async || (sizes.lock().unwrap().iter().sum::<usize>() == 10).then_some(())).await;
+    eventually(async || sizes.lock().unwrap().iter().sum::<usize>() == 10).await;
     consumer.stop(LIMIT).await;
     sizes.lock().unwrap().sort_unstable();
     assert_eq!(*sizes.lock().unwrap(), [2, 4, 4]);
@@ -318,8 +318,7 @@ async fn a_call_gets_so_many_messages_as_the_consumer_is_told() {
 
 #[tokio::test]
 async fn a_queue_stands_still_so_long_as_the_consumer_is_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&producer(&client).start().unwrap(), "Orders", 0..1).await;
     let (calls, clock) = (Arc::new(Mutex::new(Vec::new())), Arc::clone(&cluster.env.clock));
@@ -329,7 +328,7 @@ async fn a_queue_stands_still_so_long_as_the_consumer_is_told() {
         async { OrderlyAction::Suspend }
     });
     let consumer = consumer.await.unwrap();
-    until(&cluster.env, async || (calls.lock().unwrap().len() > 2).then_some(())).await;
+    eventually(async || calls.lock().unwrap().len() > 2).await;
     consumer.stop(LIMIT).await;
     let calls = calls.lock().unwrap();
     let pauses: Vec<_> = calls.windows(2).map(|pair| pair[1] - pair[0]).collect();
@@ -346,8 +345,7 @@ async fn held(client: &Client) -> usize {
 
 #[tokio::test]
 async fn no_more_is_held_than_each_limit_allows() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let batch = (0..100).map(|number| Message::new("Orders", format!("m{number:02}")));
     producer(&client).start().unwrap().send_batch(batch.collect()).await.unwrap();
@@ -363,21 +361,20 @@ async fn no_more_is_held_than_each_limit_allows() {
         let at = gate.clone();
         let consumer = push(&client).flow_control(messages, bytes, span).pull_batch(4).concurrency(1);
         let consumer = consumer.concurrently(move |_| at.clone().pass()).await.unwrap();
-        until(&cluster.env, async || (held(&client).await > 10).then_some(())).await;
+        eventually(async || held(&client).await > 10).await;
         assert!(held(&client).await <= 14, "a limit of ten and one pull of four");
         consumer.stop(Duration::ZERO).await;
     }
     let client = cluster.client();
     let consumer = pull(&client).flow_control(40, 1 << 20).start().await.unwrap();
-    until(&cluster.env, async || (held(&client).await > 40).then_some(())).await;
+    eventually(async || held(&client).await > 40).await;
     assert!(held(&client).await <= 72, "a limit of forty and one pull of 32");
     drop(consumer);
 }
 
 #[tokio::test]
 async fn members_share_queues_as_they_are_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 4).await;
+    let cluster = Cluster::with_orders(1, 4).await;
     let client = cluster.client();
     let all = client.admin().queues("Orders").await.unwrap();
     let wanted = vec![all[1].clone(), all[3].clone()];
@@ -397,8 +394,7 @@ async fn members_share_queues_as_they_are_told() {
 
 #[tokio::test]
 async fn offsets_are_committed_only_as_told() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&producer(&client).start().unwrap(), "Orders", 0..3).await;
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);

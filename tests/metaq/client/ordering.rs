@@ -7,7 +7,7 @@ use std::time::Duration;
 use metaq::client::{Client, ConsumeFrom, Message, OrderlyAction, PushConsumerBuilder, Received};
 
 use super::consuming::{send, Seen};
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 fn first(client: &Client) -> PushConsumerBuilder {
     client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First)
@@ -16,8 +16,7 @@ fn first(client: &Client) -> PushConsumerBuilder {
 /// REB-9: out of order right after the start.
 #[tokio::test]
 async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
-    let cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(2, 2).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     for number in 0..30 {
@@ -42,7 +41,7 @@ async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
         })
         .await
         .unwrap();
-    let got = seen.wait(&cluster, 30).await;
+    let got = seen.wait(30).await;
     let mut by_key: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for message in &got {
         let number = String::from_utf8_lossy(&message.body).parse().unwrap();
@@ -58,8 +57,7 @@ async fn reb_9_keys_are_consumed_in_order_though_some_fail() {
 /// RTY-2: a message over its limit came back for ever.
 #[tokio::test]
 async fn rty_2_a_message_over_its_limit_makes_room() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..4).await;
     let seen = Seen::default();
@@ -79,9 +77,9 @@ async fn rty_2_a_message_over_its_limit_makes_room() {
         })
         .await
         .unwrap();
-    seen.wait(&cluster, 5).await;
+    seen.wait(5).await;
     assert_eq!(seen.bodies(), ["m0", "m1", "m1", "m2", "m3"]);
-    let dead = until(&cluster.env, async || {
+    let dead = eventually(async || {
         let queues = client.admin().queues("%DLQ%cg").await.ok()?;
         let mut reader = client.reader().assign(queues).consume_from(ConsumeFrom::First).start().await.unwrap();
         let dead = reader.poll(Duration::from_millis(500)).await.unwrap();
@@ -95,8 +93,7 @@ async fn rty_2_a_message_over_its_limit_makes_room() {
 /// REB-4: an orderly stop left its locks behind, and the next member waited a minute.
 #[tokio::test]
 async fn reb_4_a_stopped_member_leaves_no_locks() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 4).await;
+    let cluster = Cluster::with_orders(1, 4).await;
     let clients = [cluster.client(), cluster.client()];
     let producer = clients[0].producer("pg").start().unwrap();
     let working: Arc<Mutex<BTreeMap<i32, usize>>> = Arc::default();
@@ -122,13 +119,13 @@ async fn reb_4_a_stopped_member_leaves_no_locks() {
     let of_topic =
         |queues: Vec<metaq::client::MessageQueue>| queues.iter().filter(|queue| queue.topic == "Orders").count();
     send(&producer, "Orders", 0..40).await;
-    until(&cluster.env, async || (of_topic(one.queues()) == 2 && of_topic(two.queues()) == 2).then_some(())).await;
+    eventually(async || of_topic(one.queues()) == 2 && of_topic(two.queues()) == 2).await;
     send(&producer, "Orders", 40..80).await;
-    seen.wait(&cluster, 80).await;
+    seen.wait(80).await;
     one.stop(LIMIT).await;
-    until(&cluster.env, async || (of_topic(two.queues()) == 4).then_some(())).await;
+    eventually(async || of_topic(two.queues()) == 4).await;
     send(&producer, "Orders", 80..100).await;
-    seen.wait(&cluster, 100).await;
+    seen.wait(100).await;
     two.stop(LIMIT).await;
     let mut last = BTreeMap::new();
     for message in seen.all() {

@@ -7,9 +7,9 @@ use futures::{pin_mut, StreamExt};
 use metaq::client::{ConsumeFrom, Error, Position, PullConsumer};
 
 use super::consuming::send;
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
-async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
+pub async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
     let mut got = Vec::new();
     while got.len() < count {
         let messages = consumer.poll(LIMIT).await.unwrap();
@@ -21,8 +21,7 @@ async fn poll(consumer: &mut PullConsumer, count: usize) -> Vec<String> {
 
 #[tokio::test]
 async fn what_was_polled_before_is_consumed_and_the_rest_comes_again() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
     let start = async || {
@@ -49,8 +48,7 @@ async fn what_was_polled_before_is_consumed_and_the_rest_comes_again() {
 /// A stream that was dropped took along what it had not given: the next poll said that all of it was consumed.
 #[tokio::test]
 async fn a_stream_that_is_dropped_takes_nothing_along() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..6).await;
     let start = async || {
@@ -72,8 +70,7 @@ async fn a_stream_that_is_dropped_takes_nothing_along() {
 
 #[tokio::test]
 async fn a_reader_goes_where_it_likes() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     cluster.make_topic("Other", 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
@@ -114,15 +111,14 @@ async fn a_reader_goes_where_it_likes() {
 
 #[tokio::test]
 async fn pollers_share_queues_and_pause_them() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 4).await;
+    let cluster = Cluster::with_orders(1, 4).await;
     let clients = [cluster.client(), cluster.client()];
     let start = async |client: &metaq::client::Client| {
         client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First).start().await.unwrap()
     };
     let (mut one, mut two) = (start(&clients[0]).await, start(&clients[1]).await);
     let count = |consumer: &PullConsumer| consumer.positions().len();
-    until(&cluster.env, async || (count(&one) == 2 && count(&two) == 2).then_some(())).await;
+    eventually(async || count(&one) == 2 && count(&two) == 2).await;
     let paused: Vec<_> = one.positions().into_iter().map(|(queue, _)| queue).collect();
     one.pause(&paused);
     send(&clients[0].producer("pg").start().unwrap(), "Orders", 0..8).await;
@@ -135,17 +131,16 @@ async fn pollers_share_queues_and_pause_them() {
 
 #[tokio::test]
 async fn a_commit_is_repeated_to_a_broker_that_may_have_lost_it() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
-    let (client, broker) = (cluster.client(), cluster.brokers[0].as_ref().unwrap());
+    let cluster = Cluster::with_orders(1, 1).await;
+    let (client, broker) = (cluster.client(), cluster.broker(0));
     broker.client().await.send("Orders", "a", &[]).await;
     let consumer = client.push_consumer("billing").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let _consumer = consumer.concurrently(|_| async { metaq::client::Action::Done }).await.unwrap();
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);
-    let is_committed = async || (client.admin().committed("billing", &queue).await == Ok(Some(1))).then_some(());
-    until(&cluster.env, is_committed).await;
+    let is_committed = async || client.admin().committed("billing", &queue).await == Ok(Some(1));
+    eventually(is_committed).await;
     let shared = broker.handle().shared();
     shared.offsets().remove_group("billing");
     shared.connections().values().for_each(|connection| connection.close());
-    until(&cluster.env, is_committed).await;
+    eventually(is_committed).await;
 }

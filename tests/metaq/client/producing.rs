@@ -8,12 +8,7 @@ use metaq::env::real;
 use metaq::proto::message::{parse, properties, BodyCrc, Parsed};
 use metaq::proto::remoting::{request, response, Command, Response};
 
-use super::support::{route, Cluster, Server, LIMIT};
-use crate::cluster::support::{bodies, pull_command};
-
-fn sent_answer() -> Response {
-    Response::success().with("msgId", "0".repeat(32)).with("queueId", "0").with("queueOffset", "7")
-}
+use crate::support::{bodies, pull_command, route, sent_response, Cluster, ScriptedServer, LIMIT};
 
 #[tokio::test]
 async fn a_message_arrives_as_it_was_sent() {
@@ -24,7 +19,7 @@ async fn a_message_arrives_as_it_was_sent() {
     let sent = producer.send(message).await.unwrap();
     assert_eq!((sent.durability, sent.offset, sent.failed_attempts.len()), (Durability::AsAsked, 0, 0));
 
-    let broker = cluster.brokers[0].as_ref().unwrap().client().await;
+    let broker = cluster.broker(0).client().await;
     let mut pull = pull_command("cg", "Orders", 0, LIMIT);
     pull.ext.set("queueId", &sent.queue.queue_id.to_string());
     let answer = broker.get(pull).await;
@@ -88,8 +83,7 @@ async fn pro_7_a_queue_of_another_topic_is_refused() {
 
 #[tokio::test]
 async fn queues_take_turns_and_keys_keep_their_queue() {
-    let cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 4).await;
+    let cluster = Cluster::with_orders(2, 4).await;
     let producer = cluster.client().producer("pg").start().unwrap();
     let mut used = BTreeSet::new();
     for _ in 0..8 {
@@ -108,9 +102,9 @@ async fn queues_take_turns_and_keys_keep_their_queue() {
 /// PRO-1: a broker that hangs used up the whole time-out.
 #[tokio::test]
 async fn pro_1_a_hanging_broker_leaves_time_for_another() {
-    let hanging = Server::start(|_| None).await;
-    let working = Server::start(|_| Some(sent_answer())).await;
-    let nameserver = Server::nameserver("Orders", &[("a", &hanging.address), ("b", &working.address)]).await;
+    let hanging = ScriptedServer::start(|_| None).await;
+    let working = ScriptedServer::start(|_| Some(sent_response())).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &hanging.address), ("b", &working.address)]).await;
     let client = Client::new(&real::env(), &nameserver.address).unwrap();
     let producer = client.producer("pg").timeout(Duration::from_secs(2)).start().unwrap();
     let mut failed = Vec::new();
@@ -119,7 +113,7 @@ async fn pro_1_a_hanging_broker_leaves_time_for_another() {
     }
     assert_eq!(failed.len(), 1, "the second send avoids the broker that hangs");
     assert!(failed[0].broker == "a" && failed[0].took >= Duration::from_millis(900), "{failed:?}");
-    let keys = |server: &Server| -> Vec<String> {
+    let keys = |server: &ScriptedServer| -> Vec<String> {
         let sends = server.asked(request::SEND_MESSAGE_V2);
         sends.iter().map(|send| properties::find(send.ext("i").unwrap(), "UNIQ_KEY").unwrap().to_owned()).collect()
     };
@@ -128,13 +122,13 @@ async fn pro_1_a_hanging_broker_leaves_time_for_another() {
 
 #[tokio::test]
 async fn errors_say_what_is_known() {
-    let busy = Server::start(|_| Some(Response::error(response::SYSTEM_BUSY, "busy"))).await;
-    let illegal = Server::start(|_| Some(Response::error(response::MESSAGE_ILLEGAL, "bad"))).await;
-    let hanging = Server::start(|_| None).await;
+    let busy = ScriptedServer::start(|_| Some(Response::error(response::SYSTEM_BUSY, "busy"))).await;
+    let illegal = ScriptedServer::start(|_| Some(Response::error(response::MESSAGE_ILLEGAL, "bad"))).await;
+    let hanging = ScriptedServer::start(|_| None).await;
     for (server, retryable, unknown, tries) in
         [(&busy, true, false, 3), (&illegal, false, false, 1), (&hanging, true, true, 1)]
     {
-        let nameserver = Server::nameserver("Orders", &[("a", &server.address)]).await;
+        let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
         let client = Client::new(&real::env(), &nameserver.address).unwrap();
         let producer = client.producer("pg").timeout(Duration::from_secs(1)).start().unwrap();
         let error = producer.send(Message::new("Orders", "a")).await.unwrap_err();
@@ -153,8 +147,8 @@ async fn errors_say_what_is_known() {
 async fn ordered_sends_are_repeated_only_where_nothing_was_stored() {
     let codes = [response::SYSTEM_BUSY, response::SYSTEM_ERROR];
     for (code, tries) in codes.into_iter().zip([3, 1]) {
-        let server = Server::start(move |_| Some(Response::error(code, "no"))).await;
-        let nameserver = Server::nameserver("Orders", &[("a", &server.address)]).await;
+        let server = ScriptedServer::start(move |_| Some(Response::error(code, "no"))).await;
+        let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
         let client = Client::new(&real::env(), &nameserver.address).unwrap();
         let producer = client.producer("pg").start().unwrap();
         producer.send_ordered(Message::new("Orders", "a"), "key").await.unwrap_err();
@@ -167,8 +161,8 @@ async fn stored_but_less_safe_than_asked_is_no_error() {
     for (code, durability) in
         [(10, Durability::NotFlushed), (12, Durability::NotReplicated), (11, Durability::NoReplica)]
     {
-        let server = Server::start(move |_| Some(Response { code, ..sent_answer() })).await;
-        let nameserver = Server::nameserver("Orders", &[("a", &server.address)]).await;
+        let server = ScriptedServer::start(move |_| Some(Response { code, ..sent_response() })).await;
+        let nameserver = ScriptedServer::nameserver("Orders", &[("a", &server.address)]).await;
         let client = Client::new(&real::env(), &nameserver.address).unwrap();
         let sent = client.producer("pg").start().unwrap().send(Message::new("Orders", "a")).await.unwrap();
         assert_eq!((sent.durability, sent.offset), (durability, 7));
@@ -177,8 +171,7 @@ async fn stored_but_less_safe_than_asked_is_no_error() {
 
 #[tokio::test]
 async fn a_dead_broker_is_replaced_and_comes_back() {
-    let mut cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let mut cluster = Cluster::with_orders(2, 1).await;
     let producer = cluster.client().producer("pg").start().unwrap();
     for _ in 0..4 {
         producer.send(Message::new("Orders", "a")).await.unwrap();
@@ -193,10 +186,10 @@ async fn a_dead_broker_is_replaced_and_comes_back() {
 /// While a slave was promoted, a client learned that there was no master, and said so to every send for 30 s.
 #[tokio::test]
 async fn a_master_that_is_being_replaced_is_waited_for() {
-    let broker = Server::start(|_| Some(sent_answer())).await;
+    let broker = ScriptedServer::start(|_| Some(sent_response())).await;
     let address = broker.address.clone();
     let say = move |asked| route([("broker-a", i64::from(asked < 2), &*address)].into_iter());
-    let nameserver = Server::nameserver_saying("Orders", say).await;
+    let nameserver = ScriptedServer::nameserver_saying("Orders", say).await;
     let client = Client::new(&real::env(), &nameserver.address).unwrap();
     let producer = client.producer("pg").timeout(LIMIT).start().unwrap();
     let (any, ordered) = (Message::new("Orders", "a"), Message::new("Orders", "b"));
@@ -208,8 +201,7 @@ async fn a_master_that_is_being_replaced_is_waited_for() {
 
 #[tokio::test]
 async fn batches_are_stored_in_a_row_with_ids_of_their_own() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     let batch: Vec<_> =
@@ -234,8 +226,7 @@ async fn batches_are_stored_in_a_row_with_ids_of_their_own() {
 
 #[tokio::test]
 async fn batches_gather_by_themselves() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let batch = AutoBatch { bytes: 2000, hold: Duration::from_millis(50) };
     let producer = client.producer("pg").auto_batch(batch).start().unwrap();
@@ -258,7 +249,7 @@ async fn one_way_and_delayed_messages_arrive() {
     let producer = cluster.client().producer("pg").start().unwrap();
     producer.send(Message::new("Orders", "later").delay_level(1)).await.unwrap();
     producer.send_oneway(Message::new("Orders", "now")).await.unwrap();
-    let broker = cluster.brokers[0].as_ref().unwrap().client().await;
+    let broker = cluster.broker(0).client().await;
     assert_eq!(bodies(&broker.wait_messages("cg", "Orders", 0).await), ["now"]);
     assert_eq!(bodies(&broker.wait_messages("cg", "Orders", 1).await), ["later"]);
 }
@@ -266,12 +257,12 @@ async fn one_way_and_delayed_messages_arrive() {
 /// A send whose future is dropped, as by a time-out of the application's, blocks nothing.
 #[tokio::test]
 async fn sends_may_be_given_up() {
-    let hanging = Server::start(|command: &Command| {
+    let hanging = ScriptedServer::start(|command: &Command| {
         let first = command.body == b"first";
-        (command.code == request::SEND_MESSAGE_V2 && !first).then(sent_answer)
+        (command.code == request::SEND_MESSAGE_V2 && !first).then(sent_response)
     })
     .await;
-    let nameserver = Server::nameserver("Orders", &[("a", &hanging.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &hanging.address)]).await;
     let client = Client::new(&real::env(), &nameserver.address).unwrap();
     let producer = client.producer("pg").in_flight_max(1, 1024).start().unwrap();
     let given_up =

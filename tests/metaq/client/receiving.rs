@@ -8,7 +8,7 @@ use metaq::client::{Client, ConsumeFrom, Error, Leased, Message, SimpleConsumer,
 use metaq::proto::body::SubscriptionGroupConfig;
 use metaq::proto::remoting::{request, response, Command, Response};
 
-use super::support::{until, Cluster, Server, LIMIT};
+use crate::support::{eventually, Cluster, ScriptedServer, LIMIT};
 
 /// Long enough for a message that is available to arrive.
 const BRIEFLY: Duration = Duration::from_millis(60);
@@ -47,22 +47,21 @@ async fn lag(client: &Client) -> (i64, i64) {
 
 /// Waits until a broker holds a request of the group.
 async fn wait_parked(cluster: &Cluster, broker: usize, topic: &str) {
-    let asker = cluster.brokers[broker].as_ref().unwrap().client().await;
+    let asker = cluster.broker(broker).client().await;
     let info = Command::request(request::POLLING_INFO).with("consumerGroup", "billing").with("queueId", "-1");
     let info = info.with("topic", topic);
-    until(&cluster.env, async || (asker.ask(info.clone()).await.ext("pollingNum") == Some("1")).then_some(())).await;
+    eventually(async || asker.ask(info.clone()).await.ext("pollingNum") == Some("1")).await;
 }
 
 #[tokio::test]
 async fn what_is_not_acknowledged_comes_again_and_shows_in_flight() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client, "Orders", &["a", "b", "c", "d", "e"]).await;
     let consumer = billing(&client).batch_size(4).start().await.unwrap();
     let mut first = consumer.receive(Duration::ZERO).await.unwrap();
     assert_eq!((bodies(&first), lag(&client).await), (vec!["a", "b", "c", "d"], (5, 4)));
-    let metrics = cluster.brokers[0].as_ref().unwrap().handle().metrics();
+    let metrics = cluster.broker(0).handle().metrics();
     let value = |name: &str| metrics.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap();
     let names = ["metaq_pop_open_messages{", "metaq_pop_open_messages_limit{", "metaq_pop_unreplicated_total{"];
     assert_eq!(names.map(|name| value(name).parse::<f64>().unwrap()), [4.0, 1e6, 0.0]);
@@ -88,8 +87,7 @@ async fn what_is_not_acknowledged_comes_again_and_shows_in_flight() {
 
 #[tokio::test]
 async fn a_receive_waits_on_all_brokers_and_topics_and_leases_only_what_it_returns() {
-    let mut cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let mut cluster = Cluster::with_orders(2, 1).await;
     cluster.make_topic("Returns", 1).await;
     let client = cluster.client();
     let consumer = billing(&client).subscribe("Returns", "wanted").start().await.unwrap();
@@ -98,7 +96,7 @@ async fn a_receive_waits_on_all_brokers_and_topics_and_leases_only_what_it_retur
         for (broker, topic) in sources {
             wait_parked(&cluster, broker, topic).await;
         }
-        let at_b = cluster.brokers[1].as_ref().unwrap().client().await;
+        let at_b = cluster.broker(1).client().await;
         at_b.send("Returns", "other", &[("TAGS", "other")]).await;
         at_b.send("Returns", "wanted", &[("TAGS", "wanted")]).await;
     };
@@ -114,14 +112,13 @@ async fn a_receive_waits_on_all_brokers_and_topics_and_leases_only_what_it_retur
 
     cluster.stop_broker(0).await;
     assert!(consumer.receive(BRIEFLY).await.unwrap().is_empty(), "one broker still works");
-    cluster.brokers[1].as_ref().unwrap().client().await.send("Orders", "c", &[]).await;
+    cluster.broker(1).client().await.send("Orders", "c", &[]).await;
     assert_eq!(bodies(&gather(&consumer, 1).await), ["c"]);
 }
 
 #[tokio::test]
 async fn fifo_holds_a_queue_back_until_its_batch_is_acknowledged() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let (anna, ben) = (cluster.client(), cluster.client());
     send(&anna, "Orders", &["a", "b", "c"]).await;
     let (first, second) = (billing(&anna).fifo().batch_size(2), billing(&ben).fifo());
@@ -135,8 +132,7 @@ async fn fifo_holds_a_queue_back_until_its_batch_is_acknowledged() {
 
 #[tokio::test]
 async fn a_cancelled_receive_gives_its_messages_back() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let consumer = billing(&client).invisible_for(Duration::from_secs(3_600)).start().await.unwrap();
     let (receive, parked) = (Box::pin(consumer.receive(LIMIT)), Box::pin(wait_parked(&cluster, 0, "Orders")));
@@ -151,7 +147,7 @@ async fn a_cancelled_receive_gives_its_messages_back() {
 #[tokio::test]
 async fn a_failed_fifo_receive_repeats_its_attempt_id() {
     let pops = AtomicUsize::new(0);
-    let broker = Server::start(move |command| {
+    let broker = ScriptedServer::start(move |command| {
         Some(match command.code {
             request::POP_MESSAGE => match pops.fetch_add(1, Ordering::SeqCst) {
                 0 => Response::error(response::SYSTEM_BUSY, "later"),
@@ -162,7 +158,7 @@ async fn a_failed_fifo_receive_repeats_its_attempt_id() {
         })
     })
     .await;
-    let nameserver = Server::nameserver("Orders", &[("broker-a", &broker.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
     let client = Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
     let consumer = billing(&client).fifo().start().await.unwrap();
     assert_eq!(consumer.receive(Duration::ZERO).await.unwrap_err().code(), Some(response::SYSTEM_BUSY));

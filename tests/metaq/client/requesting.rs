@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use metaq::client::{Action, Client, ConsumeFrom, Message, Producer, PushConsumer, RequestError, TraceKind};
 
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// A service that answers each message with its body in reverse, except `silent`.
 async fn service(client: &Client) -> (Producer, PushConsumer) {
@@ -67,7 +67,7 @@ async fn a_request_that_nobody_answers_ends_in_time() {
     let mut reader = reader.start().await.unwrap();
     let request = reader.poll(LIMIT).await.unwrap().remove(0);
     asking.close().await;
-    let late = until(&cluster.env, async || replier.reply(&request, "too late").await.err()).await;
+    let late = eventually(async || replier.reply(&request, "too late").await.err()).await;
     assert!(late.to_string().contains("not found"), "{late}");
     let plain = cluster.client().producer("plain").start().unwrap();
     plain.send(Message::new("Questions", "plain")).await.unwrap();
@@ -96,7 +96,7 @@ async fn a_traced_message_tells_its_story() {
     let consumer = builder.concurrently(listen).await.unwrap();
     let admin = silent.admin();
     // A failed call and a successful one, each with its beginning; and the send.
-    let story = until(&cluster.env, async || {
+    let story = eventually(async || {
         let traces = admin.traces("RMQ_SYS_TRACE_TOPIC", &sent.message_id).await.ok()?;
         (traces.len() == 5).then_some(traces)
     })
@@ -117,7 +117,7 @@ async fn a_traced_message_tells_its_story() {
 
     let last = producer.send(Message::new("Orders", "c")).await.unwrap();
     client.close().await;
-    until(&cluster.env, async || {
+    eventually(async || {
         let traces = admin.traces("RMQ_SYS_TRACE_TOPIC", &last.message_id).await.ok()?;
         (!traces.is_empty()).then_some(())
     })

@@ -7,7 +7,7 @@ use std::time::Duration;
 use metaq::client::{Client, ConsumeFrom, MessageQueue, NextPull, ScheduledConsumer};
 
 use super::consuming::send;
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// A queue, and the bodies of one call; none if there were none.
 type Call = (MessageQueue, Vec<String>);
@@ -47,8 +47,7 @@ async fn start(
 
 #[tokio::test]
 async fn the_task_says_when_the_next_pull_is() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     send(&producer, "Orders", 0..5).await;
@@ -61,7 +60,7 @@ async fn the_task_says_when_the_next_pull_is() {
         _ => NextPull::After(Duration::ZERO),
     });
     let consumer = consumer.await;
-    until(&cluster.env, async || (calls.0.lock().unwrap().len() > 6).then_some(())).await;
+    eventually(async || calls.0.lock().unwrap().len() > 6).await;
     let bodies = |range: std::ops::Range<usize>| calls.bodies()[range].join(" ");
     assert_eq!(bodies(0..9), "m0 m1 m2 m3 m2 m3 m2 m3 m4");
     assert_eq!(calls.bodies().len(), 9, "without messages it is called with none");
@@ -71,7 +70,7 @@ async fn the_task_says_when_the_next_pull_is() {
     // Whoever waits an hour is not called before.
     let calls = Calls::default();
     let consumer = start(&client, &calls, |_| NextPull::After(Duration::from_secs(3600))).await;
-    until(&cluster.env, async || (!calls.0.lock().unwrap().is_empty()).then_some(())).await;
+    eventually(async || !calls.0.lock().unwrap().is_empty()).await;
     send(&producer, "Orders", 5..6).await;
     let stopped = tokio::time::timeout(LIMIT, consumer.stop(LIMIT));
     assert!(stopped.await.is_ok(), "an hour's pause must not hold up the end");
@@ -80,19 +79,18 @@ async fn the_task_says_when_the_next_pull_is() {
 
 #[tokio::test]
 async fn queues_are_called_by_who_has_them() {
-    let cluster = Cluster::start(2, "").await;
-    cluster.make_topic("Orders", 2).await;
+    let cluster = Cluster::with_orders(2, 2).await;
     let clients = [cluster.client(), cluster.client()];
     let calls = [Calls::default(), Calls::default()];
     let soon = |_| NextPull::After(Duration::from_millis(5));
     let first = start(&clients[0], &calls[0], soon).await;
     assert_eq!(first.queues().len(), 4);
     let second = start(&clients[1], &calls[1], soon).await;
-    until(&cluster.env, async || (first.queues().len() == 2 && second.queues().len() == 2).then_some(())).await;
+    eventually(async || first.queues().len() == 2 && second.queues().len() == 2).await;
 
     send(&clients[0].producer("pg").start().unwrap(), "Orders", 0..40).await;
     let consumed = || calls.iter().map(|calls| calls.bodies().len()).sum::<usize>();
-    until(&cluster.env, async || (consumed() >= 40).then_some(())).await;
+    eventually(async || consumed() >= 40).await;
     let mut bodies: Vec<String> = calls.iter().flat_map(Calls::bodies).collect();
     bodies.sort();
     bodies.dedup();
@@ -107,7 +105,7 @@ async fn queues_are_called_by_who_has_them() {
 
     // Who leaves hands its queues over.
     second.stop(LIMIT).await;
-    until(&cluster.env, async || (first.queues().len() == 4).then_some(())).await;
+    eventually(async || first.queues().len() == 4).await;
     first.stop(LIMIT).await;
     assert_eq!(clients[0].admin().lag("cg", Some("Orders")).await.unwrap().total(), 0);
 }

@@ -4,19 +4,19 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use metaq::client::{Action, Client, ConsumeFrom};
-use metaq::env::{real, Millis};
+use metaq::env::real;
 use metaq::proto::body::{from_slice, HeartbeatData};
-use metaq::proto::message::{encode_record, patch_offsets, NewRecord};
 use metaq::proto::remoting::{request, response, Command, Response};
-use metaq::proto::{PhysicalOffset, QueueOffset};
 
 use super::consuming::Seen;
-use super::support::{until, Server};
+use crate::support::{eventually, stored_record, ScriptedServer, LIMIT};
 
 /// A group's broker with one queue; its only member is whoever sends heartbeats. `script` answers first.
-pub async fn broker(script: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static) -> (Server, Server) {
+pub async fn broker(
+    script: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static,
+) -> (ScriptedServer, ScriptedServer) {
     let member = Arc::new(Mutex::new(String::new()));
-    let broker = Server::start(move |command| {
+    let broker = ScriptedServer::start(move |command| {
         if let Some(answer) = script(command) {
             return Some(answer);
         }
@@ -35,7 +35,7 @@ pub async fn broker(script: impl Fn(&Command) -> Option<Response> + Send + Sync 
         }
     })
     .await;
-    let nameserver = Server::nameserver("Orders", &[("a", &broker.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("a", &broker.address)]).await;
     (nameserver, broker)
 }
 
@@ -45,28 +45,6 @@ pub fn found(next: i64, record: Vec<u8>) -> Response {
         .iter()
         .fold(Response::success(), |answer, (name, value)| answer.with(name, value.to_string()))
         .with_body(record)
-}
-
-pub fn record(body: &[u8]) -> Vec<u8> {
-    let host = "127.0.0.1:10911".parse().unwrap();
-    let mut out = Vec::new();
-    let record = NewRecord {
-        topic: "Orders",
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(1),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body,
-        properties: "",
-        edits: &[],
-    };
-    encode_record(&mut out, &record).unwrap();
-    patch_offsets(&mut out, QueueOffset(0), PhysicalOffset(0), Millis(1));
-    out
 }
 
 /// OFF-1: without an answer to where the group is, the client took the beginning.
@@ -86,7 +64,7 @@ async fn off_1_nothing_begins_before_its_start_is_known() {
     let client = Client::new(&env, &nameserver.address).unwrap();
     let consumer = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let _consumer = consumer.concurrently(|_| async { Action::Done }).await.unwrap();
-    let pull = until(&env, async || broker.asked(request::PULL_MESSAGE).pop()).await;
+    let pull = eventually(async || broker.asked(request::PULL_MESSAGE).pop()).await;
     assert_eq!(pull.ext("queueOffset"), Some("5000"));
     assert_eq!(broker.asked(request::QUERY_CONSUMER_OFFSET).len(), 3);
     assert_eq!(broker.asked(request::PULL_MESSAGE).len(), 1);
@@ -97,7 +75,7 @@ async fn off_1_nothing_begins_before_its_start_is_known() {
 async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
     let (nameserver, broker) = broker(|command| match command.code {
         request::QUERY_CONSUMER_OFFSET => Some(Response::success().with("offset", "0")),
-        request::PULL_MESSAGE if command.ext("queueOffset") == Some("0") => Some(found(1, record(b"m0"))),
+        request::PULL_MESSAGE if command.ext("queueOffset") == Some("0") => Some(found(1, stored_record(b"m0", ""))),
         request::CONSUMER_SEND_MSG_BACK | request::SEND_MESSAGE_V2 => {
             Some(Response::error(response::SYSTEM_ERROR, "the disk is on fire"))
         }
@@ -124,12 +102,12 @@ async fn rty_1_a_message_that_nobody_takes_back_is_tried_again_here() {
         })
         .await
         .unwrap();
-    until(&env, async || (seen.all().len() == 2).then_some(())).await;
+    eventually(async || seen.all().len() == 2).await;
     assert_eq!(seen.all()[1].reconsume_times, 1);
     assert_eq!(broker.asked(request::CONSUMER_SEND_MSG_BACK).len(), 1);
     assert_eq!(broker.asked(request::SEND_MESSAGE_V2)[0].ext("b"), Some("%RETRY%cg"), "then as a message of its own");
     let commits = || broker.asked(request::UPDATE_CONSUMER_OFFSET);
-    consumer.stop(super::support::LIMIT).await;
+    consumer.stop(LIMIT).await;
     assert_eq!(commits()[0].ext("commitOffset"), Some("1"));
     let goodbye = broker.asked(request::UNREGISTER_CLIENT);
     assert_eq!(goodbye[0].ext("consumerGroup"), Some("cg"));

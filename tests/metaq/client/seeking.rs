@@ -11,12 +11,11 @@ use metaq::env::Millis;
 use tokio::sync::Semaphore;
 
 use super::consuming::{send, Seen};
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// A cluster with one queue of ten messages.
 async fn ten() -> (Cluster, Client, MessageQueue) {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     send(&client.producer("pg").start().unwrap(), "Orders", 0..10).await;
     let queue = client.admin().queues("Orders").await.unwrap().remove(0);
@@ -50,7 +49,7 @@ impl Listener {
         self.seen.all().iter().map(|message| message.offset).collect()
     }
 
-    async fn wait(&self, cluster: &Cluster, offsets: &[i64]) {
+    async fn wait(&self, offsets: &[i64]) {
         let sorted = || {
             let mut offsets = self.offsets();
             offsets.sort_unstable();
@@ -58,7 +57,7 @@ impl Listener {
         };
         let mut wanted = offsets.to_vec();
         wanted.sort_unstable();
-        until(&cluster.env, async || (sorted().len() >= wanted.len()).then_some(())).await;
+        eventually(async || sorted().len() >= wanted.len()).await;
         assert_eq!(sorted(), wanted);
     }
 }
@@ -86,7 +85,7 @@ async fn a_push_consumer_goes_where_it_is_told_and_its_group_with_it() {
     let listener = Listener::new();
     let consumer = concurrently(&client, &listener).await;
     let mut wanted: Vec<i64> = (0..10).collect();
-    listener.wait(&cluster, &wanted).await;
+    listener.wait(&wanted).await;
     let committed = async || client.admin().committed("cg", &queue).await.unwrap();
     let late = Position::Time(Millis(cluster.env.clock.now().0 + 60_000));
     for (to, offset) in [
@@ -98,7 +97,7 @@ async fn a_push_consumer_goes_where_it_is_told_and_its_group_with_it() {
     ] {
         consumer.seek(&queue, to).await.unwrap();
         wanted.extend(offset..10);
-        listener.wait(&cluster, &wanted).await;
+        listener.wait(&wanted).await;
         let place = committed().await;
         assert!(place.is_some_and(|place| (offset..=10).contains(&place)), "{to:?}: {place:?}");
     }
@@ -110,23 +109,23 @@ async fn a_push_consumer_goes_where_it_is_told_and_its_group_with_it() {
     assert!(matches!(consumer.seek(&other, Position::Begin).await, Err(Error::Invalid(_))));
     consumer.stop(LIMIT).await;
     assert_eq!(committed().await, Some(10));
-    listener.wait(&cluster, &wanted).await;
+    listener.wait(&wanted).await;
 }
 
 /// Calls that run while their consumer goes on elsewhere move nothing, whatever becomes of them.
 #[tokio::test]
 async fn what_ends_after_a_seek_no_longer_counts() {
     for (to, again) in [(Position::End, 0..0), (Position::Offset(4), 4..10)] {
-        let (cluster, client, queue) = ten().await;
+        let (_cluster, client, queue) = ten().await;
         let listener = Listener::new();
         listener.shut.store(true, Ordering::SeqCst);
         let consumer = concurrently(&client, &listener).await;
         let mut wanted: Vec<i64> = (0..10).collect();
-        listener.wait(&cluster, &wanted).await;
+        listener.wait(&wanted).await;
         listener.shut.store(false, Ordering::SeqCst);
         consumer.seek(&queue, to).await.unwrap();
         wanted.extend(again.clone());
-        listener.wait(&cluster, &wanted).await;
+        listener.wait(&wanted).await;
         // They fail now, and are not handed back; those that came again are done.
         listener.gate.add_permits(10);
         consumer.stop(LIMIT).await;
@@ -138,7 +137,7 @@ async fn what_ends_after_a_seek_no_longer_counts() {
 
 #[tokio::test]
 async fn a_queue_in_order_goes_on_elsewhere_once_its_call_is_over() {
-    let (cluster, client, queue) = ten().await;
+    let (_cluster, client, queue) = ten().await;
     let listener = Listener::new();
     listener.shut.store(true, Ordering::SeqCst);
     let heard = listener.clone();
@@ -151,14 +150,14 @@ async fn a_queue_in_order_goes_on_elsewhere_once_its_call_is_over() {
         }
     };
     let consumer = builder.orderly(listen).await.unwrap();
-    listener.wait(&cluster, &[0]).await;
+    listener.wait(&[0]).await;
     // The second seek comes while the first still waits for the call.
     consumer.seek(&queue, Position::Offset(3)).await.unwrap();
     consumer.seek(&queue, Position::Offset(8)).await.unwrap();
     assert_eq!(listener.offsets(), [0], "one call at a time");
     listener.shut.store(false, Ordering::SeqCst);
     listener.gate.add_permits(1);
-    until(&cluster.env, async || (listener.offsets().len() == 3).then_some(())).await;
+    eventually(async || listener.offsets().len() == 3).await;
     assert_eq!(listener.offsets(), [0, 8, 9]);
     consumer.stop(LIMIT).await;
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(10));
@@ -169,18 +168,18 @@ async fn a_paused_consumer_stays_paused_wherever_it_goes() {
     let (cluster, client, queue) = ten().await;
     let listener = Listener::new();
     let consumer = concurrently(&client, &listener).await;
-    listener.wait(&cluster, &(0..10).collect::<Vec<_>>()).await;
+    listener.wait(&(0..10).collect::<Vec<_>>()).await;
     consumer.pause();
     consumer.seek(&queue, Position::Offset(9)).await.unwrap();
     // A queue that is given to it meanwhile is not read either.
     cluster.make_topic("Other", 1).await;
     consumer.subscribe("Other", "*").await.unwrap();
     send(&client.producer("others").start().unwrap(), "Other", 0..1).await;
-    until(&cluster.env, async || consumer.queues().iter().any(|queue| queue.topic == "Other").then_some(())).await;
+    eventually(async || consumer.queues().iter().any(|queue| queue.topic == "Other")).await;
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(9));
     assert_eq!(listener.offsets().len(), 10);
     consumer.resume();
-    until(&cluster.env, async || (listener.offsets().len() == 12).then_some(())).await;
+    eventually(async || listener.offsets().len() == 12).await;
     consumer.stop(LIMIT).await;
 
     let mut poller = client.pull_consumer("pollers").subscribe("Orders", "*").start().await.unwrap();
@@ -194,7 +193,7 @@ async fn a_paused_consumer_stays_paused_wherever_it_goes() {
 
 #[tokio::test]
 async fn pulls_on_a_schedule_go_on_elsewhere() {
-    let (cluster, client, queue) = ten().await;
+    let (_cluster, client, queue) = ten().await;
     let seen = Seen::default();
     let heard = seen.clone();
     let builder = client.pull_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
@@ -204,9 +203,9 @@ async fn pulls_on_a_schedule_go_on_elsewhere() {
         async { NextPull::After(Duration::from_secs(3600)) }
     };
     let consumer = builder.scheduled(task).await.unwrap();
-    seen.wait(&cluster, 10).await;
+    seen.wait(10).await;
     consumer.seek(&queue, Position::Offset(6)).await.unwrap();
-    let all = seen.wait(&cluster, 14).await;
+    let all = seen.wait(14).await;
     assert_eq!(all[10..].iter().map(|message| message.offset).collect::<Vec<_>>(), [6, 7, 8, 9]);
     consumer.stop(LIMIT).await;
     assert_eq!(client.admin().committed("cg", &queue).await.unwrap(), Some(10));

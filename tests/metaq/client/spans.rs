@@ -12,7 +12,7 @@ use tracing::{Dispatch, Subscriber};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 use tracing_subscriber::registry::{LookupSpan, Registry};
 
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, Cluster, LIMIT};
 
 /// Keeps every span of the library, with those around it: `outer{a=1}:inner{b=2}`.
 #[derive(Clone, Default)]
@@ -54,8 +54,7 @@ async fn a_message_leaves_spans_on_its_way() {
     // With one subscriber alone, what other tests' threads come across first would count as wanted by nobody.
     let _another = Dispatch::new(Registry::default());
     let _guard = set_default(Registry::default().with(collected.clone()));
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let client = cluster.client();
     let producer = client.producer("pg").start().unwrap();
     producer.send(Message::new("Orders", "a book")).await.unwrap();
@@ -67,7 +66,7 @@ async fn a_message_leaves_spans_on_its_way() {
         async { Action::Done }
     };
     let consumer = consumer.concurrently(listener).await.unwrap();
-    until(&cluster.env, async || (*consumed.lock().unwrap() == 1).then_some(())).await;
+    eventually(async || *consumed.lock().unwrap() == 1).await;
     consumer.stop(LIMIT).await;
     for wanted in [
         r#"send group="pg" topic="Orders" messages=1: request code=310 address="127.0.0.1:"#,

@@ -4,14 +4,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use metaq::client::{ConsumeFrom, LocalTransaction, Message, Received, TransactionProducer};
-use metaq::env::Millis;
-use metaq::proto::message::{encode_record, NewRecord};
 use metaq::proto::remoting::{frame, request, response, Command, Response, Serialization};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
 
-use super::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, stored_record, Cluster, ScriptedServer, LIMIT};
 
 /// Producers are asked at once and often.
 const EAGER: &str = "transactionTimeOut=0\ntransactionCheckInterval=100\n";
@@ -44,8 +42,7 @@ fn producer(cluster: &Cluster, answer: LocalTransaction, asked: Arc<AtomicUsize>
 
 #[tokio::test]
 async fn what_the_local_transaction_says_happens() {
-    let cluster = Cluster::start(1, "").await;
-    cluster.make_topic("Orders", 1).await;
+    let cluster = Cluster::with_orders(1, 1).await;
     let seen = seen(&cluster).await;
     let producer = producer(&cluster, LocalTransaction::Unknown, Arc::default());
     for (body, state) in [("no", LocalTransaction::Rollback), ("yes", LocalTransaction::Commit)] {
@@ -57,7 +54,7 @@ async fn what_the_local_transaction_says_happens() {
         let done = done.await.unwrap();
         assert_eq!((done.state, done.told), (state, Ok(())));
     }
-    until(&cluster.env, async || (!seen.lock().unwrap().is_empty()).then_some(())).await;
+    eventually(async || !seen.lock().unwrap().is_empty()).await;
     assert_eq!(*seen.lock().unwrap(), ["yes"]);
     producer.close().await;
 }
@@ -72,7 +69,7 @@ async fn a_producer_is_asked_about_what_another_one_did_not_say() {
     let order = Message::new("Orders", "slow");
     let done = silent.send(order, |_| async { LocalTransaction::Unknown }).await.unwrap();
     assert_eq!((done.state, done.told), (LocalTransaction::Unknown, Ok(())));
-    until(&cluster.env, async || (never.load(Ordering::SeqCst) > 0).then_some(())).await;
+    eventually(async || never.load(Ordering::SeqCst) > 0).await;
     silent.close().await;
     let _knows = {
         let asked = Arc::clone(&asked);
@@ -81,7 +78,7 @@ async fn a_producer_is_asked_about_what_another_one_did_not_say() {
         producer.send(Message::new("Orders", "fast"), |_| async { LocalTransaction::Commit }).await.unwrap();
         producer
     };
-    until(&cluster.env, async || (seen.lock().unwrap().len() == 2).then_some(())).await;
+    eventually(async || seen.lock().unwrap().len() == 2).await;
     assert_eq!(*seen.lock().unwrap(), ["fast", "slow"]);
     assert!(asked.load(Ordering::SeqCst) > 0);
 }
@@ -89,7 +86,7 @@ async fn a_producer_is_asked_about_what_another_one_did_not_say() {
 /// A message whose safety is in doubt is rolled back, and nothing is done for it.
 #[tokio::test]
 async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
-    let broker = super::support::Server::start(|command: &Command| {
+    let broker = ScriptedServer::start(|command: &Command| {
         Some(if command.code == request::SEND_MESSAGE_V2 {
             Response::error(response::FLUSH_DISK_TIMEOUT, "slow")
                 .with("msgId", "7F00000100002A9F0000000000000000")
@@ -100,7 +97,7 @@ async fn the_local_transaction_does_not_run_for_a_message_in_doubt() {
         })
     });
     let broker = broker.await;
-    let nameserver = super::support::Server::nameserver("Orders", &[("broker-a", &broker.address)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &broker.address)]).await;
     let client = metaq::client::Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
     let done = producer.send(Message::new("Orders", "a"), |_| async { panic!("it must not run") }).await.unwrap();
@@ -125,15 +122,18 @@ async fn txn_8_questions_are_answered_whatever_fields_they_have() {
     let place = [("tranStateTableOffset", "3"), ("commitLogOffset", "4096")];
     let far = [("tranStateTableOffset", largest.as_str()), ("commitLogOffset", largest.as_str())];
     let questions = [
-        question(&[&place[..], &full].concat(), record("PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place, record("PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&far, record("PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place[..1], record("PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
-        question(&place, record("PGROUP\u{1}other\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        question(
+            &[&place[..], &full].concat(),
+            stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}"),
+        ),
+        question(&place, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        question(&far, stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        question(&place[..1], stored_record(b"a", "PGROUP\u{1}order-service\u{2}UNIQ_KEY\u{1}K\u{2}")),
+        question(&place, stored_record(b"a", "PGROUP\u{1}other\u{2}UNIQ_KEY\u{1}K\u{2}")),
         question(&place, b"no record".to_vec()),
     ];
     let (asking, mut answers) = asking(questions.to_vec()).await;
-    let nameserver = super::support::Server::nameserver("Orders", &[("broker-a", &asking)]).await;
+    let nameserver = ScriptedServer::nameserver("Orders", &[("broker-a", &asking)]).await;
     let client = metaq::client::Client::new(&metaq::env::real::env(), &nameserver.address).unwrap();
     let producer = client.producer("order-service").transactional(|_| async { LocalTransaction::Commit }).unwrap();
     // The connection is made by the send, which is never answered.
@@ -155,27 +155,6 @@ async fn txn_8_questions_are_answered_whatever_fields_they_have() {
     assert_eq!(ended, ["4096", "4096", &largest]);
     assert_eq!(codes.into_values().collect::<Vec<_>>(), [0, 0, 0, 1, 1, 1], "an error, not silence");
     sending.abort();
-}
-
-fn record(text: &str) -> Vec<u8> {
-    let host = "127.0.0.1:10911".parse().unwrap();
-    let half = NewRecord {
-        topic: "Orders",
-        queue_id: 0,
-        flag: 0,
-        sys_flag: 0,
-        born_timestamp: Millis(1),
-        born_host: host,
-        store_host: host,
-        reconsume_times: 0,
-        prepared_transaction_offset: 0,
-        body: b"a",
-        properties: text,
-        edits: &[],
-    };
-    let mut out = Vec::new();
-    encode_record(&mut out, &half).unwrap();
-    out
 }
 
 /// A server that asks all these questions as soon as somebody sends something, and what it gets to hear then.
@@ -214,8 +193,8 @@ async fn asking(questions: Vec<Command>) -> (String, UnboundedReceiver<Command>)
 async fn a_producer_is_asked_before_it_has_sent_anything() {
     let cluster = Cluster::start(1, EAGER).await;
     cluster.make_topic("Orders", 1).await;
-    let (seen, crashed) = (seen(&cluster).await, cluster.brokers[0].as_ref().unwrap().client().await);
+    let (seen, crashed) = (seen(&cluster).await, cluster.broker(0).client().await);
     crashed.send("Orders", "done", &[("TRAN_MSG", "true"), ("PGROUP", "order-service")]).await;
     let _producer = producer(&cluster, LocalTransaction::Commit, Arc::default());
-    until(&cluster.env, async || (*seen.lock().unwrap() == ["done"]).then_some(())).await;
+    eventually(async || *seen.lock().unwrap() == ["done"]).await;
 }

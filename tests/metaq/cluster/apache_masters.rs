@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use metaq::actors::ha::FollowState;
-use metaq::actors::net::{ListenerHandle, ListenerOptions};
 use metaq::env::real;
 use metaq::proto::body::{to_vec, KvTable, TopicConfig, TopicConfigSerializeWrapper};
 use metaq::proto::ha::plain::{DataHeader, REPORT_SIZE};
@@ -15,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::replication::send_many;
-use super::support::{bodies, free_port, until, Broker, ClientService};
+use crate::support::{bodies, eventually, free_port, Broker, ClientService, ANY};
 
 const FILE: usize = 16384;
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
@@ -36,12 +35,8 @@ struct Apache {
 
 impl Apache {
     async fn start() -> Apache {
-        let env = real::env();
-        let (held, service) = (Arc::<Mutex<Held>>::default(), Arc::new(ClientService::default()));
-        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-        let listener = ListenerHandle::start(&env, any_port, Arc::clone(&service), ListenerOptions::default());
-        let address = listener.await.unwrap().address();
-        let slaves = TcpListener::bind(any_port).await.unwrap();
+        let (held, (service, address)) = (Arc::<Mutex<Held>>::default(), ClientService::listen().await);
+        let slaves = TcpListener::bind(ANY).await.unwrap();
         let named = RegisterBrokerResponse {
             ha_server_addr: Some(slaves.local_addr().unwrap().to_string().into()),
             master_addr: Some(address.to_string().into()),
@@ -115,7 +110,7 @@ async fn log_after(work: impl AsyncFnOnce(&Broker)) -> Vec<u8> {
 }
 
 async fn refuses(slave: &Broker, why: &str) {
-    until(&slave.env, async || match slave.handle().ha_status().following {
+    eventually(async || match slave.handle().ha_status().following {
         FollowState::Refusing(said) => said.contains(why).then_some(()),
         _ => None,
     })
@@ -129,7 +124,7 @@ async fn a_fresh_slave_begins_with_an_apache_masters_oldest_file() {
     apache.holds(2 * FILE, &log);
     let slave = Broker::start(&apache.slave_settings().await).await;
     let store = &slave.handle().shared().store;
-    until(&slave.env, async || (store.end().0 as usize == log.len()).then_some(())).await;
+    eventually(async || store.end().0 as usize == log.len()).await;
     assert_eq!(store.min().0 as usize, 2 * FILE);
     let file = std::fs::read(slave.directory().join(format!("commitlog/{:020}", 2 * FILE))).unwrap();
     assert!(file == log[2 * FILE..3 * FILE], "the file is the master's, byte for byte");
@@ -149,7 +144,7 @@ async fn a_slave_that_an_apache_master_has_nothing_for_says_so() {
     apache.holds(0, &log[..FILE + 100]);
     let slave = Broker::start(&apache.slave_settings().await).await;
     let store = &slave.handle().shared().store;
-    until(&slave.env, async || (store.end().0 as usize > FILE / 2).then_some(())).await;
+    eventually(async || store.end().0 as usize > FILE / 2).await;
     apache.holds(2 * FILE, &log);
     let slave = slave.restarted().await;
     refuses(&slave, "the master has nothing before 32768").await;
@@ -169,7 +164,7 @@ async fn cu_3_a_store_of_another_history_copies_no_table_of_an_apache_master() {
     refuses(&slave, "has other records").await;
     let attempts = || apache.service.asked(request::GET_BROKER_HA_STATUS).len();
     let before = attempts();
-    until(&slave.env, async || (attempts() > before).then_some(())).await;
+    eventually(async || attempts() > before).await;
     assert!(apache.service.asked(request::GET_ALL_TOPIC_CONFIG).is_empty());
     assert!(slave.handle().shared().topics().get("orders").is_some());
     slave.stop().await;
@@ -198,10 +193,10 @@ async fn timed_messages_that_an_apache_master_has_delivered_do_not_come_again() 
     apache.service.answers(request::GET_ALL_TOPIC_CONFIG, Some(Response::success().with_body(to_vec(&topics))));
     let slave = Broker::start(&apache.slave_settings().await).await;
     let store = &slave.handle().shared().store;
-    let has_log = async || (store.end().0 as usize == log.len()).then_some(());
-    until(&slave.env, has_log).await;
+    let has_log = async || store.end().0 as usize == log.len();
+    eventually(has_log).await;
     // What was copied counts as a whole.
-    until(&slave.env, async || slave.handle().shared().topics().get("Orders").is_some().then_some(())).await;
+    eventually(async || slave.handle().shared().topics().get("Orders").is_some()).await;
     slave.handle().shared().promote(true, true).await.unwrap();
     let client = slave.client().await;
     let sent = client.send("Orders", "first", &[]).await;

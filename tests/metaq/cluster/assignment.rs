@@ -4,14 +4,14 @@ use metaq::proto::body::{from_slice, to_vec, TopicConfig, TopicConfigList};
 use metaq::proto::remoting::{own_request, request, response, Command, Language};
 use serde_json::{json, Value};
 
-use super::slaves::{Cluster, SLAVE};
-use super::support::{until, Broker, Client};
+use super::slaves::SLAVE;
+use crate::support::{create_group, delete_topic, eventually, update_settings, Broker, Client, Cluster};
 
 async fn create(client: &Client, topic: &str, group: &str) {
     let topics = TopicConfigList { topic_config_list: vec![TopicConfig::new(topic, 4, 6)] };
     client.get(Command::request(request::UPDATE_AND_CREATE_TOPIC_LIST).with_body(to_vec(&topics))).await;
     let group = json!({ "groupName": group }).to_string();
-    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group)).await;
+    client.get(create_group(group)).await;
 }
 
 fn set_mode(topic: &str, group: &str, mode: &str) -> Command {
@@ -45,8 +45,8 @@ async fn assigned(client: &Client, query: Command) -> String {
 
 #[tokio::test]
 async fn a_broker_assigns_queues_by_strategy_mode_and_settings() {
-    let cluster = Cluster::start().await;
-    let broker = cluster.broker("").await;
+    let cluster = Cluster::without_brokers().await;
+    let broker = cluster.start_broker("").await;
     let (anna, ben) = (broker.client().await, broker.client().await);
     let bens = || query("Orders", "ben", "AVG", "CLUSTERING");
     assert_eq!(assigned(&ben, bens()).await, "keep", "the topic has no route");
@@ -60,27 +60,26 @@ async fn a_broker_assigns_queues_by_strategy_mode_and_settings() {
     let unknown = ben.ask(query("Orders", "ben", "CONSISTENT_HASH", "CLUSTERING")).await;
     assert!(unknown.remark.unwrap().contains("not by `CONSISTENT_HASH`"));
 
-    let update = |text: &'static str| Command::request(request::UPDATE_BROKER_CONFIG).with_body(text);
-    assert_ne!(anna.ask(update("defaultMessageRequestMode=PUSH")).await.code, response::SUCCESS);
-    anna.get(update("defaultMessageRequestMode=POP")).await;
+    assert_ne!(anna.ask(update_settings("defaultMessageRequestMode=PUSH")).await.code, response::SUCCESS);
+    anna.get(update_settings("defaultMessageRequestMode=POP")).await;
     assert_eq!(assigned(&ben, bens()).await, "POP-1");
     assert_eq!(assigned(&anna, query("%RETRY%cg", "anna", "AVG", "CLUSTERING")).await, "PULL0");
     assert_eq!(assigned(&ben, query("Orders", "ben", "AVG", "BROADCASTING")).await, "PULL0 PULL1 PULL2 PULL3");
     anna.get(set_mode("Orders", "cg", "PULL")).await;
     assert_eq!(assigned(&ben, bens()).await, "PULL2 PULL3", "a group's own mode comes before the default");
-    anna.get(update("serverLoadBalancerEnable=false")).await;
+    anna.get(update_settings("serverLoadBalancerEnable=false")).await;
     assert_eq!(assigned(&ben, bens()).await, "PULL0 PULL1 PULL2 PULL3");
 }
 
 #[tokio::test]
 async fn the_last_route_serves_while_the_nameserver_is_down() {
-    let cluster = Cluster::start().await;
-    let broker = cluster.broker("").await;
+    let cluster = Cluster::without_brokers().await;
+    let broker = cluster.start_broker("").await;
     let client = broker.client().await;
     create(&client, "Orders", "cg").await;
     let all = || query("Orders", "anna", "AVG", "BROADCASTING");
     assert_eq!(assigned(&client, all()).await, "PULL0 PULL1 PULL2 PULL3");
-    cluster.nameserver.stop().await;
+    cluster.stop_nameserver().await;
     broker.env.clock.sleep(std::time::Duration::from_millis(2_050)).await;
     assert_eq!(assigned(&client, all()).await, "PULL0 PULL1 PULL2 PULL3");
 }
@@ -103,7 +102,7 @@ async fn modes_are_saved_and_go_with_their_topic_or_group() {
     }
     let file = broker.directory().join("config/messageRequestMode.json");
     assert_eq!(std::fs::read_to_string(&file).unwrap().matches(r#""mode":"POP""#).count(), 3);
-    client.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "B")).await;
+    client.get(delete_topic("B")).await;
     client.get(Command::request(request::DELETE_SUBSCRIPTIONGROUP).with("groupName", "c")).await;
     create(&client, "B", "c").await;
     create(&client, "TopicTest", "g1").await;
@@ -117,16 +116,16 @@ async fn modes_are_saved_and_go_with_their_topic_or_group() {
 
 #[tokio::test]
 async fn a_slave_copies_modes_and_keeps_them_as_the_master() {
-    let cluster = Cluster::start().await;
-    let (master, slave) = (cluster.broker("").await, cluster.broker(SLAVE).await);
+    let cluster = Cluster::without_brokers().await;
+    let (master, slave) = (cluster.start_broker("").await, cluster.start_broker(SLAVE).await);
     let (at_master, at_slave) = (master.client().await, slave.client().await);
     for topic in ["A", "B"] {
         create(&at_master, topic, "cg").await;
         at_master.get(set_mode(topic, "cg", "POP")).await;
     }
-    until(&slave.env, async || (modes(&at_slave).await == ["A/cg=POP", "B/cg=POP"]).then_some(())).await;
-    at_master.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "B")).await;
-    until(&slave.env, async || (modes(&at_slave).await == ["A/cg=POP"]).then_some(())).await;
+    eventually(async || modes(&at_slave).await == ["A/cg=POP", "B/cg=POP"]).await;
+    at_master.get(delete_topic("B")).await;
+    eventually(async || modes(&at_slave).await == ["A/cg=POP"]).await;
     assert!(at_slave.ask(set_mode("A", "cg", "PULL")).await.remark.unwrap().contains("is a slave"));
 
     master.stop().await;

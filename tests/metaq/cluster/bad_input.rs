@@ -4,14 +4,8 @@
 
 use std::time::Duration;
 
-use metaq::actors::nameserver::NameServerHandle;
-use metaq::config::nameserver::NameServerSettings;
-use metaq::env::real;
 use metaq::proto::body::{from_slice, to_vec, HeartbeatData, LockBatchRequestBody, TopicConfig, TopicConfigList};
 use metaq::proto::remoting::{request, response, Command};
-use tempfile::TempDir;
-
-use super::support::{Broker, Client};
 
 /// A second is meant; a loaded machine that syncs a file meanwhile gets a few more.
 const SOON: Duration = Duration::from_secs(10);
@@ -24,6 +18,8 @@ pub enum Kind {
     Truth,
 }
 use Kind::{Number, Text, Truth};
+
+use crate::support::{Broker, Client, Cluster};
 
 /// Name, kind, whether a request without it cannot be understood, and a value that is fine.
 pub type Field = (&'static str, Kind, bool, &'static str);
@@ -474,11 +470,8 @@ async fn every_request_to_a_broker_with_bad_input_is_answered() {
 
 #[tokio::test]
 async fn every_request_to_a_nameserver_with_bad_input_is_answered() {
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
-    let any_port = "127.0.0.1:0".parse().unwrap();
-    let nameserver =
-        NameServerHandle::start(&env, NameServerSettings::default(), any_port, directory.path()).await.unwrap();
-    let mut walk = Walk { client: Client::connect(&env, nameserver.address()).await, findings: Vec::new() };
+    let cluster = Cluster::without_brokers().await;
+    let mut walk = Walk { client: Client::connect(cluster.nameserver()).await, findings: Vec::new() };
     for code in codes() {
         match nameserver_request(code) {
             Some((fields, body)) => walk.all(code, fields, &body).await,
@@ -487,5 +480,5 @@ async fn every_request_to_a_nameserver_with_bad_input_is_answered() {
         walk.client.get(Command::request(request::GET_ALL_TOPIC_LIST_FROM_NAMESERVER)).await;
     }
     assert!(walk.findings.is_empty(), "{}", walk.findings.join("\n"));
-    nameserver.stop().await;
+    cluster.stop_nameserver().await;
 }

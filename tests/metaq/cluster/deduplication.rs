@@ -2,27 +2,12 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::TopicConfig;
-use metaq::proto::remoting::requests::UpdateAndCreateTopic;
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{response, Command};
 
-use super::support::{messages, pull_command, send_command, Broker, Client};
+use crate::support::{create_topic, delete_topic, messages, pull_command, send_command, Broker, Client};
 
 async fn make_topic(client: &Client, topic: &str, attributes: &str) -> Command {
-    let config = TopicConfig::new(topic, 4, 6);
-    let header = UpdateAndCreateTopic {
-        topic: topic.into(),
-        default_topic: Some("TBW102".into()),
-        read_queue_nums: config.read_queue_nums,
-        write_queue_nums: config.write_queue_nums,
-        perm: config.perm,
-        topic_filter_type: Some("SINGLE_TAG".into()),
-        topic_sys_flag: 0,
-        order: false,
-        attributes: Some(attributes.to_owned().into()),
-        force: false,
-    };
-    client.ask(Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header)).await
+    client.ask(create_topic(topic, 4, attributes)).await
 }
 
 /// A send to a queue, and where its answer says that the message is.
@@ -126,7 +111,7 @@ async fn what_waited_for_a_deleted_topic_is_stored_when_it_is_sent_again() {
     let mut broker = Broker::start("deduplicationWindowMs=600000\n").await;
     let (mut places, later) = (Vec::new(), [("UNIQ_KEY", "k"), ("DELAY", "18")]);
     for restarts in [false, false, true] {
-        let delete = Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "Orders");
+        let delete = delete_topic("Orders");
         broker.client().await.get(delete).await;
         if restarts {
             broker = broker.restarted().await;

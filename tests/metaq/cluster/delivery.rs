@@ -7,9 +7,9 @@ use futures::future::join;
 use metaq::actors::broker::saved::Saved;
 use metaq::proto::body::DelayOffsetSerializeWrapper;
 use metaq::proto::remoting::requests::PullHeader;
-use metaq::proto::remoting::{request, Command};
+use metaq::proto::remoting::Command;
 
-use super::support::{bodies, heartbeat, messages, pull_command, until, Broker};
+use crate::support::{bodies, eventually, heartbeat, messages, pull_command, update_settings, Broker};
 
 #[tokio::test]
 async fn a_message_is_sent_and_pulled_and_a_waiting_pull_is_woken() {
@@ -32,7 +32,7 @@ async fn an_answer_holds_the_portion_of_the_settings() {
     }
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a", "b", "c"]);
     let change = "maxTransferCountOnMessageInMemory=32\nmaxTransferBytesOnMessageInMemory=300";
-    client.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body(change)).await;
+    client.get(update_settings(change)).await;
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"], "two records have more bytes");
 }
 
@@ -99,7 +99,7 @@ async fn dly_11_a_restart_keeps_what_is_delayed() {
 async fn levels_added_by_request_keep_no_message_waiting() {
     let broker = Broker::start("messageDelayLevel=1s\n").await;
     let client = broker.client().await;
-    client.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body("messageDelayLevel=1s 1h")).await;
+    client.get(update_settings("messageDelayLevel=1s 1h")).await;
     client.send("Orders", "a", &[("DELAY", "2")]).await;
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), ["a"]);
     client.wait_delivered(1, 1).await;
@@ -117,7 +117,7 @@ async fn a_level_goes_on_behind_many_messages_that_have_expired() {
     }
     let broker = broker.restarted().await;
     let store = &broker.handle().shared().store;
-    until(&broker.env, async || store.delete_oldest_segments(1).await.ok().filter(|min| min.0 > 0)).await;
+    eventually(async || store.delete_oldest_segments(1).await.ok().filter(|min| min.0 > 0)).await;
     broker.client().await.wait_delivered(1, 300).await;
 }
 

@@ -1,11 +1,10 @@
 //! What the broker answers to requests of slaves and tools about the timer, and which requests of RocketMQ it refuses.
 
-use metaq::proto::body::{from_slice, KvTable};
 use metaq::proto::remoting::requests::ExchangeBrokerHaInfo;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::bad_input::broker_request;
-use super::support::{until, Broker, Client};
+use crate::support::{eventually, Broker, Client};
 
 /// Requests of RocketMQ to a broker that metaq does not know, each answered with REQUEST_CODE_NOT_SUPPORTED: the
 /// first access control, what a master orders its slaves to do, and the rollback of Apache's RocksDB store for POP.
@@ -76,9 +75,8 @@ async fn every_code_is_answered_or_refused_as_not_supported() {
 }
 
 async fn runtime(client: &Client, keys: [&str; 3]) -> [String; 3] {
-    let answer = client.get(Command::request(request::GET_BROKER_RUNTIME_INFO)).await;
-    let table: KvTable = from_slice(&answer.body).unwrap();
-    keys.map(|key| table.table[key].clone())
+    let table = client.runtime_info().await;
+    keys.map(|key| table[key].clone())
 }
 
 #[tokio::test]
@@ -94,7 +92,7 @@ async fn the_timer_says_how_far_it_is() {
     client.wait_messages("cg", "Orders", 0).await;
     let before = broker.env.clock.now();
     let waiting = || async { client.get(Command::request(request::GET_TIMER_METRICS)).await.body };
-    let metrics = until(&broker.env, async || {
+    let metrics = eventually(async || {
         let metrics: serde_json::Value = serde_json::from_slice(&waiting().await).unwrap();
         (metrics["timingCount"]["rmq_sys_wheel_timer"]["count"] == 3).then_some(metrics)
     })

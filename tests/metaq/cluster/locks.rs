@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
-use metaq::proto::remoting::requests::{OffsetResponse, QueryConsumerOffset, UpdateConsumerOffset};
 use metaq::proto::remoting::{request, response, Command, Language};
 
-use super::support::{Broker, Client};
+use crate::support::{commit_offset, Broker, Client};
 
 /// How many of the queues of `Orders` a client is given.
 async fn lock(client: &Client, id: &str, queues: i32) -> usize {
@@ -22,24 +21,7 @@ async fn lock(client: &Client, id: &str, queues: i32) -> usize {
 }
 
 async fn commit(client: &Client, offset: i64) -> i32 {
-    let header = UpdateConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: Some(0),
-        commit_offset: Some(offset),
-    };
-    client.ask(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)).await.code
-}
-
-async fn committed(client: &Client) -> i64 {
-    let header = QueryConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: 0,
-        set_zero_if_not_found: true,
-    };
-    let answer = client.get(Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header)).await;
-    OffsetResponse::decode(&answer.ext_fields().unwrap()).unwrap().offset
+    client.ask(commit_offset("cg", offset)).await.code
 }
 
 /// A broker with messages in one queue, and a member of a group.
@@ -74,12 +56,12 @@ async fn of_a_locked_queue_nobody_but_its_holder_commits() {
     assert_eq!((lock(&a, "a", 1).await, commit(&a, 3).await), (1, response::SUCCESS));
     assert_eq!(commit(&b, 9).await, response::SUCCESS, "ignored, as RocketMQ's clients expect it");
     assert_eq!(commit(&nobody, 9).await, response::SYSTEM_ERROR, "perhaps a former holder that came back");
-    assert_eq!(committed(&b).await, 3);
+    assert_eq!(b.committed("cg").await, 3);
     // The holder on a new connection, before its heartbeat: renewing the lock says who it is.
     let again = broker.client().await;
     assert_eq!(commit(&again, 4).await, response::SYSTEM_ERROR);
     assert_eq!((lock(&again, "a", 1).await, commit(&again, 5).await), (1, response::SUCCESS));
-    assert_eq!(committed(&b).await, 5);
+    assert_eq!(b.committed("cg").await, 5);
 }
 
 #[tokio::test]

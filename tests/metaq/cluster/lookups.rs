@@ -3,28 +3,16 @@
 use std::time::Duration;
 
 use metaq::proto::message::ids;
-use metaq::proto::remoting::requests::{QueryMessage, ViewMessageById};
+use metaq::proto::remoting::requests::ViewMessageById;
 use metaq::proto::remoting::{request, Command};
 use serde_json::Value;
 
-use super::support::{bodies, messages, until, Broker, Client};
-
-fn query(topic: &str, key: &str, unique_key_query: bool) -> Command {
-    let header = QueryMessage {
-        topic: topic.into(),
-        key: key.into(),
-        max_num: 10,
-        begin_timestamp: 0,
-        end_timestamp: i64::MAX,
-        unique_key_query,
-    };
-    Command::request(request::QUERY_MESSAGE).with_ext(&header)
-}
+use crate::support::{bodies, eventually, messages, query_by_key, Broker, Client};
 
 /// The bodies found, once the index has come as far as the key.
 async fn found(client: &Client, topic: &str, key: &str, unique_key_query: bool) -> Vec<String> {
-    let answer = until(&client.env, async || {
-        let answer = client.ask(query(topic, key, unique_key_query)).await;
+    let answer = eventually(async || {
+        let answer = client.ask(query_by_key(topic, key, unique_key_query)).await;
         (answer.code == 0).then_some(answer)
     })
     .await;
@@ -47,7 +35,7 @@ async fn idx_1_keys_find_their_own_messages_once() {
     assert_eq!(found(&client, "BBTopic", "BB", false).await, ["b"]);
     assert_eq!(found(&client, "AaTopic", "U1", true).await, ["a"]);
     for key in ["BB", "U2", "nothing", ""] {
-        let nothing = client.ask(query("AaTopic", key, false)).await;
+        let nothing = client.ask(query_by_key("AaTopic", key, false)).await;
         assert_eq!(nothing.code, 22, "{key}");
         assert_eq!(nothing.ext("indexLastUpdateTimestamp"), Some("0"));
         assert_eq!(nothing.ext("indexLastUpdatePhyoffset"), Some("0"));

@@ -3,7 +3,7 @@
 use metaq::proto::remoting::{request, Command};
 
 use super::bad_input::broker_request;
-use super::support::Broker;
+use crate::support::{create_group, Broker};
 
 /// Fields that differ from a request that is fine; the code of the answer and a part of its remark.
 type Row = (i32, &'static [(&'static str, &'static str)], i32, &'static str);
@@ -144,7 +144,7 @@ async fn what_cannot_be_is_refused_in_rocketmqs_words() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[("KEYS", "k")]).await;
-    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(r#"{"groupName":"cg"}"#)).await;
+    client.get(create_group(r#"{"groupName":"cg"}"#)).await;
     let mut wrong = Vec::new();
     let fine = |code| {
         let (fields, body) = broker_request(code).unwrap();

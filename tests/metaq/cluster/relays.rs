@@ -5,7 +5,7 @@ use metaq::proto::message::properties;
 use metaq::proto::remoting::requests::{ConsumeMessageDirectly, GetConsumerRunningInfo};
 use metaq::proto::remoting::{request, Command, Language, Response};
 
-use super::support::{bodies, messages, send_command, Broker};
+use crate::support::{bodies, messages, send_command, Broker};
 
 fn running_info(client: &str) -> Command {
     Command::request(request::GET_CONSUMER_RUNNING_INFO).with_ext(&GetConsumerRunningInfo {

@@ -13,7 +13,8 @@ use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::support::{bodies, free_port, send_command, until, Broker};
+use crate::store::support::copy_tree;
+use crate::support::{bodies, eventually, free_port, send_command, Broker};
 
 const SMALL_FILES: &str = "mappedFileSizeCommitLog=16384\nmaxMessageSize=4096\n";
 
@@ -42,7 +43,7 @@ pub async fn send_many(broker: &Broker, from: usize, to: usize) {
 
 /// Waits until the slave has, and lets read, all that its master has.
 async fn caught_up(master: &Broker, slave: &Broker) -> HaStatus {
-    until(&master.env, async || {
+    eventually(async || {
         let (there, here) = (master.handle().ha_status(), slave.handle().ha_status());
         (here.end == there.end && here.confirmed == there.end).then_some(here)
     })
@@ -72,10 +73,8 @@ async fn a_slave_gets_the_whole_log_and_goes_on_as_the_master() {
     send_many(&master, 100, 120).await;
     let status = caught_up(&master, &slave).await;
     assert!(status.is_slave && status.master_confirmed == status.end);
-    let seen = until(&master.env, async || {
-        master.handle().ha_status().slaves.into_iter().find(|slave| slave.behind == Some(0))
-    })
-    .await;
+    let seen =
+        eventually(async || master.handle().ha_status().slaves.into_iter().find(|slave| slave.behind == Some(0))).await;
     assert!(seen.in_sync && seen.behind_ms == 0);
     assert!(log(&master).len() > 3);
     assert_eq!(log(&slave), log(&master));
@@ -103,17 +102,6 @@ async fn rol_5_a_slave_that_was_away_and_one_whose_master_was_away_go_on() {
     master.stop().await;
 }
 
-fn copy_folder(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
-        let (path, to) = (entry.as_ref().unwrap().path(), to.join(entry.unwrap().file_name()));
-        match path.is_dir() {
-            true => copy_folder(&path, &to),
-            false => drop(std::fs::copy(&path, &to).unwrap()),
-        }
-    }
-}
-
 /// ASYNC_FLUSH: a power cut took from the master what its slave has and may have shown. The slave keeps it, follows no longer,
 /// and takes the master's place when it is asked to.
 #[tokio::test]
@@ -127,22 +115,21 @@ brokerRole=SYNC_MASTER
     );
     let master = Broker::start(&settings).await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
-    let both = async || (master.handle().ha_status().in_sync == 2).then_some(());
-    until(&master.env, both).await;
+    master.wait_in_sync(2).await;
     send_many(&master, 0, 20).await;
     caught_up(&master, &slave).await;
     let (keep, settings) = master.stop_and_keep().await;
     let earlier = TempDir::new().unwrap();
-    copy_folder(keep.path(), earlier.path());
+    copy_tree(keep.path(), earlier.path());
     let master = Broker::start_again(keep, &settings).await;
-    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    master.wait_in_sync(2).await;
     send_many(&master, 20, 40).await;
     let end = caught_up(&master, &slave).await.end;
     master.stop().await;
 
     let master = Broker::start_again(earlier, &settings).await;
     assert!(master.handle().ha_status().end < end);
-    until(&slave.env, async || match slave.handle().ha_status().following {
+    eventually(async || match slave.handle().ha_status().following {
         FollowState::Refusing(why) => why.contains("but is confirmed up to").then_some(()),
         _ => None,
     })
@@ -167,7 +154,7 @@ async fn a_slave_that_was_away_for_too_long_begins_anew() {
     let master = master.restarted().await;
     // Nothing is deleted until the timer knows that nothing waits.
     let store = &master.handle().shared().store;
-    until(&master.env, async || (store.delete_oldest_segments(3).await.unwrap().0 > 0).then_some(())).await;
+    eventually(async || store.delete_oldest_segments(3).await.unwrap().0 > 0).await;
     let slave = Broker::start_again(keep, &settings).await;
     caught_up(&master, &slave).await;
     assert_eq!(log(&slave), log(&master));
@@ -238,10 +225,9 @@ async fn an_apache_slave_gets_the_log_in_its_own_protocol() {
     }
     assert!(copied == whole, "{} bytes copied, the log has {}", copied.len(), whole.len());
     stream.write_all(&plain::report(PhysicalOffset(end))).await.unwrap();
-    until(&master.env, async || master.handle().ha_status().slaves.into_iter().find(|slave| slave.acked == Some(end)))
-        .await;
+    eventually(async || master.handle().ha_status().slaves.into_iter().find(|slave| slave.acked == Some(end))).await;
     drop(stream);
-    until(&master.env, async || master.handle().ha_status().slaves.is_empty().then_some(())).await;
+    eventually(async || master.handle().ha_status().slaves.is_empty()).await;
     master.stop().await;
 }
 
@@ -252,10 +238,10 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
         master("brokerRole=SYNC_MASTER\nslaveTimeout=400\nflushDiskType=SYNC_FLUSH\nsyncFlushTimeout=600000\n").await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
     caught_up(&master, &slave).await;
-    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    master.wait_in_sync(2).await;
     send_many(&master, 0, 50).await;
     slave.stop().await;
-    until(&master.env, async || (master.handle().ha_status().in_sync == 1).then_some(())).await;
+    master.wait_in_sync(1).await;
     let client = master.client().await;
     assert_eq!(client.ask(send_command("orders", "50", &[])).await.code, response::SLAVE_NOT_AVAILABLE);
 
@@ -263,7 +249,7 @@ async fn a_sync_master_waits_for_its_slave_and_no_longer_than_it_may() {
     silent.write_all(&[0; 8]).await.unwrap();
     silent.readable().await.unwrap();
     silent.write_all(&plain::report(PhysicalOffset(1))).await.unwrap();
-    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    master.wait_in_sync(2).await;
     let begun = master.env.clock.monotonic();
     let answer = client.ask(send_command("orders", "51", &[])).await;
     let took = master.env.clock.monotonic() - begun;
@@ -293,13 +279,13 @@ async fn a_plain_slave_counts_again_when_another_one_of_its_machine_has_left() {
         let mut slave = TcpStream::connect(ha_address(&master)).await.unwrap();
         slave.write_all(&report.repeat(2)).await.unwrap();
         let address = slave.local_addr().unwrap().to_string();
-        until(&master.env, async || status().slaves.iter().any(|slave| slave.address == address).then_some(())).await;
+        eventually(async || status().slaves.iter().any(|slave| slave.address == address)).await;
         slaves.push(slave);
     }
     slaves.pop();
-    until(&master.env, async || (status().in_sync == 1).then_some(())).await;
+    eventually(async || status().in_sync == 1).await;
     slaves[0].write_all(&report).await.unwrap();
-    until(&master.env, async || (status().in_sync == 2).then_some(())).await;
+    eventually(async || status().in_sync == 2).await;
 }
 
 #[tokio::test]
@@ -362,7 +348,7 @@ async fn oth_3_a_slave_without_its_epochs_follows_only_if_its_records_are_the_ma
     send_many(&own, 10, 12).await;
     caught_up(&own, &copy).await;
     let refuses = |state| matches!(state, FollowState::Refusing(why) if why.contains("has other records"));
-    until(&own.env, async || refuses(other.handle().ha_status().following).then_some(())).await;
+    eventually(async || refuses(other.handle().ha_status().following)).await;
     assert_eq!(own.handle().ha_status().in_sync, 2);
 }
 
@@ -376,7 +362,7 @@ async fn a_slave_counts_again_after_another_had_its_id() {
     caught_up(&master, &double).await;
     double.stop().await;
     send_many(&master, 3, 4).await;
-    until(&master.env, async || master.handle().ha_status().slaves.pop().filter(|slave| slave.behind == Some(0))).await;
+    eventually(async || master.handle().ha_status().slaves.pop().filter(|slave| slave.behind == Some(0))).await;
 }
 
 /// ROL-2, ROL-4: a start shows nothing that was not confirmed, and gives none of its offsets away.
@@ -384,7 +370,7 @@ async fn a_slave_counts_again_after_another_had_its_id() {
 async fn rol_2_rol_4_what_is_not_confirmed_keeps_its_offsets_and_stays_unseen() {
     let master = master("brokerRole=SYNC_MASTER\n").await;
     let slave = Broker::start(&slave_settings(&master, 1).await).await;
-    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    master.wait_in_sync(2).await;
     send_many(&master, 0, 10).await;
     let (folder, settings) = slave.stop_and_keep().await;
     let send_alone = async |master: &Broker, offsets: std::ops::Range<u32>| {

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use futures::future::{join, join3, join_all};
 use metaq::proto::body::{from_slice, GetConsumerStatusBody, MessageQueue, ResetOffsetBody, ResetOffsetBodyForC};
-use metaq::proto::remoting::requests::{
-    DeleteTopicInBroker, GetConsumerStatus, OffsetResponse, QueryConsumerOffset, ResetOffset, UpdateConsumerOffset,
-};
+use metaq::proto::remoting::requests::{GetConsumerStatus, ResetOffset, UpdateConsumerOffset};
 use metaq::proto::remoting::{request, response, Command, Language, Response};
 
-use super::support::{bodies, heartbeat, messages, next_offset, pull_command, send_command, until, Broker, Client};
+use crate::support::{
+    bodies, commit_offset, delete_topic, eventually, heartbeat, messages, next_offset, pull_command, send_command,
+    Broker, Client,
+};
 
 const RESET: i32 = 21;
 
@@ -26,24 +27,7 @@ fn reset(offset: Option<i64>, timestamp: i64) -> Command {
 }
 
 async fn commit(client: &Client, offset: i64) -> Command {
-    let header = UpdateConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: Some(0),
-        commit_offset: Some(offset),
-    };
-    client.get(Command::request(request::UPDATE_CONSUMER_OFFSET).with_ext(&header)).await
-}
-
-async fn committed(client: &Client) -> i64 {
-    let header = QueryConsumerOffset {
-        consumer_group: "cg".into(),
-        topic: "Orders".into(),
-        queue_id: 0,
-        set_zero_if_not_found: true,
-    };
-    let answer = client.get(Command::request(request::QUERY_CONSUMER_OFFSET).with_ext(&header)).await;
-    OffsetResponse::decode(&answer.ext_fields().unwrap()).unwrap().offset
+    client.get(commit_offset("cg", offset)).await
 }
 
 /// A broker with ten messages and a member that has consumed them all.
@@ -73,13 +57,13 @@ async fn off_3_a_reset_survives_the_consumer_that_fetched_it() {
 
     let b = broker.client().await;
     b.join("b", "cg", "Orders", Language::Java).await;
-    assert_eq!(committed(&b).await, 4);
+    assert_eq!(b.committed("cg").await, 4);
     let pulled = b.wait_messages("cg", "Orders", 4).await;
     assert_eq!(bodies(&pulled), ["4", "5", "6", "7", "8", "9"]);
     commit(&b, 5).await;
 
     let broker = broker.restarted().await;
-    assert_eq!(committed(&broker.client().await).await, 5);
+    assert_eq!(broker.client().await.committed("cg").await, 5);
 }
 
 /// OFF-6: a reset to "now" leaves no lag; one to a time in the future is the same.
@@ -90,14 +74,14 @@ async fn off_6_a_reset_to_now_leaves_no_lag() {
     for timestamp in [-1, i64::MAX] {
         tool.get(reset(Some(3), 0)).await;
         tool.get(reset(None, timestamp)).await;
-        assert_eq!(committed(&tool).await, 10);
+        assert_eq!(tool.committed("cg").await, 10);
     }
     tool.get(reset(None, 0)).await;
-    assert_eq!(committed(&tool).await, 0, "the beginning of time is the queue's beginning");
+    assert_eq!(tool.committed("cg").await, 0, "the beginning of time is the queue's beginning");
     let refused = tool.ask(reset(Some(12), 0)).await;
     let remark = "Target offset 12 not in consume queue range [0-10]".to_owned();
     assert_eq!((refused.code, refused.remark), (1, Some(remark)));
-    assert_eq!(committed(&tool).await, 0, "a refused reset moves nothing");
+    assert_eq!(tool.committed("cg").await, 0, "a refused reset moves nothing");
 }
 
 /// OFF-7: the running consumer's next commits do not undo the reset.
@@ -111,11 +95,11 @@ async fn off_7_a_running_consumer_does_not_undo_a_reset() {
     let moved = a.pull("cg", "Orders", 10, Duration::ZERO).await;
     assert_eq!((moved.code, next_offset(&moved)), (RESET, 2));
     commit(&a, 10).await;
-    assert_eq!(committed(&a).await, 2, "an old Java client commits once more before it obeys");
+    assert_eq!(a.committed("cg").await, 2, "an old Java client commits once more before it obeys");
     let pulled = a.pull("cg", "Orders", 2, Duration::ZERO).await;
     assert_eq!(messages(&pulled.body).len(), 8);
     commit(&a, 3).await;
-    assert_eq!(committed(&a).await, 3);
+    assert_eq!(a.committed("cg").await, 3);
 }
 
 #[tokio::test]
@@ -152,7 +136,7 @@ async fn without_server_side_resets_the_members_are_told() {
     let list: ResetOffsetBodyForC = from_slice(&told.body).unwrap();
     assert_eq!((list.offset_table.len(), list.offset_table[0].offset), (1, 0));
     assert!(told.body.starts_with(b"{\"offsetTable\":[{"));
-    assert_eq!(committed(&tool).await, 10, "the members bring the new offset themselves");
+    assert_eq!(tool.committed("cg").await, 10, "the members bring the new offset themselves");
 }
 
 #[tokio::test]
@@ -179,8 +163,7 @@ async fn a_waiting_pull_is_woken_by_a_reset() {
     let (broker, a) = consumed("").await;
     let (tool, other) = (broker.client().await, broker.client().await);
     let shared = broker.handle().shared();
-    let parked =
-        |count| until(&broker.env, async move || (shared.parked_pulls.load(Ordering::Relaxed) == count).then_some(()));
+    let parked = |count| eventually(async move || shared.parked_pulls.load(Ordering::Relaxed) == count);
     let waiting = a.pull("cg", "Orders", 10, Duration::from_secs(15));
     let (moved, _, _) = join3(waiting, other.pull("other", "Orders", 10, Duration::from_secs(2)), async {
         parked(2).await;
@@ -199,9 +182,8 @@ async fn a_waiting_pull_is_told_that_its_topic_was_deleted() {
     let tool = broker.client().await;
     let shared = broker.handle().shared();
     let (told, ()) = join(a.pull("cg", "Orders", 10, Duration::from_secs(15)), async {
-        until(&broker.env, async || (shared.parked_pulls.load(Ordering::Relaxed) == 1).then_some(())).await;
-        let delete = DeleteTopicInBroker { topic: "Orders".into() };
-        tool.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&delete)).await;
+        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
+        tool.get(delete_topic("Orders")).await;
     })
     .await;
     assert_eq!(told.code, 17, "{:?}", told.remark);
@@ -226,12 +208,12 @@ async fn offsets_and_queues_that_do_not_exist_are_not_committed() {
         let remark = refused.remark.unwrap_or_default();
         assert!(refused.code == 29 && remark.contains("is illegal"), "{queue_id} {offset}: {remark}");
     }
-    assert_eq!(committed(&client).await, 10);
+    assert_eq!(client.committed("cg").await, 10);
     let mut pull = pull_command("cg", "Orders", 10, Duration::ZERO);
     pull.ext.set("commitOffset", "99");
     pull.ext.set("sysFlag", "5");
     assert_eq!(client.ask(pull).await.code, 19);
-    assert_eq!(committed(&client).await, 10, "nor with a pull");
+    assert_eq!(client.committed("cg").await, 10, "nor with a pull");
     assert_eq!(ask(0, -1).await.code, 0);
     let mut query = Command::request(request::QUERY_CONSUMER_OFFSET);
     for (name, value) in [("consumerGroup", "cg"), ("topic", "Orders"), ("queueId", "7"), ("setZeroIfNotFound", "true")]
@@ -249,8 +231,7 @@ async fn sends_during_a_deletion_are_stored_or_told_that_the_topic_is_gone() {
     for round in 0..20 {
         producer.send("Orders", "a", &[]).await;
         let sends = join_all((0..200).map(|_| producer.ask(send_command("Orders", "b", &[]))));
-        let delete = DeleteTopicInBroker { topic: "Orders".into() };
-        let deleted = tool.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&delete));
+        let deleted = tool.get(delete_topic("Orders"));
         let (answers, _) = join(sends, deleted).await;
         let odd: Vec<_> = answers.iter().filter(|answer| !matches!(answer.code, 0 | 17)).collect();
         assert!(odd.is_empty(), "round {round}: {:?}", odd[0]);
@@ -265,7 +246,7 @@ async fn a_member_that_has_fetched_everything_is_told_of_a_reset_to_the_end() {
     broker.client().await.get(reset(Some(10), 0)).await;
     assert_eq!(a.pull("cg", "Orders", 10, Duration::ZERO).await.code, RESET);
     commit(&a, 2).await;
-    assert_eq!(committed(&a).await, 10);
+    assert_eq!(a.committed("cg").await, 10);
     assert_ne!(a.pull("cg", "Orders", 10, Duration::ZERO).await.code, RESET, "once is enough");
 }
 
@@ -275,14 +256,14 @@ async fn a_reset_of_another_group_does_not_bring_a_former_owner_back() {
     let (b, shared) = (broker.client().await, broker.handle().shared());
     b.join("b", "cg", "Orders", Language::Java).await;
     join(a.wait_messages("cg", "Orders", 10), async {
-        until(&broker.env, async || (shared.parked_pulls.load(Ordering::Relaxed) == 1).then_some(())).await;
+        eventually(async || shared.parked_pulls.load(Ordering::Relaxed) == 1).await;
         shared.resets.fetch_add(1, Ordering::SeqCst);
         b.pull("cg", "Orders", 10, Duration::ZERO).await;
         b.send("Orders", "10", &[]).await;
     })
     .await;
     commit(&a, 3).await;
-    assert_eq!(committed(&a).await, 10);
+    assert_eq!(a.committed("cg").await, 10);
 }
 
 #[tokio::test]

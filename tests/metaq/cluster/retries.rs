@@ -1,9 +1,9 @@
 //! Messages handed back.
 
 use metaq::proto::body::{to_vec, SubscriptionGroupConfig};
-use metaq::proto::remoting::{request, Command, Language};
+use metaq::proto::remoting::Language;
 
-use super::support::{bodies, send_command, Broker, Message};
+use crate::support::{bodies, create_group, send_command, Broker, Message};
 
 /// RTY-1, RTY-6, DLY-9: a message that always fails is delivered again and again, and is in the dead letters right after
 /// its last failure.
@@ -100,7 +100,7 @@ async fn nothing_is_handed_back_to_where_nobody_can_pull_it() {
     assert_eq!(client.send_back(&"g".repeat(249), &message, 1, 16).await.code, 29, "no record holds its topic's name");
 
     let more = SubscriptionGroupConfig { retry_queue_nums: 8, ..SubscriptionGroupConfig::new("cg") };
-    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&more))).await;
+    client.get(create_group(to_vec(&more))).await;
     for _ in 0..8 {
         assert_eq!(client.send_back("cg", &message, 1, 16).await.code, 0);
     }

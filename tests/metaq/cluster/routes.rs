@@ -1,41 +1,26 @@
 //! A broker and its NameServer.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
-use std::sync::Arc;
 
 use futures::future::join_all;
-use metaq::actors::nameserver::NameServerHandle;
-use metaq::actors::net::{ListenerHandle, ListenerOptions};
-use metaq::config::nameserver::NameServerSettings;
-use metaq::env::real;
 use metaq::proto::body::{
     from_slice, ConsumerOffsetSerializeWrapper, RegisterBrokerBody, SubscriptionGroupWrapper,
-    TopicConfigSerializeWrapper, TopicRouteData,
+    TopicConfigSerializeWrapper,
 };
-use metaq::proto::remoting::requests::{DeleteTopicInBroker, UpdateAndCreateTopic};
 use metaq::proto::remoting::{request, response, Command, Language, Response};
-use tempfile::TempDir;
 
-use super::support::{bodies, until, Broker, Client, ClientService};
+use crate::support::{
+    bodies, commit_offset, create_topic, delete_topic, eventually, update_settings, Broker, ClientService, Cluster,
+};
 
 /// From an empty cluster to a consumed message, the way a client goes: route, send, heartbeat, retry topic's route.
 #[tokio::test]
 async fn clients_find_the_broker_by_its_routes() {
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
-    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let nameserver =
-        NameServerHandle::start(&env, NameServerSettings::default(), any_port, directory.path()).await.unwrap();
-    let broker = Broker::start(&format!("namesrvAddr={}\n", nameserver.address())).await;
-    let asker = Client::connect(&env, nameserver.address()).await;
+    let cluster = Cluster::without_brokers().await;
+    let broker = cluster.start_broker("").await;
     let route = async |topic: &str| {
-        let answer = until(&env, async || {
-            let mut command = Command::request(request::GET_ROUTEINFO_BY_TOPIC);
-            command.ext.push("topic", topic);
-            Some(asker.ask(command).await).filter(|answer| answer.code == 0)
-        })
-        .await;
-        from_slice::<TopicRouteData>(&answer.body).unwrap()
+        cluster.wait_route(topic, &["broker-a"]).await;
+        cluster.route(topic).await
     };
     let template = route("TBW102").await;
     assert_eq!(template.broker_datas[0].broker_addrs.values().next(), Some(&broker.address().to_string()));
@@ -49,13 +34,11 @@ async fn clients_find_the_broker_by_its_routes() {
 
     // A broker is drained by taking it out of the routes of producers.
     for permission in [4, 6] {
-        client
-            .get(Command::request(request::UPDATE_BROKER_CONFIG).with_body(format!("brokerPermission={permission}")))
-            .await;
-        until(&env, async || (route("Orders").await.queue_datas[0].perm == permission).then_some(())).await;
+        client.get(update_settings(&format!("brokerPermission={permission}"))).await;
+        eventually(async || route("Orders").await.queue_datas[0].perm == permission).await;
     }
     drop(broker.restarted().await);
-    nameserver.stop().await;
+    cluster.stop_nameserver().await;
 }
 
 /// What slaves and tools copy: all topics, groups and offsets.
@@ -67,11 +50,7 @@ async fn whole_tables_are_handed_over() {
     client.send("Orders", "a", &[]).await;
     client.send("Orders", "b", &[("DELAY", "1")]).await;
     client.wait_messages("cg", "Orders", 1).await;
-    let mut commit = Command::request(request::UPDATE_CONSUMER_OFFSET);
-    for (name, value) in [("consumerGroup", "cg"), ("topic", "Orders"), ("queueId", "0"), ("commitOffset", "2")] {
-        commit.ext.push(name, value);
-    }
-    client.get(commit).await;
+    client.get(commit_offset("cg", 2)).await;
 
     let topics = client.get(Command::request(request::GET_ALL_TOPIC_CONFIG)).await;
     let topics: TopicConfigSerializeWrapper = from_slice(&topics.body).unwrap();
@@ -96,34 +75,15 @@ fn registrations(nameserver: &ClientService) -> Vec<(Vec<String>, bool)> {
     told.collect()
 }
 
-fn update_topic(topic: &str) -> Command {
-    let header = UpdateAndCreateTopic {
-        topic: topic.into(),
-        default_topic: None,
-        read_queue_nums: 1,
-        write_queue_nums: 1,
-        perm: 6,
-        topic_filter_type: None,
-        topic_sys_flag: 0,
-        order: false,
-        attributes: None,
-        force: false,
-    };
-    Command::request(request::UPDATE_AND_CREATE_TOPIC).with_ext(&header)
-}
-
 /// Topics made at the same time share saves and registrations, and each is saved and told once it is answered.
 #[tokio::test]
 async fn topics_made_together_are_saved_and_registered_together() {
     const TOPICS: usize = 200;
-    let (env, nameserver) = (real::env(), Arc::new(ClientService::default()));
-    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let listener = ListenerHandle::start(&env, any_port, Arc::clone(&nameserver), ListenerOptions::default());
-    let address = listener.await.unwrap().address();
+    let (nameserver, address) = ClientService::listen().await;
     let broker = Broker::start(&format!("namesrvAddr={address}\n")).await;
     let client = broker.client().await;
-    until(&env, async || registrations(&nameserver).pop()).await;
-    join_all((0..TOPICS).map(|n| client.get(update_topic(&format!("T{n}"))))).await;
+    eventually(async || registrations(&nameserver).pop()).await;
+    join_all((0..TOPICS).map(|n| client.get(create_topic(&format!("T{n}"), 1, "")))).await;
     let told = registrations(&nameserver);
     assert!(told.len() < TOPICS / 2, "{} registrations", told.len());
     let told: BTreeSet<String> = told.into_iter().flat_map(|(topics, _)| topics).collect();
@@ -138,24 +98,20 @@ async fn topics_made_together_are_saved_and_registered_together() {
 /// the NameServers know.
 #[tokio::test]
 async fn a_change_is_registered_by_itself() {
-    let (env, nameserver) = (real::env(), Arc::new(ClientService::default()));
-    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let listener = ListenerHandle::start(&env, any_port, Arc::clone(&nameserver), ListenerOptions::default());
-    let address = listener.await.unwrap().address();
+    let (nameserver, address) = ClientService::listen().await;
     let broker = Broker::start(&format!("namesrvAddr={address}\n")).await;
     let client = broker.client().await;
     let make = async |topic: &str| {
-        client.get(update_topic(topic)).await;
+        client.get(create_topic(topic, 1, "")).await;
         registrations(&nameserver)
     };
-    until(&env, async || registrations(&nameserver).pop()).await;
+    eventually(async || registrations(&nameserver).pop()).await;
     assert!(make("Orders").await.len() == 2, "told before it was answered");
     let [(all, complete), (one, one_complete)] = registrations(&nameserver).try_into().unwrap();
     assert_eq!((complete, one_complete), (true, false));
     assert!(all.contains(&"TBW102".to_owned()) && one == ["Orders"], "{all:?} {one:?}");
 
-    let delete = DeleteTopicInBroker { topic: "Orders".into() };
-    client.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&delete)).await;
+    client.get(delete_topic("Orders")).await;
     let (left, complete) = registrations(&nameserver).pop().unwrap();
     assert!(complete && left.len() == all.len(), "only a whole table says that a topic is gone");
 
@@ -168,19 +124,12 @@ async fn a_change_is_registered_by_itself() {
 
 #[tokio::test]
 async fn a_broker_registers_topics_that_are_more_than_a_frame() {
-    let (env, directory) = (real::env(), TempDir::new().unwrap());
-    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let nameserver =
-        NameServerHandle::start(&env, NameServerSettings::default(), any_port, directory.path()).await.unwrap();
-    let broker = Broker::start(&format!("namesrvAddr={}\n", nameserver.address())).await;
+    let cluster = Cluster::without_brokers().await;
+    let broker = cluster.start_broker("").await;
     let (shared, name) = (broker.handle().shared(), |number: u32| format!("%RETRY%{number:0240}"));
     for number in 0..28_000 {
         shared.topics().ensure(&name(number), 1, false, 0, shared.wall(), &mut Vec::new()).unwrap();
     }
     shared.carry_out(vec![metaq::broker::Effect::Register]);
-    let (asker, route) = (
-        Client::connect(&env, nameserver.address()).await,
-        Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", &name(27_999)),
-    );
-    until(&env, async || (asker.ask(route.clone()).await.code == 0).then_some(())).await;
+    cluster.wait_route(&name(27_999), &["broker-a"]).await;
 }

@@ -9,15 +9,10 @@ use metaq::env::real;
 use metaq::proto::remoting::{request, Command, Language};
 use tempfile::TempDir;
 
-use super::support::{send_command, until, Broker, Client};
+use crate::support::{any_port, create_group, eventually, send_command, update_settings, Broker, Client};
 
 async fn update(client: &Client, text: &str) -> Command {
-    client.ask(Command::request(request::UPDATE_BROKER_CONFIG).with_body(text)).await
-}
-
-async fn shown(client: &Client) -> String {
-    let answer = client.get(Command::request(request::GET_BROKER_CONFIG)).await;
-    String::from_utf8(answer.body).unwrap()
+    client.ask(update_settings(text)).await
 }
 
 /// What counts at the next start is shown, and does not count before: a broker that registers under another name than
@@ -30,7 +25,7 @@ async fn a_setting_for_the_next_start_is_kept_and_does_not_count_yet() {
     let remark = "restart required for: brokerName; ignored: unknown setting `noSuchKey`; ignored: unknown setting \
                   `listenProt`, did you mean `listenPort`?";
     assert_eq!((answer.code, answer.remark.as_deref()), (0, Some(remark)));
-    let shown = shown(&client).await;
+    let shown = client.settings().await;
     assert!(shown.contains("brokerName=other\n") && shown.contains("maxMessageSize=100\n"), "{shown}");
     let settings = broker.handle().shared().settings();
     assert_eq!((settings.config.broker_name.as_str(), settings.config.max_message_size), ("broker-a", 100));
@@ -90,11 +85,10 @@ async fn a_settings_file_behind_a_link_keeps_its_place_and_its_permissions() {
 
 #[tokio::test]
 async fn a_slave_without_an_id_does_not_start_and_a_master_has_id_0() {
-    let any_port = "127.0.0.1:0".parse().unwrap();
     let directory = TempDir::new().unwrap();
     let store_path_root_dir = directory.path().display().to_string();
     let config = BrokerConfig { store_path_root_dir, broker_role: BrokerRole::Slave, ..BrokerConfig::default() };
-    let Err(refused) = BrokerHandle::start(&real::env(), config, any_port).await else { panic!("a slave started") };
+    let Err(refused) = BrokerHandle::start(&real::env(), config, any_port()).await else { panic!("a slave started") };
     assert!(refused.to_string().contains("a slave needs a brokerId of its own"), "{refused}");
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "and touched nothing");
 
@@ -132,16 +126,16 @@ async fn members_are_told_of_changes_as_the_settings_say() {
     ] {
         let broker = Broker::start(settings).await;
         let (a, b) = (broker.client().await, broker.client().await);
-        a.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group)).await;
+        a.get(create_group(group)).await;
         a.join("a", "cg", "Orders", Language::Java).await;
         b.join("b", "cg", "Orders", Language::Java).await;
         b.handle.close();
         let shared = broker.handle().shared();
-        until(&a.env, async || (shared.connections().len() == 1).then_some(())).await;
+        eventually(async || shared.connections().len() == 1).await;
         // The keeper tells members in order, so what it was told before this is done.
-        a.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(r#"{"groupName":"x"}"#)).await;
+        a.get(create_group(r#"{"groupName":"x"}"#)).await;
         if told {
-            until(&a.env, async || (a.asked(code).len() == 3).then_some(())).await;
+            eventually(async || a.asked(code).len() == 3).await;
         } else {
             assert_eq!(a.asked(code), [], "{settings} {group}");
         }
@@ -156,9 +150,9 @@ async fn a_group_that_is_not_to_be_told_any_more_is_not() {
     a.join("a", "cg", "Orders", Language::Java).await;
     a.wait_asked(request::NOTIFY_CONSUMER_IDS_CHANGED).await;
     let quiet = r#"{"groupName":"cg","notifyConsumerIdsChangedEnable":false}"#;
-    a.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(quiet)).await;
+    a.get(create_group(quiet)).await;
     b.join("b", "cg", "Orders", Language::Java).await;
-    b.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(r#"{"groupName":"x"}"#)).await;
+    b.get(create_group(r#"{"groupName":"x"}"#)).await;
     a.get(Command::request(request::GET_BROKER_RUNTIME_INFO)).await;
     assert_eq!(a.asked(request::NOTIFY_CONSUMER_IDS_CHANGED).len(), 1);
 }

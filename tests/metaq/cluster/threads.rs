@@ -7,7 +7,7 @@ use metaq::config::broker::BrokerSettings;
 use metaq::env::real::process::evict;
 use metaq::proto::remoting::{request, Command};
 
-use super::support::{bodies, messages, Broker};
+use crate::support::{bodies, messages, Broker};
 
 #[tokio::test]
 async fn long_polls_on_one_thread_get_all_that_is_sent_on_others_in_order() {

@@ -6,7 +6,7 @@ use metaq::proto::remoting::{request, response, Command};
 use metaq::proto::PhysicalOffset;
 use metaq::store::timer::{Mark, TimerLog, Unit, UnitLog, FILE_SIZE, UNIT_SIZE};
 
-use super::support::{bodies, send_command, until, Broker};
+use crate::support::{bodies, eventually, send_command, update_settings, Broker};
 
 #[tokio::test]
 async fn a_message_comes_in_the_second_it_asks_for_and_never_early() {
@@ -56,7 +56,7 @@ async fn dly_11_a_restart_keeps_what_has_a_time_of_its_own() {
     assert_eq!(bodies(&came), ["later"], "and nothing before it again");
     assert!(came[0].stored.since(sent) >= 1_500, "early");
     let pending = || broker.handle().shared().timer.pending();
-    until(&broker.env, async || (pending() == 0).then_some(())).await;
+    eventually(async || pending() == 0).await;
 }
 
 /// The timer log is derived: without it everything is found in the commit log.
@@ -107,7 +107,7 @@ async fn what_cannot_be_taken_back_is_refused_with_rocketmqs_words() {
     assert_eq!((refused.code, refused.remark.as_deref()), (16, Some("recall failed, operation is forbidden")));
     assert_eq!(refused.ext("MSG_REGION"), Some("DefaultRegion"));
 
-    client.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body("recallMessageEnable=true")).await;
+    client.get(update_settings("recallMessageEnable=true")).await;
     client.send("Others", "a", &[]).await;
     for (topic, handle, code, remark) in [
         ("Nowhere", &*handle, 17, "recall failed, the topic[Nowhere] not exist"),
@@ -152,8 +152,8 @@ async fn seconds_that_are_overdue_come_at_once_though_each_has_a_recall() {
         let sent = client.get(send_command("Orders", "taken back", &timed)).await;
         client.get(recall("Orders", sent.ext("recallHandle").unwrap())).await;
     }
-    let overdue = |env: &Env| (env.clock.now() > now.plus(4_000)).then_some(());
-    let broker = broker.restarted_after(async |env, _| until(env, async || overdue(env)).await).await;
+    let overdue = |env: &Env| env.clock.now() > now.plus(4_000);
+    let broker = broker.restarted_after(async |env, _| eventually(async || overdue(env)).await).await;
     let client = broker.client().await;
     client.wait_messages("cg", "Orders", 0).await;
     assert_eq!(bodies(&client.wait_messages("cg", "Orders", 1).await), ["comes"]);
@@ -186,11 +186,11 @@ async fn an_idle_timer_moves_its_mark_with_the_log() {
         || std::fs::metadata(broker.directory().join(format!("timer/{:020}", 0))).map_or(0, |file| file.len());
     let body = "x".repeat(1 << 20);
     for _ in 0..2 {
-        let before = until(&broker.env, async || Some(written()).filter(|len| *len > 0)).await;
+        let before = eventually(async || Some(written()).filter(|len| *len > 0)).await;
         for _ in 0..65 {
             client.send("Others", &body, &[]).await;
         }
-        until(&broker.env, async || (written() > before).then_some(())).await;
+        eventually(async || written() > before).await;
     }
 }
 

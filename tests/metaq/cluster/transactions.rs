@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use metaq::proto::message::{ids, parse, properties, sys_flag, BodyCrc, Parsed};
-use metaq::proto::remoting::requests::{
-    CheckTransactionState, DeleteTopicInBroker, EndTransaction, ResumeCheckHalfMessage,
-};
+use metaq::proto::remoting::requests::{CheckTransactionState, EndTransaction, ResumeCheckHalfMessage};
 use metaq::proto::remoting::{request, Command};
 
-use super::support::{bodies, messages, until, Broker, Client, Message, Sent};
+use crate::support::{
+    bodies, delete_topic, eventually, messages, send_command, update_settings, Broker, Client, Message, Sent,
+};
 
 const HALF: &str = "RMQ_SYS_TRANS_HALF_TOPIC";
 const OP: &str = "RMQ_SYS_TRANS_OP_HALF_TOPIC";
@@ -55,8 +55,7 @@ async fn all(client: &Client, topic: &str) -> Vec<Message> {
 
 /// Waits for question number `count`: the half that it is about, and the message it brings.
 async fn question(client: &Client, count: usize) -> ((i64, i64), Message) {
-    let command =
-        until(&client.env, async || client.asked(request::CHECK_TRANSACTION_STATE).into_iter().nth(count - 1)).await;
+    let command = eventually(async || client.asked(request::CHECK_TRANSACTION_STATE).into_iter().nth(count - 1)).await;
     assert_ne!(command.flag & 2, 0, "one-way: clients do not answer it as a request");
     let ext = command.ext_fields().unwrap();
     let header = CheckTransactionState::decode(&ext).unwrap();
@@ -207,7 +206,7 @@ async fn what_is_asked_about_too_often_is_kept_for_the_operator() {
     client.produce_as("p", "pg").await;
     let half = send_half(&client, "a", "K1").await;
     let there = async || Some(all(&client, GIVEN_UP).await).filter(|given_up| !given_up.is_empty());
-    let given_up = until(&broker.env, there).await;
+    let given_up = eventually(there).await;
     assert_eq!((bodies(&given_up), given_up[0].property("TRANSACTION_CHECK_TIMES")), (vec!["a"], Some("2")));
     assert_eq!(client.asked(request::CHECK_TRANSACTION_STATE).len(), 2);
     let (code, remark) = end(&client, &half, COMMIT).await;
@@ -256,7 +255,7 @@ async fn a_restart_forgets_neither_what_is_open_nor_what_has_ended() {
     let client = broker.client().await;
     assert_eq!(end(&client, &ended, COMMIT).await.0, 604);
     assert_eq!(end(&client, &open, COMMIT).await.0, 0);
-    let seen = until(&broker.env, async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
+    let seen = eventually(async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
     assert_eq!(bodies(&seen), ["ended", "open"]);
     let broker = broker.restarted().await;
     let offsets = broker.handle().shared().offsets();
@@ -269,12 +268,11 @@ async fn a_commit_to_a_topic_that_is_gone_leaves_the_transaction_open() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     let half = send_half(&client, "a", "K1").await;
-    let header = DeleteTopicInBroker { topic: "Orders".into() };
-    client.get(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await;
+    client.get(delete_topic("Orders")).await;
     assert_eq!(end(&client, &half, COMMIT).await.0, 17);
     client.send("Orders", "new", &[]).await;
     assert_eq!(end(&client, &half, COMMIT).await.0, 0);
-    let seen = until(&broker.env, async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
+    let seen = eventually(async || Some(all(&client, "Orders").await).filter(|seen| seen.len() > 1)).await;
     assert_eq!(bodies(&seen), ["new", "a"]);
 }
 
@@ -283,13 +281,12 @@ async fn settings_refuse_half_messages() {
     let broker = Broker::start("halfMessagesMax=1\n").await;
     let client = broker.client().await;
     let half = send_half(&client, "a", "K1").await;
-    let again = |key: &'static str| {
-        super::support::send_command("Orders", "b", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", key)])
-    };
+    let again =
+        |key: &'static str| send_command("Orders", "b", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", key)]);
     assert_eq!(client.ask(again("K2")).await.code, 2, "halfMessagesMax");
     assert_eq!(end(&client, &half, ROLLBACK).await.0, 0);
     client.get(again("K3")).await;
-    client.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body("rejectTransactionMessage=true")).await;
+    client.get(update_settings("rejectTransactionMessage=true")).await;
     assert_eq!(client.ask(again("K4")).await.code, 16);
 }
 
@@ -301,8 +298,7 @@ async fn txn_7_topics_of_the_system_are_not_cleaned_up() {
     let half = send_half(&client, "a", "K1").await;
     assert_eq!(end(&client, &half, COMMIT).await.0, 0);
     for topic in [HALF, OP, GIVEN_UP, "SCHEDULE_TOPIC_XXXX", "TBW102", "rmq_sys_wheel_timer"] {
-        let header = DeleteTopicInBroker { topic: topic.into() };
-        let refused = client.ask(Command::request(request::DELETE_TOPIC_IN_BROKER).with_ext(&header)).await;
+        let refused = client.ask(delete_topic(topic)).await;
         assert_ne!(refused.code, 0, "{topic}");
     }
     client.get(Command::request(request::CLEAN_UNUSED_TOPIC)).await;

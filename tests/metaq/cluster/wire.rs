@@ -9,7 +9,7 @@ use metaq::env::Stream;
 use metaq::proto::remoting::requests::{GetMaxOffset, UnregisterClient};
 use metaq::proto::remoting::{frame, request, Command, Language, Serialization};
 
-use super::support::{send_command, until, Broker};
+use crate::support::{eventually, send_command, Broker};
 
 /// A connection without a session behind it.
 struct Raw(Box<dyn Stream>);
@@ -197,7 +197,7 @@ async fn res_1_who_has_left_leaves_nothing_behind() {
     };
     assert_eq!(present(), (100, 20));
     clients.iter().for_each(|client| client.handle.close());
-    until(&broker.env, async || shared.connections().is_empty().then_some(())).await;
+    eventually(async || shared.connections().is_empty()).await;
     assert_eq!(present(), (0, 0));
 }
 
@@ -231,7 +231,7 @@ async fn the_send_that_makes_a_topic_is_stored_first_though_its_sender_has_left(
     let mut raw = Raw::connect(&broker).await;
     raw.write(&encoded(send_command("New", "first", &[]).oneway(), 1, Serialization::Json)).await.unwrap();
     drop(raw);
-    until(&broker.env, async || broker.handle().shared().topic_directory.get("New")).await;
+    eventually(async || broker.handle().shared().topic_directory.get("New")).await;
     assert_eq!(broker.client().await.send("New", "second", &[]).await.queue_offset, 1);
 }
 
@@ -239,7 +239,7 @@ async fn the_send_that_makes_a_topic_is_stored_first_though_its_sender_has_left(
 async fn requests_to_a_client_that_does_not_read_do_not_pile_up() {
     let broker = Broker::start("").await;
     let _deaf = Raw::connect(&broker).await;
-    let peer = until(&broker.env, async || broker.handle().shared().connections().values().next().cloned()).await;
+    let peer = eventually(async || broker.handle().shared().connections().values().next().cloned()).await;
     let large = || Command::request(1).with_body(vec![0; 4 << 20]);
     (0..16).for_each(|_| peer.send_one_way(large()).unwrap());
     let refused = peer.call(&*broker.env.clock, large(), std::time::Duration::from_secs(5)).await;

@@ -1,13 +1,11 @@
 //! What an operator has set up lasts through a switch-over, or `cluster health` says that it would not.
 
-use super::trio::{Trio, NAME};
-use crate::cli::process::Process;
-use crate::cli::tool::Ran;
-use crate::cluster::support::free_port;
+use crate::support::trio::{Trio, NAME};
+use crate::support::{free_address, serve, Ended, Process};
 
 /// Waits until `cluster health` passes with these warnings and no others.
 #[track_caller]
-fn warns(trio: &Trio, expected: &[&str]) -> Ran {
+fn warns(trio: &Trio, expected: &[&str]) -> Ended {
     trio.until(&["cluster", "health"], |ran| {
         // How full the disk is depends on the machine.
         let rows: Vec<_> =
@@ -59,7 +57,7 @@ fn cu_10_cu_1_health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that
     trio.until(&["cluster", "controllers", "--remove", &old, "--yes"], |ran| {
         ran.code == Some(0) || ran.err.contains("there is no controller at")
     });
-    trio.tools.peers = [first, second].map(|n| trio.nodes[n].nameserver.as_str()).join(";");
+    trio.tools.nameservers = [first, second].map(|n| trio.nodes[n].nameserver.as_str()).join(";");
     let thin = [
         &format!("does not vote: run `metaq cluster controllers --add {old}`"),
         "2 voters in reach, and an election needs 2",
@@ -68,11 +66,9 @@ fn cu_10_cu_1_health_names_a_thin_margin_a_peer_without_a_vote_and_a_member_that
     warns(&trio, &[&thin[..], &["is down or out of reach"]].concat());
 
     // To the controllers, a member whose NameServers lead nowhere is cut off.
-    let (node, nowhere) = (&trio.nodes[moved], format!("127.0.0.1:{}", free_port()));
-    let place =
-        ["broker", "--failover", "-n", &nowhere, "--listen", &node.broker, "--data", node.data.to_str().unwrap()];
-    let settings = trio.settings.iter().map(String::as_str).chain(["brokerName=broker-a"]);
-    let _running = Process::start(&place.into_iter().chain(settings.flat_map(|it| ["--set", it])).collect::<Vec<_>>());
+    let (node, nowhere) = (&trio.nodes[moved], free_address());
+    let flags = ["--failover", "-n", &nowhere, "--listen", &node.broker, "--set", "brokerName=broker-a"];
+    let _running = Process::spawn(serve::broker(&node.data, &flags));
     warns(&trio, &[&thin[..], &["runs, but its heartbeats do not reach the controller"]].concat());
     trio.until(&["cluster", "list"], |ran| ran.out.contains("cut off"));
 }

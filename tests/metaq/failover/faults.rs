@@ -9,10 +9,9 @@ use metaq::client::{Client, Durability, Message};
 use metaq::env::real;
 use metaq::proto::grpc::Status;
 
-use super::trio::{until, Trio, NAME};
-use crate::cli::process::run;
-use crate::client::support::LIMIT;
 use crate::grpc::{plain, sending};
+use crate::support::trio::{Trio, NAME};
+use crate::support::{eventually_blocking, run, LIMIT};
 
 #[test]
 fn a_killed_master_is_replaced_and_rejoins_with_the_same_line() {
@@ -44,7 +43,7 @@ fn a_member_that_lost_its_oldest_segments_fetches_them_and_serves_them_as_the_ma
     trio.done(&["topic", "create", "Orders"]);
     trio.done(&["send", "Orders", "first", "--key", "k"]);
     let lines: Vec<String> = (0..30).map(|n| format!("{n:01000}")).collect();
-    assert_eq!(trio.run_with(&["send", "Orders"], &lines.join("\n")).code, Some(0));
+    assert_eq!(trio.run_with(&["send", "Orders"], lines.join("\n")).code, Some(0));
     let (sent, n) = (trio.bodies(), (trio.master() + 1) % 3);
     assert_eq!(sent.len(), 31);
     trio.stop(n);
@@ -85,11 +84,11 @@ fn a_switch_over_and_a_stop_of_the_master_fail_no_send() {
     static STOP: AtomicBool = AtomicBool::new(false);
     let mut trio = Trio::start(&[]);
     trio.send("first");
-    let peers = trio.peers.clone();
+    let peers = trio.nameservers.clone();
     let load = std::thread::spawn(move || load(&peers, &COUNT, &STOP));
     let more = || {
         let before = COUNT.load(Ordering::Acquire);
-        until("more sends", || (load.is_finished() || COUNT.load(Ordering::Acquire) > before + 20).then_some(()));
+        eventually_blocking(|| load.is_finished() || COUNT.load(Ordering::Acquire) > before + 20);
     };
 
     more();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::trio::{Trio, NAME};
+use crate::support::trio::{Trio, NAME};
 
 const MESSAGES: usize = 100;
 
@@ -12,12 +12,12 @@ fn run_single(trio: &mut Trio) {
     let mut single = trio.up(0, &[]);
     single.line("ready");
     trio.nodes[0].process = Some(single);
-    let peers = std::mem::replace(&mut trio.tools.peers, trio.nodes[0].nameserver.clone());
+    let peers = std::mem::replace(&mut trio.tools.nameservers, trio.nodes[0].nameserver.clone());
     let body = "x".repeat(2_000);
     trio.done(&["topic", "create", "Old", "--queues", "1"]);
     trio.done(&[&["send", "Old"], &[body.as_str(); MESSAGES][..]].concat());
     trio.done(&["tail", "Old", "-g", "billing", "--from", "begin", "--max", "40"]);
-    trio.tools.peers = peers;
+    trio.tools.nameservers = peers;
     trio.stop(0);
 }
 
@@ -83,7 +83,7 @@ fn cu_3_a_store_that_meets_a_foreign_group_is_refused_unchanged_and_the_way_out_
     run_single(&mut trio);
     trio.nodes[0].data = form_without_it(&mut trio);
     let before = files(&trio.nodes[0].data);
-    let ended = trio.up(0, &["--peers", &trio.peers]).ended();
+    let ended = trio.up(0, &["--peers", &trio.nameservers]).ended();
     assert!(
         ended.code == Some(1) && ended.says("another history") && ended.says("start this member first"),
         "{ended:?}"
@@ -105,7 +105,7 @@ fn cu_3_members_of_two_histories_keep_their_tables_through_a_forced_election() {
     let mut trio = Trio::new(&[]);
     run_single(&mut trio);
     let old = form_without_it(&mut trio);
-    let group = trio.group_when("the set without the first node", |group| group.set.len() == 2);
+    let group = trio.group_when(|group| group.set.len() == 2);
     let id = group.members.keys().find(|id| !group.set.contains(id)).unwrap().to_string();
     for name in ["controller", "config/member.json"] {
         std::fs::rename(trio.nodes[0].data.join(name), old.join(name)).unwrap();

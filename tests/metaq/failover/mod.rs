@@ -9,5 +9,4 @@ mod released;
 mod secure;
 mod service_address;
 mod secure_init;
-pub mod trio;
 mod wrong;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::trio::{until, Trio, NAME};
-use crate::cli::process::Process;
+use crate::support::trio::{Trio, NAME};
+use crate::support::{eventually_blocking, Process};
 
 /// The master first.
 const ROLES: [[&str; 2]; 3] = [["--set", "brokerRole=SYNC_MASTER"], ["--broker-id", "1"], ["--broker-id", "2"]];
@@ -17,9 +17,7 @@ struct Apart {
 
 fn stop(process: Option<Process>) {
     if let Some(process) = process {
-        process.signal(libc::SIGTERM);
-        let ended = process.ended();
-        assert_eq!(ended.code, Some(0), "{ended:?}");
+        process.stop();
     }
 }
 
@@ -51,7 +49,7 @@ fn a_running_group_moves_in_and_out_and_keeps_its_messages() {
     // Without failover, a restarted NameServer has no routes until the next period.
     let trio = Trio::new(&["registerNameServerPeriod=10000"]);
     let mut apart = Apart { trio, brokers: [None, None, None], sent: BTreeSet::new() };
-    let peers = apart.trio.peers.clone();
+    let peers = apart.trio.nameservers.clone();
     (0..3).for_each(|n| apart.restart_nameserver(n, &[]));
     (0..3).for_each(|n| apart.restart_broker(n, &ROLES[n]));
     apart.send("by hand".to_owned());
@@ -75,7 +73,7 @@ fn a_running_group_moves_in_and_out_and_keeps_its_messages() {
     // Members learn of it with their next heartbeat.
     for node in &apart.trio.nodes {
         let saved = || std::fs::read_to_string(node.data.join("config/member.json")).ok();
-        until("a member to save its role", || saved().filter(|saved| saved.contains("released")));
+        eventually_blocking(|| saved().filter(|saved| saved.contains("released")));
     }
     for n in [(master + 1) % 3, (master + 2) % 3, master] {
         apart.restart_broker(n, &[]);

@@ -1,14 +1,10 @@
 //! What an operator sees of a cluster with failover, and does to it: commands, probes, metrics and `mqadmin`'s requests.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
-use metaq::env::real;
 use metaq::proto::remoting::{request, Command};
 use serde_json::{json, Value};
 
-use super::trio::{overview, until, Trio, NAME};
-use crate::cluster::support::{free_port, Client};
+use crate::support::trio::{overview, Trio, NAME};
+use crate::support::{eventually_blocking, free_port, Client, HttpPort};
 
 #[test]
 fn an_operator_sees_and_steers_the_group() {
@@ -17,11 +13,11 @@ fn an_operator_sees_and_steers_the_group() {
         let port = free_port();
         trio.settings.push(format!("metricsPromExporterPort={port}"));
         trio.start_node(n);
-        port
+        HttpPort(format!("127.0.0.1:{port}"))
     });
     let group = trio.whole();
-    for port in ports {
-        until("a ready node", || get(port, "/readyz").starts_with("HTTP/1.1 200").then_some(()));
+    for port in &ports {
+        eventually_blocking(|| port.get("/readyz").status == 200);
     }
     let warns = |row: &str| row.starts_with("warning");
     trio.until(&["cluster", "health"], |ran| ran.code == Some(0) && !ran.out.lines().any(warns));
@@ -30,7 +26,7 @@ fn an_operator_sees_and_steers_the_group() {
     let master = row(&trio, |row| row["role"] == "master");
     let shown = ["id", "memberId", "epoch", "inSync"].map(|key| master[key].clone());
     assert_eq!(shown, [json!(0), json!(group.master), json!(group.epoch), json!("2 of 2")]);
-    let metrics = get(ports[trio.master()], "/metrics");
+    let metrics = ports[trio.master()].get("/metrics").body;
     for (series, value) in
         [("metaq_failover_master{", " 1"), ("metaq_slaves_in_sync{", " 2"), ("metaq_controller_voter", " 1")]
     {
@@ -38,9 +34,9 @@ fn an_operator_sees_and_steers_the_group() {
     }
 
     let (old, id) = (group.master.unwrap(), group.trusted().find(|id| Some(*id) != group.master).unwrap());
-    refused(&trio, &["broker", "promote", NAME, "--id", &old.to_string(), "--yes"], "is the master");
-    refused(&trio, &["broker", "forget", NAME, "--id", &id.to_string(), "--yes"], "is running");
-    refused(&trio, &["broker", "manual", "broker-b", "--yes"], "did you mean `broker-a`");
+    trio.exits(&["broker", "promote", NAME, "--id", &old.to_string(), "--yes"], 1, "is the master");
+    trio.exits(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"], 1, "is running");
+    trio.exits(&["broker", "manual", "broker-b", "--yes"], 1, "did you mean `broker-a`");
     trio.done(&["broker", "promote", NAME, "--id", &id.to_string(), "--yes"]);
     let group = trio.whole();
     assert_eq!(group.master, Some(id));
@@ -58,29 +54,30 @@ fn an_operator_sees_and_steers_the_group() {
     assert_eq!(health.code, Some(0), "one node less is a warning: {health:?}");
     let absent = row(&trio, |row| row["memberId"] == id);
     assert_eq!([&absent["state"], &absent["inSet"]], [&json!("down"), &json!(false)]);
-    refused(&trio, &["broker", "promote", NAME, "--id", &id.to_string(), "--force", "--yes"], "is down");
+    trio.exits(&["broker", "promote", NAME, "--id", &id.to_string(), "--force", "--yes"], 1, "is down");
     trio.done(&["broker", "forget", NAME, "--id", &id.to_string(), "--yes"]);
     assert_eq!(rows(&trio.json(&["cluster", "list"])).count(), 2);
 
     let last = (0..3).find(|n| *n != trio.master() && *n != lost).unwrap();
     trio.kill(trio.master());
     trio.until(&["cluster", "health"], |ran| ran.code == Some(1) && ran.out.contains("no controller leads a majority"));
-    until("a node that is not ready", || get(ports[last], "/readyz").starts_with("HTTP/1.1 503").then_some(()));
+    eventually_blocking(|| ports[last].get("/readyz").status == 503);
 }
 
 /// The requests of Apache's five commands. They make member `next` the master.
 async fn as_mqadmin(trio: &Trio, master: u64, next: u64) {
-    let connect = async |address: &str| Client::connect(&real::env(), address.parse().unwrap()).await;
     let body = |answer: Command| serde_json::from_slice::<Value>(&answer.body).unwrap();
-    let metadata =
-        connect(&trio.nodes[0].nameserver).await.get(Command::request(request::CONTROLLER_GET_METADATA_INFO)).await;
+    let metadata = Client::connect(&trio.nodes[0].nameserver)
+        .await
+        .get(Command::request(request::CONTROLLER_GET_METADATA_INFO))
+        .await;
     assert_eq!(metadata.ext("peers").unwrap().matches(';').count(), 3);
-    let leader = connect(metadata.ext("controllerLeaderAddress").unwrap()).await;
+    let leader = Client::connect(metadata.ext("controllerLeaderAddress").unwrap()).await;
 
     let sets = Command::request(request::CONTROLLER_GET_SYNC_STATE_DATA).with_body(json!([NAME, "other"]).to_string());
     let table = body(leader.get(sets).await)["replicasInfoTable"].take();
     assert_eq!((&table[NAME]["masterBrokerId"], rows(&table[NAME]["inSyncReplicas"]).count()), (&json!(master), 3));
-    let broker = connect(table[NAME]["masterAddress"].as_str().unwrap()).await;
+    let broker = Client::connect(table[NAME]["masterAddress"].as_str().unwrap()).await;
     let epochs = body(broker.get(Command::request(request::GET_BROKER_EPOCH_CACHE)).await);
     assert_eq!(rows(&epochs["epochList"]).last().unwrap()["epoch"], table[NAME]["masterEpoch"]);
 
@@ -110,18 +107,4 @@ fn row(trio: &Trio, so: impl Fn(&Value) -> bool) -> Value {
     let list = trio.json(&["cluster", "list"]);
     let found = rows(&list).find(|row| so(row)).cloned();
     found.unwrap_or_else(|| panic!("{list}"))
-}
-
-#[track_caller]
-fn refused(trio: &Trio, args: &[&str], says: &str) {
-    let ran = trio.run(args);
-    assert!(ran.code == Some(1) && ran.err.contains(says), "{args:?} {ran:?}");
-}
-
-/// The whole response.
-pub(super) fn get(port: u16, path: &str) -> String {
-    let (mut stream, mut response) = (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
-    stream.read_to_string(&mut response).unwrap();
-    response
 }

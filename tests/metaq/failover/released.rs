@@ -2,8 +2,8 @@
 
 use metaq::proto::controller::{Group, Overview};
 
-use super::trio::{overview, Trio, NAME};
 use crate::released::{unpack, SETTINGS};
+use crate::support::trio::{overview, Trio, NAME};
 
 #[test]
 fn a_cluster_of_version_5_keeps_its_voters_members_and_messages() {
@@ -12,7 +12,7 @@ fn a_cluster_of_version_5_keeps_its_voters_members_and_messages() {
     for (n, node) in (1..).zip(&mut trio.nodes) {
         (node.nameserver, node.data) = (format!("127.0.5.{n}:11876"), folder.path().join(format!("m{n}")));
     }
-    trio.tools.peers = trio.nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
+    trio.tools.nameservers = trio.nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
     let then: Overview = serde_json::from_slice(&std::fs::read(folder.path().join("overview.json")).unwrap()).unwrap();
     trio.start_all();
     let (group, old) = (trio.whole(), then.groups[NAME].group.as_ref().unwrap());

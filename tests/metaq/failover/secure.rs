@@ -1,15 +1,15 @@
 //! Failover with the settings for production of docs/security.md.
 
-use metaq::env::{real, Credentials};
+use metaq::env::Credentials;
 use metaq::proto::remoting::{own_request, response, Command};
 
-use super::trio::{Trio, NAME};
-use crate::cluster::support::{send_command, Client};
+use crate::support::trio::{Trio, NAME};
+use crate::support::{put, send_command, Client};
 
 /// A slave signs with the inner credentials, but what it relays has only the rights of the client.
 #[tokio::main(flavor = "current_thread")]
 async fn relays_with_the_rights_of(user: &Credentials, slave: &str) {
-    let client = Client::connect(&real::env(), slave.parse().unwrap()).await;
+    let client = Client::connect(slave).await;
     client.get(send_command("Orders", "relayed", &[]).signed(user)).await;
     let as_a_relay = Command::request(own_request::RELAY_OPEN).signed(user);
     for refused in [send_command("Orders", "unsigned", &[]), send_command("Other", "", &[]).signed(user), as_a_relay] {
@@ -21,10 +21,7 @@ async fn relays_with_the_rights_of(user: &Credentials, slave: &str) {
 fn a_cluster_with_tls_and_credentials_fails_over_and_keeps_its_users() {
     let mut trio = Trio::new(&["tls.server.mode=enforcing", "tls.enable=true"]);
     let folder = trio.directory.path().to_owned();
-    let put = |name: &str, content: &str| {
-        std::fs::write(folder.join(name), content).unwrap();
-        folder.join(name).display().to_string()
-    };
+    let put = |name: &str, content: &str| put(&folder, name, content);
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let (certificate, key) = (put("cert.pem", &made.cert.pem()), put("key.pem", &made.signing_key.serialize_pem()));
     trio.settings.extend([

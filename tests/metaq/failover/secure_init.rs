@@ -6,9 +6,7 @@ use std::path::Path;
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
-use crate::cli::process::{metaq, run, Process};
-use crate::cli::tool::Tools;
-use crate::cluster::support::free_port;
+use crate::support::{free_port, metaq, run, set_flags, Process, Tools, SMALL_FILES};
 
 /// Runs the command in `folder`, and returns what it printed.
 #[track_caller]
@@ -30,7 +28,7 @@ fn start(folder: &Path, arguments: &[String], broker_port: u16) -> Process {
         (arguments.iter().position(|word| *word == "--broker").unwrap(), format!("127.0.0.1:{broker_port}"));
     arguments[at + 1] = &broker;
     arguments.extend(["--grpc", "off", "--http", "off"]);
-    arguments.extend(["--set", "mappedFileSizeCommitLog=4194304", "--set", "mappedFileSizeConsumeQueue=20000"]);
+    arguments.extend(set_flags(&SMALL_FILES));
     let mut command = metaq(&arguments);
     command.current_dir(folder);
     Process::spawn(command)
@@ -51,7 +49,7 @@ fn cu_8_the_printed_lines_start_a_secure_cluster_that_fails_over() {
     let connect = lines.pop().unwrap();
     assert_eq!(connect[..6], ["context", "create", "cluster", "--use", "-n", &hosts.join(";")]);
     let in_folder = |word: &String| word.replace("made/", &format!("{}/made/", folder.display()));
-    let tools = Tools { peers: connect[5].clone(), connection: connect[6..].iter().map(in_folder).collect() };
+    let tools = Tools { connection: connect[6..].iter().map(in_folder).collect(), ..Tools::new(&connect[5]) };
     let send =
         |body| tools.until(&["send", "Orders", body, "--json"], |ran| ran.out.contains(r#""durability":"stored""#));
     let master = || {
@@ -75,9 +73,9 @@ fn cu_8_the_printed_lines_start_a_secure_cluster_that_fails_over() {
         tools.until(&["tail", "Orders", "--from", "begin", "--format", "{body}"], |ran| ran.code == Some(0)).out;
     assert!(bodies.contains("before") && bodies.contains("after"), "{bodies}");
 
-    let unsigned = Tools { peers: tools.peers.clone(), connection: tools.connection[4..].to_vec() };
+    let unsigned = Tools { connection: tools.connection[4..].to_vec(), ..Tools::new(&tools.nameservers) };
     unsigned.until(&["send", "Orders", "unsigned"], |ran| ran.err.contains("NO_PERMISSION"));
-    let by_address = Tools { peers: hosts[0].replace("localhost", "127.0.0.1"), ..tools };
+    let by_address = Tools { nameservers: hosts[0].replace("localhost", "127.0.0.1"), ..tools };
     by_address.fails(&["topic", "list"], 3, &["not valid for name", "brokerIP1"]);
 }
 

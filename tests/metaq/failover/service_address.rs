@@ -3,23 +3,23 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::env::real;
 use metaq::proto::body::{from_slice, TopicRouteData};
-use metaq::proto::remoting::{request, response, Command, Language};
+use metaq::proto::remoting::{response, Command, Language};
 
-use super::operating::get;
-use super::trio::{until, Trio};
-use crate::cluster::support::{bodies, free_port, messages, pull_command, Client};
+use crate::support::trio::Trio;
+use crate::support::{
+    bodies, eventually_blocking, free_address, free_port, messages, pull_command, query_route, Client, HttpPort,
+};
 
 /// Over a new connection.
 fn ask(address: &str, command: Command) -> Command {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { Client::connect(&real::env(), address.parse().unwrap()).await.ask(command).await })
+    runtime.block_on(async { Client::connect(address).await.ask(command).await })
 }
 
 /// The addresses that a foreign client gets for `Orders`.
 fn routed(nameserver: &str) -> BTreeMap<i64, String> {
-    let response = ask(nameserver, Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", "Orders"));
+    let response = ask(nameserver, query_route("Orders"));
     assert_eq!(response.code, response::SUCCESS, "{:?}", response.remark);
     let mut route: TopicRouteData = from_slice(&response.body).unwrap();
     assert_eq!(route.queue_datas.iter().map(|queues| queues.perm).collect::<Vec<_>>(), [6]);
@@ -30,27 +30,27 @@ fn routed(nameserver: &str) -> BTreeMap<i64, String> {
 /// Apache's file for controller mode.
 #[test]
 fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
-    let service = format!("127.0.0.1:{}", free_port());
+    let service = free_address();
     let of_apache = ["brokerId=-1", "brokerRole=SLAVE", "allAckInSyncStateSet=true"];
     let mut trio = Trio::new(&[&["metricsExporterType=PROM", "standbyRoutes=true"][..], &of_apache].concat());
     let ports = [0, 1, 2].map(|n| {
         let port = free_port();
         trio.settings.push(format!("metricsPromExporterPort={port}"));
-        trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.peers, "--service-address", &service]));
-        port
+        trio.nodes[n].process = Some(trio.up(n, &["--peers", &trio.nameservers, "--service-address", &service]));
+        HttpPort(format!("127.0.0.1:{port}"))
     });
     trio.whole();
     trio.send("a");
-    let passes = |n: usize| get(ports[n], "/masterz").starts_with("HTTP/1.1 200");
+    let passes = |n: usize| ports[n].get("/masterz").status == 200;
     let (first, expected) = (trio.master(), BTreeMap::from([(0, service.clone())]));
-    until("only the master to pass", || (0..3).all(|n| passes(n) == (n == first)).then_some(()));
+    eventually_blocking(|| (0..3).all(|n| passes(n) == (n == first)));
     for node in &trio.nodes {
         trio.until(&["cluster", "list"], |ran| ran.out.contains(&node.broker) && !ran.out.contains(&service));
     }
 
     trio.kill(first);
     let others: Vec<usize> = (0..3).filter(|n| *n != first).collect();
-    let second = until("another master to pass", || {
+    let second = eventually_blocking(|| {
         others.iter().for_each(|n| assert_eq!(routed(&trio.nodes[*n].nameserver), expected));
         others.iter().copied().find(|n| passes(*n))
     });
@@ -71,16 +71,14 @@ fn cu_7_routes_keep_the_service_address_and_only_the_master_passes_the_probe() {
     let refuse = ["cluster", "config", "set", &master, "startAcceptSendRequestTimeStamp=9999999999999"];
     trio.until(&refuse, |ran| ran.code == Some(0));
     trio.until(&["cluster", "health"], |ran| ran.out.contains("unable to service"));
-    until("the master to be ready", || get(ports[second], "/readyz").starts_with("HTTP/1.1 200").then_some(()));
+    eventually_blocking(|| ports[second].get("/readyz").status == 200);
 
     // To the last node, this is the same as being cut off.
     trio.kill(others.into_iter().find(|n| *n != second).unwrap());
-    let failed = until("the master to fail", || {
-        Some(get(ports[second], "/masterz")).filter(|it| it.starts_with("HTTP/1.1 503"))
-    });
-    assert!(failed.contains("may have been replaced"), "{failed}");
+    let failed = eventually_blocking(|| Some(ports[second].get("/masterz")).filter(|it| it.status == 503));
+    assert!(failed.body.contains("may have been replaced"), "{failed:?}");
     assert_eq!(routed(&trio.nodes[second].nameserver), expected);
     let is_sent_on =
         |response: Command| response.remark.is_some_and(|remark| remark.contains("cut off from its group"));
-    until("clients to be sent on", || is_sent_on(pull(Language::Java, 0)).then_some(()));
+    eventually_blocking(|| is_sent_on(pull(Language::Java, 0)));
 }

@@ -2,8 +2,8 @@
 
 use std::net::TcpListener;
 
-use super::trio::{overview, until, Trio};
-use crate::cli::process::Process;
+use crate::support::trio::{overview, Trio};
+use crate::support::{eventually_blocking, Process};
 
 #[track_caller]
 fn says(process: &mut Process, cause: &str, way_out: &str) {
@@ -22,7 +22,7 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
     let mut trio = Trio::new(&[]);
     (0..2).for_each(|n| trio.start_node(n));
     let fourth = TcpListener::bind("127.0.0.1:0").unwrap();
-    let other = trio.up(2, &["--peers", &format!("{};{}", trio.peers, fourth.local_addr().unwrap())]);
+    let other = trio.up(2, &["--peers", &format!("{};{}", trio.nameservers, fourth.local_addr().unwrap())]);
     says(trio.nodes[0].process.as_mut().unwrap(), "the peer lists differ", "the same --peers");
     drop(other);
     trio.start_node(2);
@@ -36,7 +36,7 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
         let mut controllers = overview(&trio.nodes[(n + 1) % 3].nameserver)?.controllers.into_iter();
         controllers.find(|it| it.address == trio.nodes[n].nameserver && it.votes).map(|it| it.id)
     };
-    let old_voter = until("its voter", || voter(&trio));
+    let old_voter = eventually_blocking(|| voter(&trio));
     trio.stop(n);
     is_refused(trio.up(n, &[]), "--peers", "metaq broker manual");
     is_refused(trio.broker(n, &[]), "--failover", "metaq broker manual");
@@ -48,7 +48,7 @@ fn differing_peer_lists_a_missing_flag_and_a_wiped_disk_are_named() {
     trio.start_node(n);
     let after = trio.whole();
     assert!(after.id == before.id && !after.set.contains(&id), "{after:?}");
-    until("a new voter at its address", || voter(&trio).filter(|voter| *voter != old_voter));
+    eventually_blocking(|| voter(&trio).filter(|voter| *voter != old_voter));
     assert!(trio.bodies().contains("kept"));
 }
 
@@ -63,7 +63,7 @@ fn a_folder_of_another_cluster_is_refused() {
     ours.stop(2);
     let own = std::mem::replace(&mut ours.nodes[2].data, theirs.nodes[2].data.clone());
 
-    let mut controller = ours.nameserver(2, &["--peers", &ours.peers]);
+    let mut controller = ours.nameserver(2, &["--peers", &ours.nameservers]);
     says(&mut controller, "two clusters are mixed up", "Correct --peers or --data");
     is_refused(ours.broker(2, &["--failover"]), "in another cluster", "check --peers");
     ours.send("meanwhile");

@@ -3,6 +3,7 @@
 use metaq::proto::grpc::kinds::{address_scheme, permission};
 
 use super::*;
+use crate::support::update_settings;
 
 fn places(queues: impl IntoIterator<Item = MessageQueue>) -> Vec<(String, i32)> {
     queues.into_iter().map(|queue| (queue.broker.unwrap().name, queue.id)).collect()
@@ -75,7 +76,7 @@ async fn sends_pass_over_a_master_that_cannot_be_reached() {
 async fn fld_4_sends_avoid_a_master_that_refuses_them() {
     let scene = Scene::start(Topics::Both, "").await;
     scene.topic("Wide", 8, "").await;
-    let refuse = Command::request(request::UPDATE_BROKER_CONFIG).with_body("rejectTransactionMessage=true");
+    let refuse = update_settings("rejectTransactionMessage=true");
     scene.remoting().await.get(refuse).await;
     let mut failed = 0;
     for number in 0..16 {

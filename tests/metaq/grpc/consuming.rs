@@ -112,7 +112,7 @@ async fn a_fifo_group_gets_one_batch_of_a_queue_until_it_is_acknowledged_or_dead
 async fn a_push_consumer_is_a_member_and_holds_its_messages_until_it_terminates() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "").await;
-        let (push, env) = (scene.grpc.named("push"), &scene.cluster.env);
+        let push = scene.grpc.named("push");
         let (_telemetry, reply) = introduce(&push, consumer()).await;
         assert_eq!(reply.settings.unwrap().backoff_policy.unwrap().customized_backoff.unwrap().next.len(), 18);
         assert_eq!(push.call(&HeartbeatRequest::default(), LIMIT).await.unwrap().status, Some(Status::ok()));
@@ -121,7 +121,7 @@ async fn a_push_consumer_is_a_member_and_holds_its_messages_until_it_terminates(
             Command::request(request::GET_CONSUMER_LIST_BY_GROUP).with("consumerGroup", GROUP),
         );
         let is_member = async || String::from_utf8(at_holder.ask(members.clone()).await.body).unwrap().contains("push");
-        until(env, async || is_member().await.then_some(())).await;
+        eventually(async || is_member().await).await;
 
         scene.send(plain("a")).await;
         let renewed = ReceiveMessageRequest { auto_renew: true, invisible_duration: None, ..scene.waiting() };
@@ -168,7 +168,7 @@ async fn a_tool_reads_a_consumers_subscriptions_and_has_it_consume_one_message()
         let (tool, admin) = (scene.remoting().await, scene.cluster.client().admin());
         let about =
             Command::request(request::GET_CONSUMER_RUNNING_INFO).with("consumerGroup", GROUP).with("clientId", "c1");
-        let info = until(&tool.env, async || Some(tool.ask(about.clone()).await).filter(|info| info.code == 0)).await;
+        let info = eventually(async || Some(tool.ask(about.clone()).await).filter(|info| info.code == 0)).await;
         let info = String::from_utf8(info.body).unwrap();
         for part in [
             r#""topic":"Orders""#,

@@ -182,10 +182,7 @@ async fn malformed_and_oversized_requests_harm_no_other_call_and_leave_no_memory
     let broker = scene.holders().next().unwrap().handle();
     let is_unused = |line: &str| line.contains("_bytes\"") && line.contains("used") && line.ends_with(" 0");
     let unused = |budget: &str| broker.metrics().lines().any(|line| is_unused(line) && line.contains(budget));
-    until(&scene.cluster.env, async || {
-        ["\"grpc_request_bytes", "response_bytes", "send_bytes"].into_iter().all(unused).then_some(())
-    })
-    .await;
+    eventually(async || ["\"grpc_request_bytes", "response_bytes", "send_bytes"].into_iter().all(unused)).await;
 }
 
 #[tokio::test]

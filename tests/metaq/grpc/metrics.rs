@@ -3,7 +3,7 @@
 use metaq::proto::remoting::version;
 
 use super::*;
-use crate::cluster::support::heartbeat;
+use crate::support::heartbeat;
 
 /// The sum of the series that have this name and these labels.
 fn sum(broker: &Broker, name: &str, labels: &[(&str, &str)]) -> u64 {
@@ -35,7 +35,7 @@ async fn as_10_metrics_tell_protocols_retries_and_versions_as_apaches_do() {
             })
         };
         // A call is recorded after its response.
-        until(&broker.env, async || (counts(used).iter().sum::<u64>() >= 6).then_some(())).await;
+        eventually(async || counts(used).iter().sum::<u64>() >= 6).await;
         assert_eq!((counts(used), counts(unused)), ([2, 2, 1, 1], [0; 4]));
 
         let client = scene.remoting().await;

@@ -21,8 +21,7 @@ use metaq::proto::grpc::kinds::{client_type, message_type, resolution};
 use metaq::proto::grpc::{Broker as RouteBroker, *};
 use metaq::proto::remoting::{request, Command};
 
-use crate::client::support::{Cluster, LIMIT};
-use crate::cluster::support::{free_port, until, Broker, Client};
+use crate::support::{create_group, create_topic, eventually, free_port, Broker, Client, Cluster, LIMIT};
 
 const TOPIC: &str = "Orders";
 const GROUP: &str = "cg";
@@ -50,10 +49,10 @@ struct Scene {
 impl Scene {
     /// With the topic `Orders` of one queue.
     async fn start(topics: Topics, settings: &str) -> Scene {
-        let (mut cluster, port) = (Cluster::start(0, "").await, free_port());
+        let (mut cluster, port) = (Cluster::without_brokers().await, free_port());
         let own = [format!("grpcServerPort={port}"), "brokerName=broker-b".to_owned()];
         for own in &own[..if topics == Topics::Local { 1 } else { 2 }] {
-            let broker = Broker::start(&format!("namesrvAddr={}\n{own}\n{settings}", cluster.nameserver())).await;
+            let broker = cluster.start_broker(&format!("{own}\n{settings}")).await;
             broker.handle().registered().await;
             cluster.brokers.push(Some(broker));
         }
@@ -90,23 +89,19 @@ impl Scene {
     }
 
     async fn topic(&self, topic: &str, queues: i32, attributes: &str) {
-        let command = Command::request(request::UPDATE_AND_CREATE_TOPIC).with("topic", topic).with("perm", "6");
-        let command = command.with("readQueueNums", &queues.to_string()).with("writeQueueNums", &queues.to_string());
-        self.administer(command.with("topicFilterType", "SINGLE_TAG").with("attributes", attributes)).await;
+        self.administer(create_topic(topic, queues, attributes)).await;
         self.wait_for_route(topic).await;
     }
 
     async fn wait_for_route(&self, topic: &str) {
         let (admin, brokers) = (self.cluster.client().admin(), self.holders().count());
-        until(&self.cluster.env, async || admin.route(topic).await.ok().filter(|it| it.queue_datas.len() == brokers))
-            .await;
+        eventually(async || admin.route(topic).await.ok().filter(|it| it.queue_datas.len() == brokers)).await;
     }
 
     async fn group(&self, change: impl FnOnce(&mut SubscriptionGroupConfig)) {
         let mut config = SubscriptionGroupConfig::new(GROUP);
         change(&mut config);
-        self.administer(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&config)))
-            .await;
+        self.administer(create_group(to_vec(&config))).await;
     }
 
     async fn call<T: Rpc>(&self, request: &T) -> T::Response {
@@ -145,9 +140,8 @@ impl Scene {
         let client = self.remoting().await;
         let command = Command::request(request::POLLING_INFO).with("consumerGroup", GROUP).with("topic", TOPIC);
         let command = command.with("queueId", "-1").signed(&Credentials::new(ADMIN.0, ADMIN.1));
-        let is_so =
-            async || (client.ask(command.clone()).await.ext("pollingNum") == Some(&count.to_string())).then_some(());
-        until(&self.cluster.env, is_so).await;
+        let is_so = async || client.ask(command.clone()).await.ext("pollingNum") == Some(&count.to_string());
+        eventually(is_so).await;
     }
 }
 

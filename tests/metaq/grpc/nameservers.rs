@@ -6,15 +6,13 @@ use metaq::proto::remoting::Response;
 use tempfile::TempDir;
 
 use super::*;
-use crate::client::support::Server;
+use crate::support::ScriptedServer;
 
 /// A broker with the topic `Orders`, and a connection to its port.
 async fn broker_of(nameserver: &str) -> (Broker, Channel) {
     let port = free_port();
     let broker = Broker::start(&format!("namesrvAddr={nameserver}\ngrpcServerPort={port}")).await;
-    let command = Command::request(request::UPDATE_AND_CREATE_TOPIC).with("topic", TOPIC).with("perm", "6");
-    let command = command.with("readQueueNums", "1").with("writeQueueNums", "1").with("topicFilterType", "SINGLE_TAG");
-    broker.client().await.get(command).await;
+    broker.client().await.get(create_topic(TOPIC, 1, "")).await;
     let grpc = Channel::connect(&broker.env, &format!("127.0.0.1:{port}"), "c1").await.unwrap();
     (broker, grpc)
 }
@@ -32,7 +30,7 @@ async fn a_broker_serves_its_own_queues_whatever_nameservers_say() {
         _ => Some(Response::success()),
     };
     let is_silent = |asked: &Command| (asked.code != request::GET_ROUTEINFO_BY_TOPIC).then(Response::success);
-    for nameserver in [Server::start(knows_nothing).await, Server::start(is_silent).await] {
+    for nameserver in [ScriptedServer::start(knows_nothing).await, ScriptedServer::start(is_silent).await] {
         let (_broker, grpc) = broker_of(&nameserver.address).await;
         assert_eq!(grpc.call(&routing(TOPIC), LIMIT).await.unwrap().message_queues.len(), 1);
         assert_eq!(code_of(&grpc, &sending(plain("a"))).await, code::OK);
@@ -54,7 +52,7 @@ async fn a_restart_of_the_nameserver_fails_no_send_and_its_routes_return_at_once
     assert_eq!(code_of(&grpc, &sending(plain("meanwhile"))).await, code::OK);
     let _nameserver = start().await;
     let admin = metaq::client::Client::new(&env, &address.to_string()).unwrap().admin();
-    until(&env, async || {
+    eventually(async || {
         assert_eq!(code_of(&grpc, &sending(plain("after"))).await, code::OK);
         admin.route(TOPIC).await.ok()
     })

@@ -5,6 +5,7 @@ use metaq::proto::body::{ConsumerData, HeartbeatData};
 use metaq::proto::filter::{ExpressionType, SubscriptionData};
 
 use super::*;
+use crate::support::{self, send_command};
 
 impl Scene {
     async fn lag(&self) -> i64 {
@@ -12,12 +13,12 @@ impl Scene {
     }
 
     async fn send_to_queue(&self, queue: &str, body: &str) {
-        let mut command = crate::cluster::support::send_command(TOPIC, body, &[]);
+        let mut command = send_command(TOPIC, body, &[]);
         command.ext.set("e", queue);
         self.remoting().await.get(command).await;
     }
 
-    async fn dead_letters(&self) -> Vec<crate::cluster::support::Message> {
+    async fn dead_letters(&self) -> Vec<support::Message> {
         self.wait_for_route("%DLQ%cg").await;
         self.remoting().await.wait_messages("reader", "%DLQ%cg", 0).await
     }
@@ -44,7 +45,7 @@ async fn as_1_a_message_that_its_consumer_cannot_read_becomes_a_dead_letter_alon
             }
         }
         assert_eq!(bodies(&consumed), ["a", "b"]);
-        assert_eq!(crate::cluster::support::bodies(&scene.dead_letters().await), ["unreadable"]);
+        assert_eq!(support::bodies(&scene.dead_letters().await), ["unreadable"]);
     };
     join_all([(Topics::Local, false), (Topics::Forwarded, false), (Topics::Local, true)].map(run)).await;
 }
@@ -137,7 +138,7 @@ async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
     let run = |topics| async move {
         let scene = Scene::start(topics, "").await;
         scene.topic(TOPIC, 2, "").await;
-        let (client, env) = (scene.remoting().await, &scene.cluster.env);
+        let client = scene.remoting().await;
         let commit =
             Command::request(request::UPDATE_CONSUMER_OFFSET).with("consumerGroup", GROUP).with("topic", TOPIC);
         let commit = commit.with("queueId", "0").with("commitOffset", "1");
@@ -146,7 +147,7 @@ async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
         client.get(commit.clone()).await;
 
         let telemetry = introduce(&scene.grpc, consumer()).await;
-        until(env, async || (scene.lag().await == 1).then_some(())).await;
+        eventually(async || scene.lag().await == 1).await;
         let got = scene.receive(&scene.waiting()).await;
         assert_eq!((bodies(&got), system(&got[0]).delivery_attempt, scene.lag().await), (vec!["a"], Some(2), 1));
         assert_eq!(scene.code(&changing(&got[0], 0)).await, code::OK);
@@ -162,7 +163,7 @@ async fn fld_3_a_retry_follows_its_group_from_pulling_to_grpc_and_back() {
         client.get(Command::request(request::HEART_BEAT).with_body(to_vec(&beat))).await;
         let back = client.wait_messages(GROUP, "%RETRY%cg", 1).await;
         assert_eq!((back.len(), &*back[0].body, back[0].property("RETRY_TOPIC")), (1, "a", Some(TOPIC)));
-        until(env, async || (scene.lag().await == 1).then_some(())).await;
+        eventually(async || scene.lag().await == 1).await;
     };
     join_all(BOTH_WAYS.map(run)).await;
 }

@@ -5,20 +5,19 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::*;
-use crate::cli::process::{run, Process};
+use crate::support::{serve, Process, ANY};
 
 #[tokio::test]
 async fn up_names_its_port_before_it_is_ready_and_a_taken_one_stops_the_start() {
-    let (data, any) = (tempfile::tempdir().unwrap(), "127.0.0.1:0");
+    let data = tempfile::tempdir().unwrap();
     let (first, second) = (data.path().join("1"), data.path().join("2"));
-    let up = ["up", "--nameserver", any, "--broker", any, "--set", "mappedFileSizeCommitLog=8388608", "--data"];
-    let mut process = Process::start(&[&up[..], &[first.to_str().unwrap(), "--grpc", any]].concat());
+    let mut process = Process::spawn(serve::up(&first, &["--grpc", ANY]));
     let address = process.line("grpc        ");
     process.line("ready");
     let grpc = Channel::connect(&metaq::env::real::env(), &address, "c1").await.unwrap();
     assert_eq!(grpc.call(&routing(TOPIC), LIMIT).await.unwrap().status.unwrap().code, code::TOPIC_NOT_FOUND);
 
-    let ended = run(&[&up[..], &[second.to_str().unwrap(), "--grpc", &address]].concat());
+    let ended = Process::spawn(serve::up(&second, &["--grpc", &address])).ended();
     assert!(ended.code != Some(0) && ended.says(&format!("cannot listen on {address} (--grpc)")), "{ended:?}");
 }
 

@@ -5,7 +5,7 @@ use std::io::Write;
 use metaq::proto::grpc::kinds::{encoding, transaction_source};
 
 use super::*;
-use crate::cluster::support::send_command;
+use crate::support::send_command;
 
 #[tokio::test]
 async fn a_message_reaches_consumers_of_both_protocols_whole() {

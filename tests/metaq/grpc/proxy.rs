@@ -6,7 +6,7 @@ use metaq::proto::body::{MessageRequestMode, SetMessageRequestModeRequestBody};
 use metaq::proto::remoting::response;
 
 use super::*;
-use crate::cli::process::Process;
+use crate::support::{Server, ANY};
 
 fn with(message: Message, properties: &[(&str, &str)]) -> Message {
     let user_properties = properties.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
@@ -170,18 +170,14 @@ async fn as_10_a_call_in_gzip_is_unpacked_within_the_limit() {
 
 #[tokio::test]
 async fn fld_13_the_log_says_once_that_a_namespace_has_no_effect() {
-    let (data, any) = (tempfile::tempdir().unwrap(), "127.0.0.1:0");
-    let up = ["up", "--nameserver", any, "--broker", any, "--grpc", any, "--set", "mappedFileSizeCommitLog=8388608"];
-    let mut process = Process::start(&[&up[..], &["--data", data.path().to_str().unwrap()]].concat());
-    let address = process.line("grpc        ");
-    process.line("ready");
+    let server = Server::with(&["--grpc", ANY]);
+    let address = server.process.announced("grpc ");
     let grpc = Channel::connect(&metaq::env::real::env(), &address, "c1").await.unwrap();
     for namespace in ["live", "", "live"] {
         let topic = Some(Resource { resource_namespace: namespace.into(), name: TOPIC.into() });
         grpc.call(&QueryRouteRequest { topic, endpoints: None }, LIMIT).await.unwrap();
     }
-    process.signal(libc::SIGTERM);
-    let log = process.ended();
+    let log = server.end(libc::SIGTERM);
     let warnings: Vec<_> = log.lines_with("namespace has no effect").collect();
     assert!(matches!(warnings[..], [line] if line.contains("live") && line.contains("NAMESPACE%topic")), "{log:?}");
 }

@@ -121,7 +121,7 @@ async fn a_revocation_ends_waiting_receives_and_the_telemetry_stream() {
         let (mut telemetry, _) = introduce(&scene.grpc, consumer()).await;
         let revoke = async {
             scene.wait_for_polls(1).await;
-            about_shop(scene.cluster.brokers[0].as_ref().unwrap(), request::AUTH_DELETE_USER, json!({})).await;
+            about_shop(scene.cluster.broker(0), request::AUTH_DELETE_USER, json!({})).await;
         };
         assert_eq!(join(scene.code(&scene.waiting()), revoke).await.0, UNAUTHORIZED);
         assert!(matches!(telemetry.next(LIMIT).await, Err(GrpcError::Failed(transport::UNAVAILABLE, _))));

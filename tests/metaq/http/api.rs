@@ -2,13 +2,12 @@
 
 use serde_json::{json, Value};
 
-use super::{Port, Up, ANY};
-use crate::cli::process::Process;
+use crate::support::{eventually_blocking, Process, Server, ANY};
 
 #[test]
 fn a_topic_is_created_used_and_deleted() {
-    let up = Up::start(&[]);
-    let port = &up.port;
+    let up = Server::with_http(&[]);
+    let port = up.http();
     port.data("POST", "/topics", r#"{"topic":"Orders","queues":2}"#);
     let body = "--file=/x <b>\u{1b}\n";
     let sent = port.data("POST", "/topics/Orders/messages", &json!({ "body": body, "key": ["k1"] }).to_string());
@@ -16,7 +15,7 @@ fn a_topic_is_created_used_and_deleted() {
     for query in ["", "?last=5", "?from=begin&max=3"] {
         assert_eq!(port.data("GET", &format!("/topics/Orders/messages{query}"), "")[0]["body"], body);
     }
-    super::eventually(|| port.get("/api/v1/messages?topic=Orders&key=k1").body.contains("--file"));
+    eventually_blocking(|| port.get("/api/v1/messages?topic=Orders&key=k1").body.contains("--file"));
     port.data("POST", "/groups", r#"{"group":"billing"}"#);
     port.data("POST", "/groups/billing/reset", r#"{"topic":"Orders","to":"begin"}"#);
     assert!(port.data("GET", "/groups/billing/lag", "").to_string().contains(r#""lag":1"#));
@@ -29,8 +28,8 @@ fn a_topic_is_created_used_and_deleted() {
 
 #[test]
 fn bad_requests_get_their_status_and_a_reason() {
-    let up = Up::start(&[]);
-    up.run("topic create T");
+    let up = Server::with_http(&[]);
+    up.done("topic create T");
     for (request, body, status, says) in [
         ("GET /topics/Nothing", "", 404, "not found"),
         ("GET /topics/%FF%00", "", 404, "not found"),
@@ -47,25 +46,25 @@ fn bad_requests_get_their_status_and_a_reason() {
         ("GET /topics/T/messages?follow=true", "", 400, "unknown parameter"),
         ("GET /topics/T/messages?last=1001", "", 400, "at most 1000"),
     ] {
-        let response = up.port.ask(&request.replacen(' ', " /api/v1", 1), &[], body);
+        let response = up.http().ask(&request.replacen(' ', " /api/v1", 1), &[], body);
         assert!(response.status == status && response.body.contains(says), "{request} {body}: {response:?}");
     }
 }
 
 #[test]
 fn every_described_list_responds() {
-    let up = Up::start(&[]);
-    let document: Value = serde_json::from_str(&up.port.get("/api/v1/openapi.json").body).unwrap();
+    let up = Server::with_http(&[]);
+    let document: Value = serde_json::from_str(&up.http().get("/api/v1/openapi.json").body).unwrap();
     let paths = document["paths"].as_object().unwrap();
     let lists = paths.iter().filter(|(path, _)| !path.contains('{') && !["/session", "/messages"].contains(&&***path));
-    assert_eq!(lists.map(|(path, _)| assert!(up.port.data("GET", path, "").is_array(), "{path}")).count(), 10);
+    assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 10);
 }
 
 #[test]
 fn the_console_alone_shows_a_dead_cluster_as_an_error() {
-    let up = Up::start(&[]);
-    let mut console = Process::start(&["console", "-n", &up.nameserver, "--http", ANY]);
-    let port = Port::of(&mut console, "console ");
+    let up = Server::with_http(&[]);
+    let console = Process::start(&["console", "-n", up.nameserver(), "--http", ANY]);
+    let port = console.http_port("console");
     assert_eq!(port.data("GET", "/brokers", "")[0]["broker"], "broker-a");
     assert!(port.get("/").body.contains("/assets/"));
     drop(up);

@@ -10,25 +10,19 @@ use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
 use super::safety::basic;
-use super::{eventually, Port, Up, ANY};
-use crate::cli::process::Process;
-use crate::cli::tool::file;
-
-fn up_with(settings: &[&str]) -> Up {
-    Up::start(&settings.iter().flat_map(|setting| ["--set", setting]).collect::<Vec<_>>())
-}
+use crate::support::{eventually_blocking, put, set_flags, HttpPort, Process, Server, ANY};
 
 #[tokio::test]
 async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
-    let (up, stranger) = (Up::start(&[]), TcpListener::bind(ANY).unwrap());
-    up.run("topic create %DLQ%g -q 1");
-    up.run("send %DLQ%g letter");
+    let (up, stranger) = (Server::with_http(&[]), TcpListener::bind(ANY).unwrap());
+    up.done("topic create %DLQ%g -q 1");
+    up.done("send %DLQ%g letter");
     let id = format!("7F000001{:08X}{:016X}", stranger.local_addr().unwrap().port(), 0);
     for query in ["", "?topic=%25DLQ%25g"] {
-        assert_eq!(up.port.get(&format!("/api/v1/messages/{id}{query}")).status, 404);
+        assert_eq!(up.http().get(&format!("/api/v1/messages/{id}{query}")).status, 404);
     }
-    assert_eq!(up.port.data("GET", &format!("/dead-letters/g?id={id}"), "").to_string(), "[]");
-    let admin = Client::new(&real::env(), &up.nameserver).unwrap().admin();
+    assert_eq!(up.http().data("GET", &format!("/dead-letters/g?id={id}"), "").to_string(), "[]");
+    let admin = Client::new(&real::env(), up.nameserver()).unwrap().admin();
     assert!(matches!(admin.consume_directly("g", "member", &id).await, Err(Error::NoBroker { .. })));
     stranger.set_nonblocking(true).unwrap();
     assert_eq!(stranger.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
@@ -36,14 +30,14 @@ async fn og_3_the_address_in_an_id_is_used_only_if_it_is_a_brokers() {
 
 #[test]
 fn as_7_the_host_name_is_checked_at_a_containers_address() {
-    let (up, own) = (Up::start(&[]), SocketAddr::new(real::env().net.own_address(), 0));
+    let (up, own) = (Server::with_http(&[]), SocketAddr::new(real::env().net.own_address(), 0));
     // A machine without a network has only loopback, where every request is checked.
     let unchecked = if own.ip().is_loopback() { 403 } else { 200 };
     let (own, rebound) = (own.to_string(), ["Host: other.test:8082", "Origin: http://other.test:8082"]);
     for (flags, others) in [(&[][..], unchecked), (&["--http-check-host"], 403)] {
-        let args = ["console", "-n", &up.nameserver, "--http", &own, "--http-allow-changes"];
-        let mut console = Process::start(&[&args, flags].concat());
-        let port = Port::of(&mut console, "console ");
+        let args = ["console", "-n", up.nameserver(), "--http", &own, "--http-allow-changes"];
+        let console = Process::start(&[&args, flags].concat());
+        let port = console.http_port("console");
         let status = |request, headers: &[&str]| port.ask(request, headers, "").status;
         let create = "POST /api/v1/topics?topic=T&replace";
         assert_eq!(status(create, &["Host: localhost:8082", "Origin: http://localhost:8082"]), 200);
@@ -56,22 +50,23 @@ fn as_7_the_host_name_is_checked_at_a_containers_address() {
 #[test]
 fn fld_6_probes_pass_while_client_certificates_are_required() {
     let (folder, ca) = (TempDir::new().unwrap(), rcgen::generate_simple_self_signed(["ca".to_owned()]).unwrap());
-    let trusted = format!("tls.server.trustCertPath={}", file(&folder, "ca.pem", ca.cert.pem().as_bytes()));
+    let trusted = format!("tls.server.trustCertPath={}", put(&folder, "ca.pem", ca.cert.pem().as_bytes()));
     let tls =
         ["tls.server.mode=enforcing", "tls.server.need.client.auth=require", "tls.server.authClient=true", &trusted];
     for (plain, metrics) in [("metricsPlainText=false", 403), ("metricsPlainText=true", 200)] {
-        let mut up = up_with(&[&tls[..], &["metricsExporterType=PROM", "metricsPromExporterPort=0", plain]].concat());
-        let exporter = Port::of(&mut up.process, "metrics ");
+        let up = Server::with_http(&set_flags(
+            &[&tls[..], &["metricsExporterType=PROM", "metricsPromExporterPort=0", plain]].concat(),
+        ));
+        let exporter = up.process.http_port("metrics");
         let status = |path| exporter.ask(&format!("GET {path}"), &["Host: broker-0.metaq"], "").status;
-        eventually(|| status("/readyz") == 200);
+        eventually_blocking(|| status("/readyz") == 200);
         assert_eq!(["/healthz", "/metrics", "/masterz", "/api/v1/topics"].map(status), [200, metrics, 403, 403]);
         assert_eq!(exporter.get("/metrics").status, metrics);
-        up.process.signal(libc::SIGKILL);
-        assert_eq!(up.process.ended().says("`metricsPlainText=true`"), metrics == 403);
+        assert_eq!(up.end(libc::SIGKILL).says("`metricsPlainText=true`"), metrics == 403);
     }
 }
 
-async fn send_from(port: &Port, visitor: u8, login: &str) -> u16 {
+async fn send_from(port: &HttpPort, visitor: u8, login: &str) -> u16 {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, visitor], 0).into()).unwrap();
     let stream = socket.connect(port.0.parse().unwrap()).await.unwrap().into_std().unwrap();
@@ -81,14 +76,14 @@ async fn send_from(port: &Port, visitor: u8, login: &str) -> u16 {
 
 #[tokio::test]
 async fn og_8_rights_and_logs_have_the_visitors_address() {
-    let mut up = up_with(&[
+    let mut up = Server::with_http(&set_flags(&[
         "authenticationEnabled=true",
         "authorizationEnabled=true",
         r#"initAuthenticationUser={"username":"admin","password":"first"}"#,
         r#"innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"between servers"}"#,
-    ]);
+    ]));
     let post = |path: &str| {
-        let response = up.port.ask(&format!("POST /api/v1{path}"), &[&basic("admin", "first")], "");
+        let response = up.http().ask(&format!("POST /api/v1{path}"), &[&basic("admin", "first")], "");
         assert_eq!(response.status, 200, "{response:?}");
         serde_json::from_str::<Value>(&response.body).unwrap()["data"].take()
     };
@@ -97,10 +92,10 @@ async fn og_8_rights_and_logs_have_the_visitors_address() {
     post("/users/bob/grant?actions=Pub&resource=Topic:T");
     post("/users/bob/grant?actions=Pub&resource=Topic:T&deny&from=127.0.0.9");
     post("/users/eve/grant?actions=Pub&resource=Topic:T&from=127.0.0.8");
-    assert_eq!((send_from(&up.port, 8, &eve).await, send_from(&up.port, 1, &eve).await), (200, 403));
+    assert_eq!((send_from(&up.http(), 8, &eve).await, send_from(&up.http(), 1, &eve).await), (200, 403));
 
-    let mut console = Process::start(&["console", "-n", &up.nameserver, "--http", ANY]);
-    for (port, process) in [(&up.port, &mut up.process), (&Port::of(&mut console, "console "), &mut console)] {
+    let mut console = Process::start(&["console", "-n", up.nameserver(), "--http", ANY]);
+    for (port, process) in [(&up.http(), &mut up.process), (&console.http_port("console"), &mut console)] {
         assert_eq!((send_from(port, 8, &bob).await, send_from(port, 9, &bob).await), (200, 403));
         assert!(process.line_with("a login over HTTP peer=127.0.0.9:").contains("bob"));
         assert_eq!(send_from(port, 77, &basic("bob", "wrong")).await, 401);

@@ -4,8 +4,7 @@ use std::net::TcpListener;
 
 use tempfile::TempDir;
 
-use super::{eventually, Port, Up, ANY};
-use crate::cli::process::{run, Process};
+use crate::support::{eventually_blocking, run, serve, Process, Server, ANY};
 
 /// The sum of a metric's series that have these labels.
 fn sum(text: &str, name: &str, labels: &[&str]) -> f64 {
@@ -17,15 +16,15 @@ fn sum(text: &str, name: &str, labels: &[&str]) -> f64 {
 
 #[test]
 fn metrics_have_the_known_counts() {
-    let up = Up::start(&["--slaves", "1", "--set", "flushDiskType=SYNC_FLUSH"]);
-    up.run("topic create Orders -q 1");
-    up.run(&format!("send Orders a b c d {} --compress none", "e".repeat(2000)));
-    up.run("tail Orders -g billing --from begin");
-    up.run("send Orders f g");
-    up.run("send Later h --delay 3h");
+    let up = Server::with_http(&["--slaves", "1", "--set", "flushDiskType=SYNC_FLUSH"]);
+    up.done("topic create Orders -q 1");
+    up.done(&format!("send Orders a b c d {} --compress none", "e".repeat(2000)));
+    up.done("tail Orders -g billing --from begin");
+    up.done("send Orders f g");
+    up.done("send Later h --delay 3h");
     let (orders, billing, master) = (r#"topic="Orders""#, r#"consumer_group="billing""#, r#"broker_id="0""#);
-    eventually(|| sum(&up.port.get("/metrics").body, "rocketmq_timing_messages", &[]) == 1.0);
-    let text = up.port.get("/metrics").body;
+    eventually_blocking(|| sum(&up.http().get("/metrics").body, "rocketmq_timing_messages", &[]) == 1.0);
+    let text = up.http().get("/metrics").body;
     for (name, labels, expected) in [
         ("rocketmq_messages_in_total", &[orders, r#"node_id="broker-a""#, r#"is_system="false""#][..], 7.0),
         ("rocketmq_messages_out_total", &[orders, billing], 5.0),
@@ -52,23 +51,23 @@ fn metrics_have_the_known_counts() {
 
 #[test]
 fn a_broker_that_refuses_sends_is_alive_and_not_ready() {
-    let up = Up::start(&[]);
-    let statuses = || ["/healthz", "/readyz"].map(|path| up.port.get(path).status);
+    let up = Server::with_http(&[]);
+    let statuses = || ["/healthz", "/readyz"].map(|path| up.http().get(path).status);
     assert_eq!(statuses(), [200, 200]);
-    up.port.data(
+    up.http().data(
         "PATCH",
         "/brokers/broker-a/settings",
         r#"{"settings":["startAcceptSendRequestTimeStamp=9999999999999"]}"#,
     );
     assert_eq!(statuses(), [200, 503]);
-    let health = up.port.data("GET", "/health", "");
-    assert_eq!(health[1]["what"], up.port.get("/readyz").body.trim());
+    let health = up.http().data("GET", "/health", "");
+    assert_eq!(health[1]["what"], up.http().get("/readyz").body.trim());
 }
 
 #[test]
 fn apaches_exporter_setting_serves_no_console() {
-    let mut up = Up::start(&["--set", "metricsExporterType=PROM", "--set", "metricsPromExporterPort=0"]);
-    let exporter = Port::of(&mut up.process, "metrics ");
+    let up = Server::with_http(&["--set", "metricsExporterType=PROM", "--set", "metricsPromExporterPort=0"]);
+    let exporter = up.process.http_port("metrics");
     let paths = ["/metrics", "/healthz", "/readyz", "/", "/api/v1/topics"];
     assert_eq!(paths.map(|path| exporter.get(path).status), [200, 200, 200, 404, 404]);
     assert!(run(&["broker", "-p", "--set", "metricsExporterType=OTLP_GRPC"]).says("DISABLE or PROM"));
@@ -77,12 +76,8 @@ fn apaches_exporter_setting_serves_no_console() {
 #[test]
 fn a_chosen_port_that_is_taken_stops_the_start() {
     let (data, taken) = (TempDir::new().unwrap(), TcpListener::bind(ANY).unwrap());
-    let (data, address) = (data.path().to_str().unwrap(), taken.local_addr().unwrap().to_string());
-    let up = ["up", "--data", data, "--nameserver", ANY, "--broker", ANY, "--set", "mappedFileSizeCommitLog=8388608"];
-    let refused = run(&[&up[..], &["--http", &address]].concat());
+    let address = taken.local_addr().unwrap().to_string();
+    let refused = Process::spawn(serve::up(data.path(), &["--http", &address])).ended();
     assert!(refused.code == Some(1) && refused.says(&address), "{refused:?}");
-    let mut without = Process::start(&up);
-    without.line("ready");
-    without.signal(libc::SIGTERM);
-    assert!(!without.ended().says("console"));
+    assert!(!Server::in_directory(data.path(), &[]).end(libc::SIGTERM).says("console"));
 }

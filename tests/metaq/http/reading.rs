@@ -5,29 +5,27 @@ use metaq::env::real;
 use serde_json::{json, Value};
 use tempfile::TempDir;
 
-use super::{eventually, Up};
-use crate::cli::process::Process;
-use crate::cli::tool::{file, Tools};
+use crate::support::{eventually_blocking, put, Process, Server};
 
 const LETTERS: &str = "%DLQ%g";
 const BROWSE: &str = "/topics/%25DLQ%25g/messages";
 const FIND: &str = "/messages?topic=%25DLQ%25g&key=k";
 
 /// A server that may have `mib` MiB of data, and a group with a dead-letter topic.
-fn capped(mib: libc::rlim_t, queues: usize) -> Up {
-    let up = Up::start(&[]);
+fn capped(mib: libc::rlim_t, queues: usize) -> Server {
+    let up = Server::with_http(&["--set", "mappedFileSizeCommitLog=8388608"]);
     let limit = libc::rlimit { rlim_cur: mib << 20, rlim_max: mib << 20 };
     // SAFETY: `limit` outlives the call, and the old limit is not asked for.
     assert_eq!(unsafe { libc::prlimit(up.process.id() as i32, libc::RLIMIT_DATA, &limit, std::ptr::null_mut()) }, 0);
-    up.run("group create g");
-    up.run("topic create %RETRY%g -q 1");
-    up.run(&format!("topic create {LETTERS} -q {queues}"));
+    up.done("group create g");
+    up.done("topic create %RETRY%g -q 1");
+    up.done(&format!("topic create {LETTERS} -q {queues}"));
     up
 }
 
 /// Returns the offset ids.
-async fn send(up: &Up, message: Message, count: usize, compress_above: Option<usize>) -> Vec<String> {
-    let client = Client::new(&real::env(), &up.nameserver).unwrap();
+async fn send(up: &Server, message: Message, count: usize, compress_above: Option<usize>) -> Vec<String> {
+    let client = Client::new(&real::env(), up.nameserver()).unwrap();
     let producer = client.producer("p").compress_above(compress_above).timeout(std::time::Duration::from_secs(30));
     let (producer, mut ids) = (producer.start().unwrap(), Vec::new());
     for _ in 0..count {
@@ -36,8 +34,8 @@ async fn send(up: &Up, message: Message, count: usize, compress_above: Option<us
     ids
 }
 
-fn wait_for_letters(up: &Up, count: usize) {
-    eventually(|| up.port.data("GET", "/dead-letters", "")[0]["messages"] == count);
+fn wait_for_letters(up: &Server, count: usize) {
+    eventually_blocking(|| up.http().data("GET", "/dead-letters", "")[0]["messages"] == count);
 }
 
 fn four_at_once(work: impl Fn() + Sync) {
@@ -56,14 +54,15 @@ async fn og_1_lists_of_compressed_bodies_stay_within_memory() {
     for (method, path, rows) in
         [("GET", "/dead-letters/g?max=100", 100), ("POST", "/dead-letters/g/redrive?dryRun", 100), ("GET", FIND, 64)]
     {
+        let port = up.http();
         four_at_once(|| {
-            let whole = up.port.ask(&format!("{method} /api/v1{path}"), &[], "");
+            let whole = port.ask(&format!("{method} /api/v1{path}"), &[], "");
             assert!(whole.status == 400 && whole.body.contains("`bodyMax`"), "{path}: {}", whole.status);
-            assert_eq!(column(&up.port.data(method, &format!("{path}&bodyMax=3"), ""), "body"), vec!["aaa"; rows]);
+            assert_eq!(column(&port.data(method, &format!("{path}&bodyMax=3"), ""), "body"), vec!["aaa"; rows]);
         });
     }
-    assert_eq!(column(&up.port.data("GET", &format!("{BROWSE}?last=50&bodyMax=3"), ""), "body"), ["aaa"; 50]);
-    assert!(up.port.data("GET", &format!("/messages/{}", ids[99]), "")["body"] == body);
+    assert_eq!(column(&up.http().data("GET", &format!("{BROWSE}?last=50&bodyMax=3"), ""), "body"), ["aaa"; 50]);
+    assert!(up.http().data("GET", &format!("/messages/{}", ids[99]), "")["body"] == body);
 }
 
 #[tokio::test]
@@ -72,21 +71,21 @@ async fn og_1_many_queues_and_half_messages_stay_within_memory() {
     let ids = send(&up, message.clone(), 45, None).await;
     send(&up, message.property("TRAN_MSG", "true").property("PGROUP", "p"), 45, None).await;
     wait_for_letters(&up, 45);
-    assert_eq!(up.port.get("/api/v1/dead-letters/g").status, 400);
-    assert_eq!(column(&up.port.data("GET", &format!("{BROWSE}?last=50&bodyMax=3"), ""), "offsetId"), ids);
-    assert_eq!(column(&up.port.data("GET", "/transactions", ""), "state"), ["open"; 45]);
+    assert_eq!(up.http().get("/api/v1/dead-letters/g").status, 400);
+    assert_eq!(column(&up.http().data("GET", &format!("{BROWSE}?last=50&bodyMax=3"), ""), "offsetId"), ids);
+    assert_eq!(column(&up.http().data("GET", "/transactions", ""), "state"), ["open"; 45]);
 }
 
 #[test]
 fn og_1_the_start_of_a_text_is_a_text() {
     let (up, folder) = (capped(512, 1), TempDir::new().unwrap());
-    let long = file(&folder, "long", "é".repeat(5000).as_bytes());
+    let long = put(&folder, "long", "é".repeat(5000).as_bytes());
     for kind in ["zlib", "lz4", "zstd", "none"] {
-        up.run(&format!("send {LETTERS} --file {long} --compress {kind}"));
+        up.done(&format!("send {LETTERS} --file {long} --compress {kind}"));
     }
-    up.run(&format!("send {LETTERS} whole"));
+    up.done(&format!("send {LETTERS} whole"));
     wait_for_letters(&up, 5);
-    let rows = up.port.data("GET", "/dead-letters/g?bodyMax=5", "");
+    let rows = up.http().data("GET", "/dead-letters/g?bodyMax=5", "");
     assert_eq!(column(&rows, "body"), ["éé", "éé", "éé", "éé", "whole"]);
     assert_eq!(column(&rows, "bodyTruncated"), [true, true, true, true, false]);
 }
@@ -95,7 +94,7 @@ fn og_1_the_start_of_a_text_is_a_text() {
 async fn og_5_commands_read_100_000_messages_in_order() {
     const COUNT: usize = 100_000;
     let up = capped(512, 8);
-    let producer = Client::new(&real::env(), &up.nameserver).unwrap().producer("p").start().unwrap();
+    let producer = Client::new(&real::env(), up.nameserver()).unwrap().producer("p").start().unwrap();
     // Filters and large messages end pulls early or late, which must not lose or repeat what was pulled ahead.
     let message = |number: usize| {
         let body = if number % 10_000 == 300 { vec![b'a'; 300_000] } else { number.to_string().into() };
@@ -109,29 +108,28 @@ async fn og_5_commands_read_100_000_messages_in_order() {
         producer.send_batch((first..first + 500).map(message).collect()).await.unwrap();
     }
     wait_for_letters(&up, COUNT);
-    let tools = Tools { peers: up.nameserver.clone(), connection: Vec::new() };
     let tail = |tag| -> Vec<usize> {
-        let lines = tools.done(&["tail", LETTERS, "--from", "begin", "--tag", tag, "--format", "{flag}"]);
+        let lines = up.done(&["tail", LETTERS, "--from", "begin", "--tag", tag, "--format", "{flag}"]);
         lines.lines().map(|line| line.parse().unwrap()).collect()
     };
     assert!(tail("*").into_iter().eq(0..COUNT));
     assert!(tail("some").into_iter().eq((0..COUNT).filter(|number| (100..200).contains(&(number % 1000)))));
-    let found = tools.json(&["dlq", "show", "g", "--contains", "99999"]);
+    let found = up.json(&["dlq", "show", "g", "--contains", "99999"]);
     assert_eq!(column(&found, "flag"), [99_999]);
 
     let pulls = || {
-        let metrics = up.port.get("/metrics").body;
+        let metrics = up.http().get("/metrics").body;
         let counters = metrics
             .lines()
             .filter(|line| line.starts_with("rocketmq_rpc_latency_count") && line.contains("pull_message"));
         counters.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum::<usize>()
     };
     let (before, one) = (pulls(), json!({ "id": found[0]["offsetId"] }).to_string());
-    assert_eq!(up.port.data("POST", "/dead-letters/g/redrive", &one)["redriven"], 1);
+    assert_eq!(up.http().data("POST", "/dead-letters/g/redrive", &one)["redriven"], 1);
     assert_eq!(pulls() - before, 2, "fetched once for the plan and once to be sent");
 
     // A redrive saves its position while it runs.
-    let _redrive = Process::start(&["dlq", "redrive", "g", "--max", "20000", "--yes", "-n", &up.nameserver]);
-    let open = || up.port.data("GET", "/dead-letters", "")[0]["new"].as_u64().unwrap() as usize;
-    eventually(|| (COUNT - 19_999..COUNT).contains(&open()));
+    let _redrive = Process::start(&["dlq", "redrive", "g", "--max", "20000", "--yes", "-n", up.nameserver()]);
+    let open = || up.http().data("GET", "/dead-letters", "")[0]["new"].as_u64().unwrap() as usize;
+    eventually_blocking(|| (COUNT - 19_999..COUNT).contains(&open()));
 }

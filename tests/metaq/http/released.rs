@@ -5,31 +5,27 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{Port, ANY};
-use crate::cli::process::{metaq, Process};
-use crate::failover::trio::{until, Trio};
 use crate::released::{unpack, SETTINGS};
+use crate::support::trio::Trio;
+use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Process, Server, Tools, ANY};
 
 #[test]
 fn released_routes_and_commands_give_their_keys() {
     let folder = unpack("2/stopped.tar.gz");
-    let mut args = vec!["up", "--data", folder.path().to_str().unwrap(), "--slaves", "1"];
-    args.extend(["--nameserver", ANY, "--broker", ANY, "--http", ANY, "--set", "traceTopicEnable=true"]);
-    args.extend(SETTINGS.iter().flat_map(|pair| ["--set", pair]));
-    let mut process = Process::start(&args);
-    let (nameservers, port) = (process.line("nameserver "), Port::of(&mut process, "console "));
-    process.line("ready");
+    let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
+    let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
+    let port = server.http();
     let described: Value = serde_json::from_str(&port.get("/api/v1/openapi.json").body).unwrap();
     keeps("parameters.txt", parameters(&described));
-    Tour { port, nameservers, id: String::new() }.take("keys.txt");
+    Tour { port, tools: &server, id: String::new() }.take("keys.txt");
 }
 
 #[test]
 fn released_routes_of_failover_give_their_keys() {
     let trio = Trio::start(&[]);
-    let mut console = Process::start(&["console", "-n", &trio.peers, "--http", ANY]);
-    let port = Port::of(&mut console, "console ");
-    Tour { port, nameservers: trio.peers.clone(), id: String::new() }.take("failover-keys.txt");
+    let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
+    let port = console.http_port("console");
+    Tour { port, tools: &trio, id: String::new() }.take("failover-keys.txt");
 }
 
 fn released(file: &str) -> String {
@@ -66,14 +62,14 @@ fn parameters(described: &Value) -> BTreeSet<String> {
 }
 
 /// Requests and commands, in their order, on one cluster.
-struct Tour {
-    port: Port,
-    nameservers: String,
+struct Tour<'a> {
+    port: HttpPort,
+    tools: &'a Tools,
     /// That of the last message sent; it replaces `{id}`.
     id: String,
 }
 
-impl Tour {
+impl Tour<'_> {
     fn take(mut self, file: &str) {
         let mut written = String::new();
         for block in released(file).split("\n\n") {
@@ -81,17 +77,16 @@ impl Tour {
             let (step, promised): (_, Vec<&str>) = (lines.next().unwrap(), lines.map(str::trim).collect());
             let (expected, step) = step.split_once(' ').unwrap();
             // The index, the slaves and traces follow a change a little later.
-            let present = until(step, || {
+            let present = eventually_blocking(|| {
                 let (status, result) = self.run(step);
                 let mut present = BTreeSet::new();
                 add_keys(&result, "$", &mut present);
                 let has = |key: &str| present.iter().any(|it| it == key || it.starts_with(&format!("{key} ")));
                 let missing: Vec<_> = promised.iter().filter(|key| !has(key)).collect();
-                let holds = status == expected && missing.is_empty();
-                if !holds {
-                    eprintln!("{step}: status {status}, lacks {missing:?}: {result}");
+                match status == expected && missing.is_empty() {
+                    true => Ok(present),
+                    false => Err(format!("{step}: status {status}, lacks {missing:?}: {result}")),
                 }
-                holds.then_some(present)
             });
             let keys: String = present.iter().map(|key| format!("  {key}\n")).collect();
             written += &format!("\n{expected} {step}\n{keys}");
@@ -105,11 +100,9 @@ impl Tour {
     fn run(&mut self, step: &str) -> (String, Value) {
         let step = step.replace("{id}", &self.id);
         if let Some(command) = step.strip_prefix("metaq ") {
-            let args: Vec<&str> = command.split(' ').collect();
-            let output = metaq(&args).env("NAMESRV_ADDR", &self.nameservers).output().unwrap();
-            let first = serde_json::Deserializer::from_slice(&output.stdout).into_iter().next();
-            let failure = || String::from_utf8_lossy(&output.stderr).into();
-            return (output.status.code().unwrap().to_string(), first.and_then(Result::ok).unwrap_or_else(failure));
+            let Ended { code, out, err } = self.tools.run(command);
+            let first = serde_json::Deserializer::from_str(&out).into_iter().next();
+            return (code.unwrap().to_string(), first.and_then(Result::ok).unwrap_or_else(|| err.into()));
         }
         let (request, body) = step.find(" {").map_or((&*step, ""), |at| step.split_at(at));
         let response = self.port.ask(request, &[], body);

@@ -3,8 +3,7 @@
 use base64::prelude::{Engine, BASE64_STANDARD};
 use tempfile::TempDir;
 
-use super::{Port, Up, ANY};
-use crate::cli::process::Process;
+use crate::support::{HttpPort, Process, Server, ANY};
 
 const CREATE: (&str, &str) = ("POST /api/v1/topics", r#"{"topic":"T"}"#);
 
@@ -14,35 +13,42 @@ pub(super) fn basic(user: &str, secret: &str) -> String {
 
 #[test]
 fn other_sites_and_machines_change_nothing() {
-    let up = Up::start(&["--http-host", "mq.example"]);
-    let create = |port: &Port, header: &str| port.ask(CREATE.0, &[header], CREATE.1).status;
+    let up = Server::with_http(&["--http-host", "mq.example"]);
+    let create = |port: &HttpPort, header: &str| port.ask(CREATE.0, &[header], CREATE.1).status;
     let remote = "X-Forwarded-For: 192.0.2.1";
     for header in
         ["Origin: http://other.example", "Origin: null", "Sec-Fetch-Site: same-site", "Host: other.example", remote]
     {
-        assert_eq!(create(&up.port, header), 403, "{header}");
+        assert_eq!(create(&up.http(), header), 403, "{header}");
     }
-    let read = |header| up.port.ask("GET /api/v1/topics", &[header], "");
+    let read = |header| up.http().ask("GET /api/v1/topics", &[header], "");
     let headers = ["Host: other.example", "Host: localhost:1", "Host: MQ.example", "Host: [::1]:1", remote];
     assert_eq!(headers.map(|header| read(header).status), [403, 200, 200, 200, 200]);
     assert!(read(remote).body.starts_with(r#"{"data":[]"#));
-    assert!(up.port.get("/").head.contains("content-security-policy: default-src 'self'"));
-    assert_eq!(up.port.get("/assets/../mod.rs").status, 404);
-    assert_eq!(create(&up.port, &format!("Origin: http://{}", up.port.0)), 200);
+    assert!(up.http().get("/").head.contains("content-security-policy: default-src 'self'"));
+    assert_eq!(up.http().get("/assets/../mod.rs").status, 404);
+    assert_eq!(create(&up.http(), &format!("Origin: http://{}", up.http().0)), 200);
 
-    let mut open = Process::start(&["console", "-n", &up.nameserver, "--http", ANY, "--http-allow-changes"]);
-    assert_eq!(Port::of(&mut open, "console ").ask("DELETE /api/v1/topics/T", &[remote], "").status, 200);
+    let open = Process::start(&["console", "-n", up.nameserver(), "--http", ANY, "--http-allow-changes"]);
+    assert_eq!(open.http_port("console").ask("DELETE /api/v1/topics/T", &[remote], "").status, 200);
 }
 
 #[test]
 fn with_access_control_each_user_has_its_own_rights() {
     let admin = r#"initAuthenticationUser={"username":"admin","password":"first"}"#;
-    let up = Up::start(&["--set", "authenticationEnabled=true", "--set", "authorizationEnabled=true", "--set", admin]);
-    let mut console = Process::start(&["console", "-n", &up.nameserver, "--http", ANY]);
+    let up = Server::with_http(&[
+        "--set",
+        "authenticationEnabled=true",
+        "--set",
+        "authorizationEnabled=true",
+        "--set",
+        admin,
+    ]);
+    let console = Process::start(&["console", "-n", up.nameserver(), "--http", ANY]);
     let admin = basic("admin", "first");
-    let created = up.port.ask("POST /api/v1/users", &[&admin], r#"{"name":"bob"}"#);
+    let created = up.http().ask("POST /api/v1/users", &[&admin], r#"{"name":"bob"}"#);
     let secret = serde_json::from_str::<serde_json::Value>(&created.body).unwrap()["data"].take();
-    for port in [&up.port, &Port::of(&mut console, "console ")] {
+    for port in [&up.http(), &console.http_port("console")] {
         let status = |header: &str| port.ask("GET /api/v1/brokers", &[header], "").status;
         let strangers =
             ["Accept: */*", &basic("admin", "wrong"), &basic("access denied", "x"), "Cookie: metaq_session=x"];
@@ -64,7 +70,7 @@ fn a_whitelisted_console_address_lets_nobody_in() {
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("plain_acl.yml");
     std::fs::write(&file, "globalWhiteRemoteAddresses:\n  - 127.0.0.1\n").unwrap();
-    let up = Up::start(&["--set", "aclEnable=true", "--set", &format!("aclFile={}", file.display())]);
-    assert_eq!(up.port.get("/api/v1/topics").status, 401);
-    assert_eq!(up.port.ask(CREATE.0, &[&basic("anybody", "anything")], CREATE.1).status, 403);
+    let up = Server::with_http(&["--set", "aclEnable=true", "--set", &format!("aclFile={}", file.display())]);
+    assert_eq!(up.http().get("/api/v1/topics").status, 401);
+    assert_eq!(up.http().ask(CREATE.0, &[&basic("anybody", "anything")], CREATE.1).status, 403);
 }

@@ -3,7 +3,7 @@
 use futures::future::join;
 
 use super::*;
-use crate::cluster::support::{bodies, until, Broker};
+use crate::support::{bodies, eventually, Broker};
 
 const HOUR: u64 = 3_600_000;
 
@@ -40,10 +40,7 @@ async fn a_long_poll_gets_a_new_message_and_one_that_becomes_due() {
     send_many(&client, 1, &[]).await;
     ack(&client, &receive(&client, pop(1, HOUR, 0)).await[0]).await;
     let send = async {
-        until(&client.env, async || {
-            (field(&client.get(of_queue(request::POLLING_INFO, -1)).await, "pollingNum") == "1").then_some(())
-        })
-        .await;
+        eventually(async || field(&client.get(of_queue(request::POLLING_INFO, -1)).await, "pollingNum") == "1").await;
         client.send(TOPIC, "new", &[]).await
     };
     let (first, _) = join(receive(&client, pop(1, 100, 15_000)), send).await;
@@ -98,9 +95,9 @@ async fn a_message_that_had_its_last_delivery_becomes_one_dead_letter() {
     for times in 0..2 {
         assert_eq!(receive(&client, pop(1, 1, 5_000)).await[0].message.reconsume_times, times);
     }
-    until(&client.env, async || {
+    eventually(async || {
         assert!(receive(&client, pop(1, 1, 20)).await.is_empty());
-        (lag(&client).await == (0, 0)).then_some(())
+        lag(&client).await == (0, 0)
     })
     .await;
     let broker = broker.restarted().await;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use metaq::proto::body::{from_slice, to_vec, ConsumeStats, SubscriptionGroupConfig};
 use metaq::proto::remoting::{request, response, Command};
 
-use crate::cluster::support::{messages, Client, Message};
+use crate::support::{create_group, messages, Client, Message};
 
 const TOPIC: &str = "Orders";
 const GROUP: &str = "cg";
@@ -69,7 +69,7 @@ async fn send_many(client: &Client, count: usize, properties: &[(&str, &str)]) {
 
 async fn set_retries(client: &Client, retry_max_times: i32) {
     let config = SubscriptionGroupConfig { retry_max_times, ..SubscriptionGroupConfig::new(GROUP) };
-    client.get(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(to_vec(&config))).await;
+    client.get(create_group(to_vec(&config))).await;
 }
 
 /// The group's lag, and how much of it is in flight.

@@ -1,8 +1,8 @@
 //! What else changes a group's ledgers: resets, deletions, pulls.
 
 use super::*;
-use crate::cluster::support::{until, Broker};
 use crate::released::unpack;
+use crate::support::{bodies, eventually, Broker};
 
 const HOUR: u64 = 3_600_000;
 
@@ -44,9 +44,9 @@ async fn a_group_changes_between_pop_and_pull_without_a_gap() {
     for at in [0, 1, 3] {
         ack(&client, &batch[at]).await;
     }
-    until(&client.env, async || {
+    eventually(async || {
         pause(&client, 50).await;
-        (field(&client.get(of_queue(request::QUERY_CONSUMER_OFFSET, 0)).await, "offset") == "2").then_some(())
+        field(&client.get(of_queue(request::QUERY_CONSUMER_OFFSET, 0)).await, "offset") == "2"
     })
     .await;
     client.get(of_queue(request::UPDATE_CONSUMER_OFFSET, 0).with("commitOffset", "5")).await;
@@ -96,10 +96,7 @@ async fn as_5_a_timed_message_that_apache_has_delivered_meanwhile_does_not_come_
     }
     pause(&client, 200).await;
     let broker = broker.restarted_after(async |_, root| stay_at_apache(root, 0, Some((due + 2_000, 1)))).await;
-    assert_eq!(
-        crate::cluster::support::bodies(&broker.client().await.wait_messages(GROUP, TOPIC, 0).await),
-        ["not taken in"]
-    );
+    assert_eq!(bodies(&broker.client().await.wait_messages(GROUP, TOPIC, 0).await), ["not taken in"]);
 }
 
 /// `tests/released/write_pop_store.py` says what the fixture holds.

@@ -11,11 +11,10 @@ use tempfile::TempDir;
 use tokio::net::{TcpListener, TcpSocket};
 
 use super::members::{nameserver, slave_of};
-use super::{about_user, policy, protected, put, User, INNER, LONG, PROTECTED};
-use crate::client::support::Cluster;
-use crate::cluster::support::{free_port, send_command, until, Broker, Client};
-use crate::failover::trio::Trio;
+use super::{about_user, policy, protected, User, INNER, LONG, PROTECTED};
 use crate::grpc::{plain, sending};
+use crate::support::trio::Trio;
+use crate::support::{eventually, free_port, put, send_command, Broker, Client, Cluster};
 
 /// An address that leads one connection to `server`, which sees it come from 127.0.0.`host`.
 async fn from(host: u8, server: SocketAddr) -> SocketAddr {
@@ -35,13 +34,13 @@ async fn send(host: u8, port: SocketAddr, user: Option<&Credentials>) -> i32 {
 
 /// The first has the gRPC port, the second has `Orders`.
 async fn two_masters(settings: &str) -> (Cluster, [Broker; 2], SocketAddr) {
-    let cluster = Cluster::start(0, "").await;
-    let settings = format!("{settings}\nnamesrvAddr={}", cluster.nameserver());
+    let cluster = Cluster::without_brokers().await;
+    let settings = cluster.settings(settings);
     let entrance = Broker::start(&format!("{settings}\ngrpcServerPort={}", free_port())).await;
     let owner = Broker::start(&format!("{settings}\nbrokerName=broker-b")).await;
     User::of(&owner, "admin").await.get(send_command("Orders", "the first", &[])).await;
     let (admin, port) = (cluster.client().admin(), entrance.handle().grpc_address().unwrap());
-    until(&cluster.env, async || admin.route("Orders").await.ok()).await;
+    eventually(async || admin.route("Orders").await.ok()).await;
     (cluster, [entrance, owner], port)
 }
 
@@ -86,7 +85,7 @@ async fn fld_5_an_address_that_a_user_claims_can_only_take_rights_away() {
     for (server, code) in
         [(broker.address(), request::DELETE_TOPIC_IN_BROKER), (nameserver.address(), request::DELETE_TOPIC_IN_NAMESRV)]
     {
-        let shop = User { client: Client::connect(&broker.env, server).await, credentials: credentials.clone() };
+        let shop = User { client: Client::connect(server).await, credentials: credentials.clone() };
         let delete = |topic, caller| Command::request(code).with("topic", topic).with("callerAddr", caller);
         shop.refused(delete("There", "127.0.0.9:1"), "Delete on").await;
         shop.refused(delete("There", "127.0.0.9:1").with("callerVoucher", "AAAA"), "Delete on").await;
@@ -104,9 +103,9 @@ async fn fld_5_a_slave_passes_a_change_of_users_on_with_the_callers_address() {
     let credentials = admin.creates(&master, "ops", &["Allow Update Cluster:* 127.0.0.9"]).await.credentials;
     master.handle().registered().await;
     let slave = slave_of(&master, 1, &format!("{PROTECTED}{INNER}{found}")).await;
-    let ops = User { client: Client::connect(&slave.env, from(9, slave.address()).await).await, credentials };
+    let ops = User { client: Client::connect(from(9, slave.address()).await).await, credentials };
     let create = about_user(request::AUTH_CREATE_USER, "new", json!({ "password": "secret of new" }));
-    until(&slave.env, async || (ops.ask(create.clone()).await.code == response::SUCCESS).then_some(())).await;
+    eventually(async || ops.ask(create.clone()).await.code == response::SUCCESS).await;
     assert!(!admin.get(about_user(request::AUTH_GET_USER, "new", json!({}))).await.body.is_empty());
 }
 
@@ -119,7 +118,7 @@ async fn fld_5_every_grpc_port_of_a_failover_group_judges_by_the_clients_address
     let shop = Credentials::new("shop", trio.done(&["user", "create", "shop"]).trim());
     trio.done(&["acl", "grant", "shop", "Pub", "Topic:Orders", "--from", "127.0.0.9"]);
     for port in trio.nodes.iter().map(|node| node.grpc.parse().unwrap()) {
-        until(&real::env(), async || (send(9, port, Some(&shop)).await == OK).then_some(())).await;
+        eventually(async || send(9, port, Some(&shop)).await == OK).await;
         assert_eq!(send(8, port, Some(&shop)).await, UNAUTHORIZED);
     }
 }

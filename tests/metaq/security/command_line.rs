@@ -1,48 +1,27 @@
 //! `metaq up --secure`, `user`, `acl` and `context`, as an operator uses them.
 
-use std::path::Path;
-
 use tempfile::TempDir;
 
-use super::put;
-use crate::cli::process::{metaq, run, Process};
-
-fn up(data: &Path, more: &[&str]) -> Process {
-    let data = data.to_str().unwrap();
-    let any = "127.0.0.1:0";
-    Process::start(
-        &[
-            &["up", "--data", data, "--nameserver", any, "--broker", any, "--set", "mappedFileSizeCommitLog=4194304"],
-            more,
-        ]
-        .concat(),
-    )
-}
+use crate::support::{metaq, put, run, run_command, serve, Process};
 
 /// Runs command lines with a file of contexts of its own.
 struct Shell(TempDir);
 
 impl Shell {
-    /// The exit code, standard output, and standard error.
-    fn run(&self, line: &str) -> (i32, String, String) {
-        let words: Vec<&str> = line.split(' ').map(|word| word.trim_matches('\'')).collect();
-        let output = metaq(&words).env("METAQ_CONFIG", self.0.path().join("contexts.json")).output().unwrap();
-        let text = |bytes| String::from_utf8(bytes).unwrap();
-        (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
-    }
-
     #[track_caller]
     fn says(&self, line: &str, code: i32, what: &str) -> String {
-        let (ended, out, err) = self.run(line);
-        assert!(ended == code && (out.contains(what) || err.contains(what)), "{line}: {ended}\n{out}{err}");
-        out
+        let mut command = metaq(&line.split(' ').map(|word| word.trim_matches('\'')).collect::<Vec<_>>());
+        command.env("METAQ_CONFIG", self.0.path().join("contexts.json"));
+        let ended = run_command(command, "");
+        assert!(ended.code == Some(code) && ended.says(what), "{line}: {ended:?}");
+        ended.out
     }
 }
 
 #[test]
 fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     let (data, shell) = (TempDir::new().unwrap(), Shell(TempDir::new().unwrap()));
-    let mut server = up(data.path(), &["--secure", "--slaves", "1"]);
+    let mut server = Process::spawn(serve::up(data.path(), &["--secure", "--slaves", "1"]));
     let nameserver = server.line("nameserver ");
     let connect = server.line("connect ");
     let ready = server.line("ready").replace("'a book'", "first");
@@ -88,8 +67,7 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     shell.says("cluster health", 0, "");
     let settings = shell.says("cluster config broker-a", 0, "(hidden)");
 
-    server.signal(libc::SIGTERM);
-    let ended = server.ended();
+    let ended = server.end(libc::SIGTERM);
     assert!(ended.lines_with("refused a request").any(|line| line.contains("billing") && line.contains("127.0.0.1:")));
     assert!(ended
         .lines_with("administrative change")
@@ -98,7 +76,7 @@ fn a_secure_cluster_is_set_up_and_used_with_what_the_commands_print() {
     for secret in [secret, rotated, admin].map(|secret| secret.trim().to_owned()) {
         assert!(secret.len() == 32 && !ended.says(&secret) && !settings.contains(&secret));
     }
-    let mut again = up(data.path(), &[]);
+    let mut again = Process::spawn(serve::up(data.path(), &[]));
     shell.says(&format!("topic list -n {}", again.line("nameserver ")), 3, "--tls-ca");
 }
 

@@ -7,8 +7,8 @@ use metaq::proto::grpc::{code, QueryAssignmentRequest, Resource};
 use metaq::proto::remoting::{request, response, Command};
 use tempfile::TempDir;
 
-use super::{protected, put, User, LONG};
-use crate::cluster::support::{free_port, messages, pull_command, send_command, Broker};
+use super::{protected, User, LONG};
+use crate::support::{free_port, messages, pull_command, put, send_command, Broker};
 
 const DEAD: &str = "%DLQ%payroll";
 

@@ -9,8 +9,8 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::tls::Authority;
-use super::{about_user, policy, protected, put, User, INNER, LONG, PROTECTED};
-use crate::cluster::support::{pull_command, send_command, until, Broker, Client};
+use super::{about_user, policy, protected, User, INNER, LONG, PROTECTED};
+use crate::support::{eventually, pull_command, put, query_route, send_command, Broker, Client};
 
 /// Returns it with the line by which brokers find it.
 pub(super) async fn nameserver(data: &TempDir, settings: &str) -> (NameServerHandle, String) {
@@ -31,7 +31,7 @@ pub(super) async fn slave_of(master: &Broker, id: u64, settings: &str) -> Broker
 }
 
 async fn has_log(slave: &Broker, master: &Broker) {
-    until(&slave.env, async || (slave.handle().ha_status().end == master.handle().ha_status().end).then_some(())).await;
+    eventually(async || slave.handle().ha_status().end == master.handle().ha_status().end).await;
 }
 
 #[tokio::test]
@@ -43,10 +43,9 @@ async fn a_nameserver_takes_changes_only_from_members_and_users_with_the_right()
     let (broker, admin) = protected(&format!("{INNER}{found}")).await;
     let owner = admin.creates(&broker, "owner", &["Allow Delete Topic:Orders"]).await;
     admin.get(send_command("Orders", "a book", &[])).await;
-    let client = Client::connect(&broker.env, nameserver.address()).await;
-    let route =
-        async || client.ask(Command::request(request::GET_ROUTEINFO_BY_TOPIC).with("topic", "Orders")).await.code;
-    until(&broker.env, async || (route().await == response::SUCCESS).then_some(())).await;
+    let client = Client::connect(nameserver.address()).await;
+    let route = async || client.ask(query_route("Orders")).await.code;
+    eventually(async || route().await == response::SUCCESS).await;
     stranger.handle().registered().await;
     let clusters = client.get(Command::request(request::GET_BROKER_CLUSTER_INFO)).await.body;
     assert!(!String::from_utf8_lossy(&clusters).contains("stranger"));
@@ -88,7 +87,7 @@ async fn a_slave_has_each_change_of_users_when_it_is_acknowledged() {
     has_log(&slave, &master).await;
     let at_slave = User::of(&slave, "admin").await;
     let create = about_user(request::AUTH_CREATE_USER, "billing", json!({ "password": "secret of billing" }));
-    until(&master.env, async || (at_slave.ask(create.clone()).await.code == response::SUCCESS).then_some(())).await;
+    eventually(async || at_slave.ask(create.clone()).await.code == response::SUCCESS).await;
     admin.get(create).await;
     let billing = User::of(&slave, "billing").await;
     billing.refused(policy("billing", &["Allow All *"]), "Update on Cluster").await;
@@ -105,19 +104,10 @@ async fn a_slave_has_each_change_of_users_when_it_is_acknowledged() {
             let code = async |secret| {
                 User::with(broker, "inner", secret).await.ask(Command::request(request::GET_BROKER_CONFIG)).await.code
             };
-            until(&master.env, async || {
-                (code("new").await == response::SUCCESS && code(gone).await != response::SUCCESS).then_some(())
-            })
-            .await;
+            eventually(async || code("new").await == response::SUCCESS && code(gone).await != response::SUCCESS).await;
         }
-        until(&master.env, async || {
-            admin.get(policy("billing", &["Allow Sub *"])).await.remark.is_none().then_some(())
-        })
-        .await;
-        until(&master.env, async || {
-            (billing.ask(pull_command("g", "Orders", 0, LONG)).await.code == response::SUCCESS).then_some(())
-        })
-        .await;
+        eventually(async || admin.get(policy("billing", &["Allow Sub *"])).await.remark.is_none()).await;
+        eventually(async || billing.ask(pull_command("g", "Orders", 0, LONG)).await.code == response::SUCCESS).await;
         assert_eq!(admin.get(policy("billing", &["Deny Sub *"])).await.remark, None);
         billing.refused(pull_command("g", "Orders", 0, LONG), "Sub on Topic:Orders").await;
     }

@@ -1,8 +1,5 @@
 //! What servers tell their operators about their own protection.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
 use metaq::env::{real, Credentials};
 use metaq::proto::remoting::{request, Command};
 use metaq::Embedded;
@@ -12,53 +9,23 @@ use tempfile::TempDir;
 use time::{Duration, OffsetDateTime};
 
 use super::tls::{serving, vector};
-use super::{about_user, policy, protected, put, User, INNER, PROTECTED};
-use crate::cli::process::Process;
-use crate::cli::tool::Tools;
-use crate::cluster::support::{free_port, send_command, Broker, Client};
+use super::{about_user, policy, protected, User, INNER, PROTECTED};
+use crate::support::{put, send_command, Broker, Client, Server};
 
-/// `metaq up`, whose output nobody has read yet.
-struct Up {
-    process: Process,
-    tools: Tools,
-    broker: String,
-    http: String,
-    data: TempDir,
+/// `metaq up` with `settings`, `key=value` a line.
+fn start(settings: &str) -> Server {
+    Server::with_http(&["--set", settings])
 }
 
-impl Up {
-    fn start(settings: &str) -> Up {
-        let ([peers, broker, http], data) =
-            ([(); 3].map(|()| format!("127.0.0.1:{}", free_port())), TempDir::new().unwrap());
-        let settings = format!("mappedFileSizeCommitLog=4194304\n{settings}");
-        let ports = ["--nameserver", &peers, "--broker", &broker, "--http", &http, "--grpc", "off"];
-        let process = Process::start(
-            &[&["up", "--data", data.path().to_str().unwrap(), "--set", &settings], &ports[..]].concat(),
-        );
-        Up { process, tools: Tools { peers, connection: Vec::new() }, broker, http, data }
-    }
-
-    fn ready(settings: &str) -> Up {
-        let mut up = Up::start(settings);
-        up.process.line("ready");
-        up
-    }
-
-    /// The values of the series with this name and label: the broker's, then the NameServer's.
-    fn series(&self, name: &str, label: &str) -> Vec<i64> {
-        let (mut stream, mut text) = (TcpStream::connect(&self.http).unwrap(), String::new());
-        stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
-        stream.read_to_string(&mut text).unwrap();
-        let lines = text.lines().filter(|line| line.starts_with(name) && line.contains(label));
-        lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
-    }
+/// The values of the series with this name and label: the broker's, then the NameServer's.
+fn series(up: &Server, name: &str, label: &str) -> Vec<i64> {
+    let text = up.http().get("/metrics").body;
+    let lines = text.lines().filter(|line| line.starts_with(name) && line.contains(label));
+    lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
 }
 
-async fn user(server: &str, name: &str, secret: &str) -> User {
-    User {
-        client: Client::connect(&real::env(), server.parse().unwrap()).await,
-        credentials: Credentials::new(name, secret),
-    }
+async fn user(server: impl ToString, name: &str, secret: &str) -> User {
+    User { client: Client::connect(server).await, credentials: Credentials::new(name, secret) }
 }
 
 #[test]
@@ -67,11 +34,10 @@ fn og_4_the_start_and_acl_check_say_what_is_not_enforced() {
         ("", "logins, rights; not enforced: TLS", false),
         ("authorizationEnabled=false", "logins; not enforced: rights, TLS", true),
     ] {
-        let mut up = Up::start(&format!("{PROTECTED}{more}"));
-        assert_eq!(up.process.line("enforced "), enforced);
-        let secret = put(up.data.path(), "secret", "secret of admin");
-        let ran =
-            up.tools.run(&["acl", "check", "admin", "Pub", "Topic:T", "--user", "admin", "--secret-file", &secret]);
+        let up = start(&format!("{PROTECTED}{more}"));
+        assert_eq!(up.process.announced("enforced "), enforced);
+        let secret = put(up.directory(), "secret", "secret of admin");
+        let ran = up.run(&["acl", "check", "admin", "Pub", "Topic:T", "--user", "admin", "--secret-file", &secret]);
         assert_eq!((ran.code, ran.err.contains("does not enforce rights")), (Some(0), warns), "{ran:?}");
     }
 }
@@ -89,7 +55,7 @@ async fn og_4_a_denial_has_its_effect_or_is_refused() {
             Embedded::start(&real::env(), folder.path(), &settings("PUB", &format!("'{line}'"))).await.err().unwrap();
         assert!(format!("{error:#}").contains(&format!("`{line}` would have no effect")), "{error:#}");
     }
-    Up::start(&settings("DENY", "'Op*=PUB'")).process.line_with("`Op*=PUB` has no effect");
+    start(&settings("DENY", "'Op*=PUB'")).process.wait_for("`Op*=PUB` has no effect");
     let broker = Broker::start(&settings("DENY", "Twice=PUB, Twice=DENY, RMQ_SYS_TRACE_TOPIC=DENY")).await;
     for topic in ["Twice", "RMQ_SYS_TRACE_TOPIC"] {
         User::of(&broker, "shop").await.refused(send_command(topic, "x", &[]), "Pub on").await;
@@ -119,14 +85,14 @@ fn og_9_a_certificate_warns_ahead_and_no_expired_one_replaces_it() {
     let pinned = put(folder.path(), "pinned.pem", std::fs::read(&file).unwrap());
     let as_client = format!("tls.enable=true\ntls.client.trustCertPath={pinned}\n")
         + &serving(&file, &file).replace("tls.server", "tls.client");
-    let mut up = Up::ready(&(serving(&file, &file) + &as_client));
+    let mut up = start(&(serving(&file, &file) + &as_client));
     ending_in(&folder, -1);
     // The broker, the NameServer and the HTTP port.
     for _ in 0..3 {
         assert!(up.process.line_with("cannot reload the server's certificates").contains("the certificate expired on"));
     }
-    assert_eq!(up.series(EXPIRY, ""), [end; 4]);
-    let health = up.tools.done(&["cluster", "health", "--tls-ca", &pinned, "--format", "{kind} {state} {what}"]);
+    assert_eq!(series(&up, EXPIRY, ""), [end; 4]);
+    let health = up.done(&["cluster", "health", "--tls-ca", &pinned, "--format", "{kind} {state} {what}"]);
     for kind in ["nameserver warning", "broker warning"] {
         let row = health.lines().find(|row| row.starts_with(kind)).expect(&health);
         assert!(
@@ -140,29 +106,31 @@ fn og_9_a_certificate_warns_ahead_and_no_expired_one_replaces_it() {
 fn og_9_a_start_names_an_expired_certificate_and_a_new_one_ends_the_warning() {
     let folder = TempDir::new().unwrap();
     let (file, _) = ending_in(&folder, -1);
-    let mut up = Up::ready(&serving(&file, &file));
-    assert!(up.tools.done(&["cluster", "health"]).contains("certPath expired on"));
+    let mut up = start(&serving(&file, &file));
+    assert!(up.done(&["cluster", "health"]).contains("certPath expired on"));
     // Dates after 2049 have another encoding.
     let (_, end) = ending_in(&folder, 20_000);
     (0..3).for_each(|_| drop(up.process.line_with("reloaded the server's certificates")));
-    assert_eq!(up.series(EXPIRY, r#"certificate="server""#), [end; 2]);
-    assert!(!up.tools.done(&["cluster", "health"]).contains("certPath"));
-    up.process.signal(libc::SIGKILL);
-    assert!(up.process.ended().says("the certificate in tls.server.certPath expired on"));
+    assert_eq!(series(&up, EXPIRY, r#"certificate="server""#), [end; 2]);
+    assert!(!up.done(&["cluster", "health"]).contains("certPath"));
+    assert!(up.end(libc::SIGKILL).says("the certificate in tls.server.certPath expired on"));
 }
 
 #[tokio::test]
 async fn og_9_every_refusal_is_counted() {
-    let (up, name) = (Up::ready(PROTECTED), "metaq_refused_requests_total");
-    let guesser = user(&up.broker, "admin", "a guess").await;
+    let (up, name) = (start(PROTECTED), "metaq_refused_requests_total");
+    let guesser = user(up.broker(), "admin", "a guess").await;
     for _ in 0..200 {
         guesser.refused(send_command("Orders", "x", &[]), "secret is wrong").await;
     }
-    user(&up.tools.peers, "", "").await.refused(Command::request(request::UPDATE_NAMESRV_CONFIG), "not signed").await;
+    user(up.nameserver(), "", "").await.refused(Command::request(request::UPDATE_NAMESRV_CONFIG), "not signed").await;
     let create = about_user(request::AUTH_CREATE_USER, "shop", json!({ "password": "secret of shop" }));
-    user(&up.broker, "admin", "secret of admin").await.get(create).await;
-    user(&up.broker, "shop", "secret of shop").await.refused(send_command("Orders", "x", &[]), "lacks").await;
-    assert_eq!(["credentials", "unsigned", "rights"].map(|reason| up.series(name, reason)), [[200, 0], [0, 1], [1, 0]]);
+    user(up.broker(), "admin", "secret of admin").await.get(create).await;
+    user(up.broker(), "shop", "secret of shop").await.refused(send_command("Orders", "x", &[]), "lacks").await;
+    assert_eq!(
+        ["credentials", "unsigned", "rights"].map(|reason| series(&up, name, reason)),
+        [[200, 0], [0, 1], [1, 0]]
+    );
 }
 
 #[tokio::test]
@@ -171,8 +139,8 @@ async fn fld_10_only_the_inner_credentials_get_a_secret_and_only_with_the_settin
         let answer = asker.get(about_user(request::AUTH_GET_USER, "admin", json!({}))).await;
         serde_json::from_slice::<Value>(&answer.body).unwrap()["password"].take()
     };
-    let mut up = Up::ready(&format!("{PROTECTED}{INNER}"));
-    assert_eq!(secret(user(&up.broker, "inner", "secret of inner").await).await, Value::Null);
+    let mut up = start(&format!("{PROTECTED}{INNER}"));
+    assert_eq!(secret(user(up.broker(), "inner", "secret of inner").await).await, Value::Null);
     up.process.line_with("secretsForInnerClients=true");
 
     let (broker, admin) = protected(&format!("{INNER}secretsForInnerClients=true")).await;
@@ -185,14 +153,12 @@ async fn fld_10_only_the_inner_credentials_get_a_secret_and_only_with_the_settin
 #[test]
 fn fld_11_a_certificate_of_version_1_is_refused_with_the_line_that_reissues_it() {
     let [old, key, ca] = ["version-1.pem", "ec-sec1.key", "rsa.pem"].map(vector);
-    let mut up = Up::ready(&format!(
-        "{}tls.server.need.client.auth=require\ntls.server.trustCertPath={ca}",
-        serving(&old, &key)
-    ));
-    assert_ne!(up.tools.run(&["topic", "list", "--tls-insecure", "--tls-cert", &old, "--tls-key", &key]).code, Some(0));
+    let mut up =
+        start(&format!("{}tls.server.need.client.auth=require\ntls.server.trustCertPath={ca}", serving(&old, &key)));
+    assert_ne!(up.run(&["topic", "list", "--tls-insecure", "--tls-cert", &old, "--tls-key", &key]).code, Some(0));
     assert!(up.process.line_with("X.509 version 1").contains("openssl x509 -in client.pem"));
-    assert!(up.series("metaq_refused_connections_total", "nameserver")[0] > 0);
-    assert_eq!(up.series(EXPIRY, "").len(), 2, "its dates are read");
-    let ran = up.tools.run(&["topic", "list", "--tls-ca", &ca]);
+    assert!(series(&up, "metaq_refused_connections_total", "nameserver")[0] > 0);
+    assert_eq!(series(&up, EXPIRY, "").len(), 2, "its dates are read");
+    let ran = up.run(&["topic", "list", "--tls-ca", &ca]);
     assert!(ran.err.contains("X.509 version 1") && ran.err.contains("openssl x509 -in server.pem"), "{ran:?}");
 }

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use metaq::proto::remoting::{request, response, Command};
+use metaq::proto::remoting::{request, response};
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::{about_user, put, User, PROTECTED};
-use crate::cli::process::{run, Process};
-use crate::cluster::support::{pull_command, send_command, until, Broker};
+use super::{about_user, User, PROTECTED};
+use crate::support::{delete_topic, eventually, pull_command, put, run, send_command, Broker, Client, Process};
 
 const FILE: &str = "\
 globalWhiteRemoteAddresses:
@@ -35,15 +34,15 @@ async fn the_file_gives_rights_and_is_reloaded() {
     let pull = || pull_command("g", "Orders", 0, Duration::ZERO);
     shop.get(send_command("Orders", "a book", &[])).await;
     shop.refused(pull(), "Sub on Topic:Orders").await;
-    shop.refused(Command::request(request::DELETE_TOPIC_IN_BROKER).with("topic", "Orders"), "Delete on").await;
+    shop.refused(delete_topic("Orders"), "Delete on").await;
     let change = root.ask(about_user(request::AUTH_DELETE_USER, "shop", json!({}))).await;
     assert!(change.remark.unwrap().contains("changed in plain_acl.yml"));
 
     put(folder.path(), "plain_acl.yml", FILE.replace("=PUB", "=PUB|SUB"));
-    until(&broker.env, async || (shop.ask(pull()).await.code == response::SUCCESS).then_some(())).await;
+    eventually(async || shop.ask(pull()).await.code == response::SUCCESS).await;
     assert_eq!(shop.client.ask(pull()).await.code, response::NO_PERMISSION);
     put(folder.path(), "plain_acl.yml", FILE.replace("10.10.103.*", "127.0.0.*"));
-    until(&broker.env, async || (shop.client.ask(pull()).await.code == response::SUCCESS).then_some(())).await;
+    eventually(async || shop.client.ask(pull()).await.code == response::SUCCESS).await;
 
     let broker = broker.restarted_with(&format!("{PROTECTED}migrateAuthFromV1Enabled=true\naclFile={file}")).await;
     let shop = User::of(&broker, "shop").await;
@@ -65,11 +64,11 @@ fn a_broken_file_stops_a_start_and_keeps_the_rules_at_a_reload() {
 
     put(folder.path(), "plain_acl.yml", FILE);
     let mut broker = Process::start(&args);
-    let address = broker.line("broker ").split([' ', ',']).next().unwrap().parse().unwrap();
+    let address = broker.address("broker");
     put(folder.path(), "plain_acl.yml", &broken);
     broker.line_with("the previous version stays in use");
     tokio::runtime::Runtime::new().unwrap().block_on(async {
-        let client = crate::cluster::support::Client::connect(&metaq::env::real::env(), address).await;
+        let client = Client::connect(address).await;
         let shop = User { client, credentials: metaq::env::Credentials::new("shop", "secret of shop") };
         shop.get(send_command("Orders", "a book", &[])).await;
         shop.refused(send_command("Other", "x", &[]), "Pub on Topic:Other").await;

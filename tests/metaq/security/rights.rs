@@ -6,7 +6,7 @@ use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::json;
 
 use super::{about_user, policy, protected, User, LONG};
-use crate::cluster::support::{bodies, heartbeat, messages, pull_command, send_command, until};
+use crate::support::{bodies, eventually, heartbeat, messages, pull_command, send_command};
 
 /// A request with every field that any handler asks for.
 fn full(code: i32) -> Command {
@@ -80,14 +80,13 @@ async fn a_revocation_ends_waiting_pulls_and_membership() {
     let (puller, member) = (admin.creates(&broker, "billing", &rights).await, User::of(&broker, "billing").await);
     member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
     let revoke = async {
-        until(&broker.env, async || (broker.handle().shared().store.queue("Orders", 0)?.waiting() == 1).then_some(()))
-            .await;
+        eventually(async || (broker.handle().shared().store.queue("Orders", 0)?.waiting() == 1).then_some(())).await;
         admin.creates(&broker, "bystander", &[]).await;
         member.get(heartbeat("c", "billing", "Orders", ("*", 0))).await;
         admin.get(policy("billing", &["Deny Sub Topic:Orders"])).await;
     };
     futures::join!(puller.refused(pull_command("billing", "Orders", 1, LONG), "Sub on Topic:Orders"), revoke);
-    until(&broker.env, async || member.client.handle.is_closed().then_some(())).await;
+    eventually(async || member.client.handle.is_closed()).await;
 
     admin.get(policy("billing", &rights)).await;
     puller.get(pull_command("billing", "Orders", 0, LONG)).await;

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use metaq::proto::body::{to_vec, HeartbeatData, ProducerData};
 use metaq::proto::message::ids;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::{protected, User, LONG};
-use crate::cluster::support::{heartbeat, messages, pull_command, send_command, Broker};
+use crate::support::{eventually, heartbeat, messages, producer_heartbeat, pull_command, send_command, Broker};
 
 /// `mallory` may do everything with the topic `Own` and the group `own`.
 async fn with_mallory(settings: &str) -> (Broker, User, User) {
@@ -27,15 +26,6 @@ fn view(position: u64) -> Command {
 fn send_back(position: u64) -> Command {
     let command = Command::request(request::CONSUMER_SEND_MSG_BACK).with("group", "own").with("originTopic", "Own");
     command.with("offset", &position.to_string()).with("delayLevel", "-1")
-}
-
-fn producer(client: &str) -> Command {
-    let producer_data_set = vec![ProducerData { group_name: "pg".into() }];
-    Command::request(request::HEART_BEAT).with_body(to_vec(&HeartbeatData {
-        client_id: client.into(),
-        producer_data_set,
-        ..Default::default()
-    }))
 }
 
 async fn half(user: &User, topic: &str) -> Command {
@@ -113,12 +103,12 @@ async fn only_who_may_publish_ends_a_transaction_or_gets_its_back_check() {
     let (broker, admin, mallory) =
         with_mallory("transactionTimeOut=1\ntransactionCheckInterval=20\ntransactionCheckMax=10000\n").await;
     let shop = admin.creates(&broker, "shop", &["Allow Pub Topic:Orders"]).await;
-    mallory.get(producer("mallory")).await;
-    shop.get(producer("shop")).await;
-    mallory.refused(producer("shop"), "another user's connection has the client id `shop`").await;
+    mallory.get(producer_heartbeat("mallory", "pg")).await;
+    shop.get(producer_heartbeat("shop", "pg")).await;
+    mallory.refused(producer_heartbeat("shop", "pg"), "another user's connection has the client id `shop`").await;
     let sent = half(&shop, "Orders").await;
-    let checks = async || (shop.client.asked(request::CHECK_TRANSACTION_STATE).len() >= 12).then_some(());
-    crate::cluster::support::until(&broker.env, checks).await;
+    let checks = async || shop.client.asked(request::CHECK_TRANSACTION_STATE).len() >= 12;
+    eventually(checks).await;
     assert_eq!(mallory.client.asked(request::CHECK_TRANSACTION_STATE), []);
 
     let commit = Command::request(request::END_TRANSACTION)

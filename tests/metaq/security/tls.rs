@@ -12,8 +12,8 @@ use metaq::Embedded;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
-use super::{protected, put, LONG};
-use crate::cluster::support::{send_command, until};
+use super::{protected, LONG};
+use crate::support::{eventually, put, send_command, ANY_DISK_SPACE};
 
 /// A CA, whose certificate is in a file.
 pub(super) struct Authority<'a> {
@@ -53,7 +53,7 @@ async fn start(settings: &str) -> (Embedded, TempDir) {
 }
 
 async fn start_in(data: &TempDir, settings: &str) -> Embedded {
-    Embedded::start(&real::env(), data.path(), &format!("{}{settings}", crate::disk_space::SETTING)).await.unwrap()
+    Embedded::start(&real::env(), data.path(), &format!("{}{settings}", ANY_DISK_SPACE)).await.unwrap()
 }
 
 /// Asks the NameServer and the broker over new connections.
@@ -150,12 +150,12 @@ async fn both_sides_verify_and_a_new_certificate_needs_no_restart() {
     assert!(reach(&cluster, presenting(&other.file, &client)).await.unwrap_err().contains("UnknownIssuer"));
 
     other.issue("server", "127.0.0.1");
-    until(&real::env(), async || reach(&cluster, presenting(&other.file, &client)).await.ok()).await;
+    eventually(async || reach(&cluster, presenting(&other.file, &client)).await.ok()).await;
     ours.issue("server", "another.example");
     let is_misnamed = async || {
         reach(&cluster, presenting(&ours.file, &client)).await.err().filter(|why| why.contains("not valid for name"))
     };
-    until(&real::env(), is_misnamed).await;
+    eventually(is_misnamed).await;
 }
 
 /// Sends `prefix` and a request of `shop`; `None` if the connection is closed.

@@ -6,7 +6,7 @@ use metaq::proto::remoting::{own_request, request, response, Command};
 use serde_json::{json, Value};
 
 use super::{about_user, policy, protected, User, INNER};
-use crate::cluster::support::send_command;
+use crate::support::send_command;
 
 async fn read(user: &User, command: Command) -> Value {
     serde_json::from_slice(&user.get(command).await.body).unwrap_or(Value::Null)

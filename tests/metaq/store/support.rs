@@ -292,6 +292,15 @@ impl TestDisk {
     }
 }
 
+/// The real world, with a disk that fails on request.
+pub fn failing_world() -> (Env, Arc<Faults>) {
+    let mut env = metaq::env::real::env();
+    let disk = TestDisk::new(env.disk);
+    let faults = Arc::clone(&disk.faults);
+    env.disk = Arc::new(disk);
+    (env, faults)
+}
+
 fn failing(fault: &AtomicBool, error: io::ErrorKind) -> io::Result<()> {
     if fault.load(Ordering::Relaxed) {
         return Err(error.into());

@@ -5,8 +5,7 @@ use metaq::config::nameserver::NameServerSettings;
 use metaq::proto::remoting::response;
 
 use super::*;
-use crate::cli::process::{run, Process};
-use crate::cluster::support::until;
+use crate::support::{eventually, run, serve, Process};
 
 fn query(key: &str, kind: &str) -> Command {
     let mut query = Command::request(request::QUERY_MESSAGE);
@@ -22,7 +21,7 @@ async fn mm_10_index_entries_of_tags_are_no_damage() {
         let root = TempDir::new().unwrap();
         let (broker, client) = start(root.path(), "").await;
         client.send("Orders", "a", &[("TAGS", tag), ("KEYS", "T#paid")]).await;
-        until(&client.env, async || (client.ask(query("T#paid", "K")).await.code == 0).then_some(())).await;
+        eventually(async || client.ask(query("T#paid", "K")).await.code == 0).await;
         broker.stop(LIMIT).await.unwrap();
         let path = root.path().join("commitlog/00000000000000000000");
         let mut log = fs::read(&path).unwrap();
@@ -102,9 +101,7 @@ fn op_4_the_warning_about_a_backup_says_why() {
     let root = TempDir::new().unwrap();
     put(root.path(), "config/topics.json", b"{} x");
     put(root.path(), "config/topics.json.bak", b"{}");
-    let small = "mappedFileSizeCommitLog=4194304";
-    let mut broker =
-        Process::start(&["broker", "--listen", "127.0.0.1:0", "--data", text(root.path()), "--set", small]);
+    let mut broker = Process::spawn(serve::broker(root.path(), &[]));
     let warning = broker.line_with("its backup is used");
     assert!(warning.contains("topics.json") && warning.contains("after the value at byte 3"), "{warning}");
 }

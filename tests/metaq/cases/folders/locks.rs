@@ -8,8 +8,7 @@ use metaq::config::nameserver::NameServerSettings;
 use metaq::Embedded;
 
 use super::*;
-use crate::cli::process::run;
-use crate::cluster::support::bodies;
+use crate::support::{bodies, run};
 
 #[tokio::test]
 async fn opn_1_a_second_broker_on_one_commit_log_does_not_start() {

@@ -1,25 +1,25 @@
 //! Folders that cannot be served whole.
 
 use super::*;
-use crate::cli::process::run;
+use crate::support::run;
 
 const FIRST: &str = "00000000000000000000";
 
 /// The files of a RocksDB. An empty one has a write-ahead log without content.
 fn rocksdb(root: &Path, folder: &str, data: Option<&str>) {
     put(root, &format!("{folder}/CURRENT"), b"MANIFEST-000005\n");
-    put(root, &format!("{folder}/MANIFEST-000005"), &[7; 120]);
-    put(root, &format!("{folder}/OPTIONS-000007"), &[b'#'; 700]);
+    put(root, &format!("{folder}/MANIFEST-000005"), [7; 120]);
+    put(root, &format!("{folder}/OPTIONS-000007"), [b'#'; 700]);
     put(root, &format!("{folder}/000004.log"), b"");
     if let Some(name) = data {
-        put(root, &format!("{folder}/{name}"), &[7; 200]);
+        put(root, &format!("{folder}/{name}"), [7; 200]);
     }
 }
 
 /// A queue whose one entry points to the log's first record.
 fn queue(root: &Path, topic: &str) {
     let entry = &fs::read(root.join("consumequeue/Orders/0").join(FIRST)).unwrap()[..20];
-    put(root, &format!("consumequeue/{topic}/0/{FIRST}"), &[entry, &[0; 1980]].concat());
+    put(root, &format!("consumequeue/{topic}/0/{FIRST}"), [entry, &[0; 1980]].concat());
 }
 
 fn copy_of(root: &TempDir) -> TempDir {
@@ -49,13 +49,13 @@ async fn opn_2_queues_checkpoint_and_offsets_each_tell_of_a_log() {
     let whole = apaches().await;
     for witness in [&format!("consumequeue/Orders/0/{FIRST}"), "checkpoint", "config/consumerOffset.json"] {
         let root = TempDir::new().unwrap();
-        put(root.path(), witness, &fs::read(whole.path().join(witness)).unwrap());
+        put(root.path(), witness, fs::read(whole.path().join(witness)).unwrap());
         assert!(refusal(root.path(), "").await.contains("holds no commit log segment"), "{witness}");
     }
     // The way out.
     let root = TempDir::new().unwrap();
     for table in ["config/topics.json", "config/subscriptionGroup.json"] {
-        put(root.path(), table, &fs::read(whole.path().join(table)).unwrap());
+        put(root.path(), table, fs::read(whole.path().join(table)).unwrap());
     }
     start(root.path(), "").await.0.stop(LIMIT).await.unwrap();
 }
@@ -90,7 +90,7 @@ async fn opn_2_files_of_another_size_are_refused_without_a_change() {
         assert!(refusal(root.path(), setting).await.contains(setting.split('=').next().unwrap()));
     }
     let one = TempDir::new().unwrap();
-    put(one.path(), &format!("commitlog/{FIRST}"), &fs::read(root.path().join("commitlog").join(FIRST)).unwrap());
+    put(one.path(), &format!("commitlog/{FIRST}"), fs::read(root.path().join("commitlog").join(FIRST)).unwrap());
     assert!(refusal(one.path(), "mappedFileSizeCommitLog=16384").await.contains("has 8192 bytes"));
     assert_whole(root.path()).await;
 }
@@ -157,10 +157,10 @@ async fn mm_5_what_a_stock_broker_leaves_is_not_refused() {
     rocksdb(root.path(), "config/users", Some("000009.sst"));
     queue(root.path(), "rmq_sys_wheel_timer");
     fs::create_dir_all(root.path().join("batchconsumequeue/Unused/0")).unwrap();
-    put(root.path(), &format!("compaction/compactionLog/Unused/0/{FIRST}"), &[0; 4096]);
+    put(root.path(), &format!("compaction/compactionLog/Unused/0/{FIRST}"), [0; 4096]);
     put(root.path(), "compaction/position-checkpoint", b"{}");
     put(root.path(), "config/topicQueueMapping.json", br#"{"dataVersion":{},"topicQueueMappingInfoMap":{}}"#);
-    put(root.path(), "timerwheel", &[0; 4096]);
+    put(root.path(), "timerwheel", [0; 4096]);
     put(root.path(), "abort.bak", b"");
     assert_whole(root.path()).await;
 }

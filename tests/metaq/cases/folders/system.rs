@@ -8,7 +8,7 @@ use metaq::env::{BoxFuture, DirEntry, Disk, File, FileLock, Mapping, Metadata, O
 use metaq::proto::remoting::response;
 
 use super::*;
-use crate::cluster::support::{bodies, send_command};
+use crate::support::{bodies, send_command};
 
 /// The real disk as a copy-on-write file system: once it is full every write fails, also into space that was taken.
 struct CopyOnWrite<T: ?Sized> {
@@ -86,7 +86,7 @@ async fn mm_7_a_full_copy_on_write_disk_refuses_sends() {
     let (mut env, root, is_full) = (real::env(), TempDir::new().unwrap(), Arc::new(AtomicBool::new(false)));
     env.disk = Arc::new(CopyOnWrite { is_full: Arc::clone(&is_full), inner: env.disk });
     let broker = BrokerHandle::start_with(&env, config(root.path(), ""), any_port()).await.unwrap();
-    let client = Client::connect(&env, broker.address()).await;
+    let client = Client::connect(broker.address()).await;
     client.send("Orders", "kept", &[]).await;
     is_full.store(true, Ordering::Relaxed);
     assert_eq!(client.ask(send_command("Orders", "refused", &[])).await.code, response::SERVICE_NOT_AVAILABLE);

@@ -4,8 +4,8 @@ use metaq::proto::body::{to_vec, ConsumerData, HeartbeatData};
 use metaq::proto::filter::SubscriptionData;
 use metaq::proto::remoting::{request, Command};
 
-use super::{client_of, Cluster};
-use crate::cluster::support::{heartbeat, until};
+use super::start_broker;
+use crate::support::{eventually, heartbeat, Client, Server};
 
 const HOSTILE: &str = "\x1b[31mRED\x1b]0;title\x07\nFORGED\u{202e}it's`x`$(y)\\";
 
@@ -17,12 +17,12 @@ fn assert_harmless(text: &str) {
 
 #[tokio::test]
 async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
-    let cluster = Cluster::start();
-    let broker = cluster.broker("").await;
+    let cluster = Server::start_nameserver(&[]);
+    let broker = start_broker(&cluster, "").await;
     let client = broker.client().await;
     client.send("a|b", HOSTILE, &[("UNIQ_KEY", HOSTILE), ("KEYS", "k")]).await;
     let find = ["message", "find", "a|b", "-k", "k"];
-    let found = until(&client.env, async || Some(cluster.run(&find).await).filter(|ran| ran.code == Some(0))).await;
+    let found = eventually(async || Some(cluster.run_async(&find).await).filter(|ran| ran.code == Some(0))).await;
     assert_harmless(&format!("{}{}", found.out, found.err));
 
     let hint = found.err.lines().find_map(|line| line.strip_prefix("hint: see a message's details with `")).unwrap();
@@ -31,21 +31,21 @@ async fn op_15_commands_escape_clients_text_and_a_hint_can_be_pasted() {
     assert_eq!(String::from_utf8(words).unwrap(), format!("message\0show\0{HOSTILE}\0--topic\0a|b\0"));
 
     for args in [&find[..], &["tail", "a|b", "--from", "begin", "--max", "1"]] {
-        let json = cluster.run(&[args, &["--json"]].concat()).await.out;
+        let json = cluster.run_async(&[args, &["--json"]].concat()).await.out;
         assert_harmless(&json);
         let value: serde_json::Value = serde_json::from_str(&json).unwrap();
         assert_eq!(value.get(0).unwrap_or(&value)["body"], HOSTILE, "programs get the text whole");
     }
-    let error = cluster.run(&["group", "show", HOSTILE]).await;
+    let error = cluster.run_async(&["group", "show", HOSTILE]).await;
     assert!(error.err.contains("RED"), "{error:?}");
     assert_harmless(&error.err);
 }
 
 #[tokio::test]
 async fn op_15_each_event_is_one_bounded_line_of_the_log() {
-    let cluster = Cluster::start();
-    let (broker, address) = cluster.process("a", &[]);
-    let (first, second) = (client_of(&address).await, client_of(&address).await);
+    let cluster = Server::start_nameserver(&[]);
+    let broker = cluster.start_broker("a", &[]);
+    let (first, second) = (broker.client().await, broker.client().await);
     first.get(heartbeat(HOSTILE, "cg", "Orders", ("*", 1))).await;
     let topic = |n| SubscriptionData { topic: format!("Topic{n}"), sub_string: "*".into(), ..Default::default() };
     let subscription_data_set = (0..2000).map(topic).collect();
@@ -54,10 +54,12 @@ async fn op_15_each_event_is_one_bounded_line_of_the_log() {
         HeartbeatData { client_id: "long".repeat(5000), consumer_data_set: vec![consumer], ..Default::default() };
     second.get(Command::request(request::HEART_BEAT).with_body(to_vec(&data))).await;
     let unknown = "\x1b[31mRED\\nFORGED\u{202e}=1";
-    client_of(&cluster.address).await.ask(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body(unknown)).await;
-    for process in [broker, cluster.nameserver] {
-        process.signal(libc::SIGTERM);
-        let ended = process.ended();
+    Client::connect(cluster.nameserver())
+        .await
+        .ask(Command::request(request::UPDATE_NAMESRV_CONFIG).with_body(unknown))
+        .await;
+    for server in [broker, cluster] {
+        let ended = server.end(libc::SIGTERM);
         assert!(ended.says("RED"), "{ended:?}");
         for line in ended.lines_with("") {
             assert_harmless(line);

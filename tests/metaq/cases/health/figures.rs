@@ -1,25 +1,18 @@
 //! Figures that tools print, each compared with a known count.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metaq::proto::body::{from_slice, KvTable};
 use metaq::proto::remoting::{request, response, Command};
 
-use super::{client_of, Cluster};
-use crate::cluster::support::{messages, pull_command, send_command, until, Broker, Client};
-
-async fn runtime(client: &Client) -> BTreeMap<String, String> {
-    let answer = client.get(Command::request(request::GET_BROKER_RUNTIME_INFO)).await;
-    from_slice::<KvTable>(&answer.body).unwrap().table
-}
+use super::{json_of, start_broker};
+use crate::support::{eventually, messages, pull_command, send_command, Broker, Client, Server};
 
 #[tokio::test]
 async fn opn_26_settings_name_the_address_that_is_listened_on() {
-    let cluster = Cluster::start();
-    let answer = client_of(&cluster.address).await.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
+    let cluster = Server::start_nameserver(&[]);
+    let answer = Client::connect(cluster.nameserver()).await.get(Command::request(request::GET_NAMESRV_CONFIG)).await;
     let settings = String::from_utf8(answer.body).unwrap();
-    let (host, port) = cluster.address.rsplit_once(':').unwrap();
+    let (host, port) = cluster.nameserver().rsplit_once(':').unwrap();
     for line in [format!("bindAddress={host}"), format!("listenPort={port}")] {
         assert!(settings.lines().any(|own| own == line), "{line}: {settings}");
     }
@@ -27,8 +20,9 @@ async fn opn_26_settings_name_the_address_that_is_listened_on() {
 
 #[tokio::test]
 async fn opn_26_counts_of_the_day_are_the_messages_of_applications() {
-    let cluster = Cluster::start();
-    let broker = cluster.broker("traceTopicEnable=true\nmsgTraceTopicName=Traces\nmessageDelayLevel=1s\n").await;
+    let cluster = Server::start_nameserver(&[]);
+    let broker =
+        start_broker(&cluster, "traceTopicEnable=true\nmsgTraceTopicName=Traces\nmessageDelayLevel=1s\n").await;
     let client = broker.client().await;
     for _ in 0..11 {
         client.send("Orders", "a", &[]).await;
@@ -41,26 +35,26 @@ async fn opn_26_counts_of_the_day_are_the_messages_of_applications() {
     for (topic, count) in [("Orders", 12), ("Traces", 4)] {
         assert_eq!(messages(&client.pull("cg", topic, 0, Duration::ZERO).await.body).len(), count);
     }
-    let table = runtime(&client).await;
+    let table = client.runtime_info().await;
     assert_eq!([&table["msgPutTotalTodayNow"], &table["msgGetTotalTodayNow"]], ["12", "12"]);
-    let stats = cluster.json(&["cluster", "stats"]).await;
+    let stats = json_of(&cluster, "cluster stats").await;
     assert_eq!([&stats[0]["inToday"], &stats[0]["outToday"]], [12, 12]);
     assert_eq!(stats[0]["logBytes"], broker.handle().shared().store.end().0);
 
     client.join("member", "cg", "Orders", metaq::proto::remoting::Language::Java).await;
     broker.handle().registered().await;
-    let traffic = cluster.run(&["topic", "stats", "Orders", "--format", "{inToday} {outToday}"]).await;
+    let traffic = cluster.run_async(&["topic", "stats", "Orders", "--format", "{inToday} {outToday}"]).await;
     assert_eq!(traffic.out, "12 12\n", "in the broker's first hour: {traffic:?}");
 }
 
 /// A SYNC_MASTER without a slave stores each message and answers SLAVE_NOT_AVAILABLE.
 #[tokio::test]
 async fn opn_29_audit_counts_only_send_ok_as_acknowledged() {
-    let cluster = Cluster::start();
-    let broker = cluster.broker("brokerRole=SYNC_MASTER\ninSyncReplicas=2\n").await;
-    let history = cluster.directory.path().join("history");
+    let cluster = Server::start_nameserver(&[]);
+    let broker = start_broker(&cluster, "brokerRole=SYNC_MASTER\ninSyncReplicas=2\n").await;
+    let history = cluster.directory().join("history");
     let args = ["audit", "run", "--topic", "T", "--seconds", "0.5", "--consumers", "0", "--record-only", "--history"];
-    let ran = cluster.run(&[&args[..], &[history.to_str().unwrap()]].concat()).await;
+    let ran = cluster.run_async(&[&args[..], &[history.to_str().unwrap()]].concat()).await;
     assert!(broker.handle().shared().store.statistics().messages_appended > 0, "{ran:?}");
     assert!(ran.err.lines().any(|line| line.starts_with("0 messages acknowledged, ")), "{ran:?}");
     assert!(ran.err.contains("not SEND_OK"), "{ran:?}");
@@ -79,7 +73,7 @@ async fn mm_17_put_latencies_are_measured() {
     for answer in futures::future::join_all(sends).await {
         assert_eq!(answer.code, response::FLUSH_SLAVE_TIMEOUT);
     }
-    let table = runtime(&client).await;
+    let table = client.runtime_info().await;
     let number = |key: &str| table[key].parse::<f64>().unwrap();
     let longest = number("putMessageEntireTimeMax");
     for key in ["putLatency99", "putLatency999"] {
@@ -92,8 +86,8 @@ async fn mm_17_put_latencies_are_measured() {
 
 #[tokio::test]
 async fn mm_17_parked_pulls_have_a_key_of_their_own() {
-    let cluster = Cluster::start();
-    let broker = cluster.broker("").await;
+    let cluster = Server::start_nameserver(&[]);
+    let broker = start_broker(&cluster, "").await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
     for _ in 0..3 {
@@ -101,7 +95,7 @@ async fn mm_17_parked_pulls_have_a_key_of_their_own() {
         tokio::spawn(async move { client.ask(pull_command("cg", "Orders", 1, Duration::from_secs(15))).await });
     }
     let table =
-        until(&client.env, async || Some(runtime(&client).await).filter(|table| table["parkedPulls"] == "3")).await;
+        eventually(async || Some(client.runtime_info().await).filter(|table| table["parkedPulls"] == "3")).await;
     assert_eq!(table["pullThreadPoolQueueSize"], "0");
-    assert_eq!(cluster.json(&["cluster", "stats"]).await[0]["waitingPulls"], 3);
+    assert_eq!(json_of(&cluster, "cluster stats").await[0]["waitingPulls"], 3);
 }

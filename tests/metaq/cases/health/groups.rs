@@ -9,8 +9,7 @@ use metaq::proto::body::{
 use metaq::proto::remoting::requests::{DeleteSubscriptionGroup, UpdateAndGetGroupForbidden};
 use metaq::proto::remoting::{request, Command, Language};
 
-use super::{client_of, Cluster};
-use crate::cluster::support::{until, Broker, Client};
+use crate::support::{eventually, set_flags, update_settings, Broker, Client, Server};
 
 /// No periodic save folds the journal into the file during a test.
 const NO_TICKS: &str = "flushConsumerOffsetInterval=600000";
@@ -54,16 +53,17 @@ async fn op_14_a_new_group_costs_the_same_bytes_among_300_and_among_3000() {
 
 #[tokio::test]
 async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
-    let cluster = Cluster::start();
+    let cluster = Server::start_nameserver(&[]);
     let as_master = ["brokerName=broker-a", NO_TICKS];
     let as_slave = ["brokerName=broker-a", NO_TICKS, "brokerId=1", "brokerRole=SLAVE"];
-    let (master, slave) = (cluster.process("master", &as_master), cluster.process("slave", &as_slave));
-    let (client, copy) = (client_of(&master.1).await, client_of(&slave.1).await);
+    let (master, slave) =
+        (cluster.start_broker("master", &set_flags(&as_master)), cluster.start_broker("slave", &set_flags(&as_slave)));
+    let (client, copy) = (master.client().await, slave.client().await);
     let copied = async || {
         let expected = groups(&client).await;
-        until(&client.env, async || (groups(&copy).await == expected).then_some(())).await;
+        eventually(async || groups(&copy).await == expected).await;
         // The slave's keeper works in order: this is answered after the groups are saved.
-        copy.get(Command::request(request::UPDATE_BROKER_CONFIG).with_body("slaveReadEnable=true")).await;
+        copy.get(update_settings("slaveReadEnable=true")).await;
         expected
     };
     create(&client, 0..300).await;
@@ -79,9 +79,9 @@ async fn op_14_journaled_groups_reach_the_slave_and_survive_a_kill_of_both() {
     assert_eq!(expected.forbidden_table.keys().collect::<Vec<_>>(), ["g0008"]);
     drop((master, slave));
     for (folder, settings) in [("slave", &as_slave[..]), ("master", &as_master[..])] {
-        assert!(!files(&cluster.directory.path().join(folder))[1].is_empty(), "the {folder} has a journal");
-        let (_process, address) = cluster.process(folder, settings);
-        assert!(groups(&client_of(&address).await).await == expected, "the {folder} lost a change");
+        assert!(!files(&cluster.directory().join(folder))[1].is_empty(), "the {folder} has a journal");
+        let broker = cluster.start_broker(folder, &set_flags(settings));
+        assert!(groups(&broker.client().await).await == expected, "the {folder} lost a change");
     }
 }
 
@@ -99,7 +99,7 @@ async fn op_14_joins_are_told_together_and_the_last_one_reaches_everybody() {
     }
     before_last.push(0);
     let all_told = || members.iter().zip(&before_last).all(|(member, before)| told(member) > *before);
-    until(&broker.env, async || all_told().then_some(())).await;
+    eventually(async || all_told()).await;
     // One notice for each join and member would be 11,325.
     let seconds = (broker.env.clock.monotonic() - begun).as_secs() as usize + 2;
     let notices: usize = members.iter().map(told).sum();

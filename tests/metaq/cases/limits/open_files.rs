@@ -8,8 +8,8 @@ use metaq::proto::body::{to_vec, TopicConfig, TopicConfigList};
 use metaq::proto::remoting::{request, Command};
 use tempfile::TempDir;
 
-use super::support::{eventually, Peer, Server};
-use crate::cluster::support::{messages, pull_command, send_command, Broker};
+use super::{broker_port, start};
+use crate::support::{eventually, eventually_blocking, messages, pull_command, send_command, Broker, Peer, Server};
 
 const OPEN_FILES: u32 = 128;
 /// Each has one queue.
@@ -31,7 +31,7 @@ fn make_topics(count: usize) -> Command {
 }
 
 fn fill(server: &Server) {
-    let mut peer = Peer::connect(server.broker);
+    let mut peer = Peer::connect(server.broker());
     peer.get(&make_topics(TOPICS));
     for number in 0..TOPICS {
         peer.get(&send_command(&topic(number), &body(number), &[("KEYS", "a b c d")]));
@@ -39,12 +39,15 @@ fn fill(server: &Server) {
 }
 
 fn assert_all_are_read(server: &Server) {
-    let mut peer = Peer::connect(server.broker);
+    let mut peer = Peer::connect(server.broker());
     for number in 0..TOPICS {
         let found = messages(&peer.get(&pull_command("cg", &topic(number), 0, Duration::ZERO)).body);
         assert!(found.len() == 1 && found[0].body == body(number), "{number}");
     }
-    assert!(!server.log().contains("Too many open files"));
+}
+
+fn assert_never_out_of_files(server: Server) {
+    assert!(!server.end(libc::SIGKILL).says("Too many open files"));
 }
 
 fn files_in(directory: &Path, below: &str) -> usize {
@@ -58,39 +61,39 @@ fn files_in(directory: &Path, below: &str) -> usize {
 #[test]
 fn opn_10_a_store_with_more_files_than_may_be_open_serves_all_and_starts_again() {
     let data = TempDir::new().unwrap();
-    let server = Server::start(data.path(), OPEN_FILES, &TINY_FILES);
+    let server = start(data.path(), OPEN_FILES, &TINY_FILES);
     fill(&server);
-    eventually("queue and index files", || {
-        ["consumequeue", "index"].map(|kind| files_in(data.path(), kind) >= TOPICS) == [true; 2]
-    });
+    eventually_blocking(|| ["consumequeue", "index"].map(|kind| files_in(data.path(), kind) >= TOPICS) == [true; 2]);
     assert!(files_in(data.path(), "commitlog") >= TOPICS);
     assert_all_are_read(&server);
-    server.wait_for("more consume queue files are in use than may stay open");
-    drop(server);
-    assert_all_are_read(&Server::start(data.path(), OPEN_FILES, &TINY_FILES));
+    server.process.wait_for("more consume queue files are in use than may stay open");
+    assert_never_out_of_files(server);
+    let server = start(data.path(), OPEN_FILES, &TINY_FILES);
+    assert_all_are_read(&server);
+    assert_never_out_of_files(server);
 }
 
 #[test]
 fn opn_10_connections_take_no_files_from_the_store_or_from_other_ports() {
     let data = TempDir::new().unwrap();
-    let server = Server::start(data.path(), OPEN_FILES, &[]);
-    let mut first = Peer::connect(server.broker);
+    let server = start(data.path(), OPEN_FILES, &[]);
+    let mut first = Peer::connect(server.broker());
     first.get(&make_topics(TOPICS));
-    let ports = [server.broker, server.broker_port(1)];
+    let ports = [server.broker(), broker_port(&server, 1)];
     let crowd: Vec<Peer> = (0..2 * OPEN_FILES as usize).map(|n| Peer::connect(ports[n % 2])).collect();
-    server.wait_for("client connections have used up their share of the open files");
-    server.wait_for("replication connections have used up their share of the open files");
+    server.process.wait_for("client connections have used up their share of the open files");
+    server.process.wait_for("replication connections have used up their share of the open files");
 
     for number in 0..TOPICS {
         first.get(&send_command(&topic(number), "a", &[]));
     }
     first.get(&make_topics(TOPICS + 1));
-    eventually("queue files", || files_in(data.path(), "consumequeue") >= TOPICS);
-    Peer::connect(server.nameserver).get(&Command::request(request::GET_BROKER_CLUSTER_INFO));
+    eventually_blocking(|| files_in(data.path(), "consumequeue") >= TOPICS);
+    Peer::connect(server.process.address("nameserver")).get(&Command::request(request::GET_BROKER_CLUSTER_INFO));
 
     drop(crowd);
-    eventually("a new connection", || Peer::connect(server.broker).ask(&send_command(&topic(0), "b", &[])).is_ok());
-    assert!(!server.log().contains("Too many open files"));
+    eventually_blocking(|| Peer::connect(server.broker()).ask(&send_command(&topic(0), "b", &[])).is_ok());
+    assert_never_out_of_files(server);
 }
 
 /// Queue files below `directory` that this process has open.
@@ -113,10 +116,8 @@ async fn opn_10_brokers_of_one_process_share_the_queue_files() {
         }
         broker
     };
-    let until_open = async |broker: &Broker, files| {
-        crate::cluster::support::until(&env, async || (open_queue_files(broker.directory()) == files).then_some(()))
-            .await
-    };
+    let until_open =
+        async |broker: &Broker, files| eventually(async || open_queue_files(broker.directory()) == files).await;
     let first = with_queues().await;
     until_open(&first, 32).await;
     let second = with_queues().await;
@@ -127,8 +128,8 @@ async fn opn_10_brokers_of_one_process_share_the_queue_files() {
 #[test]
 fn sessions_max_counts_both_ports_of_a_broker() {
     let data = TempDir::new().unwrap();
-    let server = Server::start(data.path(), 1024, &["sessionsMax=2"]);
-    let mut peers = [server.broker, server.broker_port(-2)].map(Peer::connect);
+    let server = start(data.path(), 1024, &["sessionsMax=2"]);
+    let mut peers = [server.broker(), broker_port(&server, -2)].map(Peer::connect);
     peers.iter_mut().for_each(|peer| drop(peer.get(&make_topics(1))));
-    assert!(Peer::connect(server.broker_port(-2)).is_closed());
+    assert!(Peer::connect(broker_port(&server, -2)).is_closed());
 }

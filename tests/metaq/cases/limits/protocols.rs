@@ -2,15 +2,18 @@
 
 use tempfile::TempDir;
 
-use super::support::{eventually, Peer, Server};
+use super::{broker_port, start};
+use crate::support::{eventually_blocking, Peer};
 
 /// Each connection is closed, and the line about it has `name`.
 fn assert_named(beginnings: &[(&[u8], &str)]) {
     // A server for each port, since it logs a failed handshake only every few seconds.
     for index in 0..4 {
         let data = TempDir::new().unwrap();
-        let server = Server::start(data.path(), 1024, &[]);
-        let port = [server.nameserver, server.broker, server.broker_port(-2), server.broker_port(1)][index];
+        let server = start(data.path(), 1024, &[]);
+        let port =
+            [server.process.address("nameserver"), server.broker(), broker_port(&server, -2), broker_port(&server, 1)]
+                [index];
         for (beginning, name) in beginnings {
             let mut peer = Peer::connect(port);
             let address = format!("peer={} ", peer.0.local_addr().unwrap());
@@ -19,9 +22,9 @@ fn assert_named(beginnings: &[(&[u8], &str)]) {
             // A TLS alert of seven bytes may come first.
             assert!((0..=7).any(|_| peer.is_closed()), "{name} on {port}");
             let is_named = |line: &str| line.contains(&address) && line.contains(name);
-            eventually(&format!("{name} on {port}"), || server.log().lines().any(is_named));
+            eventually_blocking(|| server.process.log().lines().any(is_named).then_some(()).ok_or((name, port)));
         }
-        assert!(!server.log().contains("exceeds the limit"));
+        assert!(!server.end(libc::SIGKILL).says("exceeds the limit"));
     }
 }
 

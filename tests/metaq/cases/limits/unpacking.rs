@@ -13,7 +13,7 @@ use metaq::env::Millis;
 use metaq::proto::remoting::requests::{SendHeader, SendNames};
 use metaq::proto::remoting::{request, Command, Text};
 
-use crate::client::support::{until, Cluster, LIMIT};
+use crate::support::{eventually, run_command_async, under_ulimit, Cluster, Ended, Tools, LIMIT};
 
 /// Two do not fit one batch of 64 MiB, and seven not the 256 MiB of a consumer or a query.
 const BODY_BYTES: usize = 40 << 20;
@@ -38,7 +38,7 @@ async fn send(cluster: &Cluster, queue_id: i32, body: &[u8]) {
     };
     let code = request::SEND_MESSAGE_V2;
     let command = Command::request(code).with_ext(&(SendNames::of(code), &header)).with_body(body.to_vec());
-    cluster.brokers[0].as_ref().unwrap().client().await.get(command).await;
+    cluster.broker(0).client().await.get(command).await;
 }
 
 async fn cluster_with(queues: i32, messages: i32) -> Cluster {
@@ -71,8 +71,8 @@ impl Seen {
     }
 
     /// Waits for `messages`; returns the most that were held at once.
-    async fn all(&self, cluster: &Cluster, messages: usize) -> usize {
-        until(&cluster.env, async || (self.places.lock().unwrap().len() == messages).then_some(())).await;
+    async fn all(&self, messages: usize) -> usize {
+        eventually(async || self.places.lock().unwrap().len() == messages).await;
         self.held_max.load(Ordering::Relaxed)
     }
 }
@@ -97,7 +97,7 @@ async fn op_13_concurrent_calls_share_one_bound() {
     let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let listener = move |messages| Arc::clone(&by_listener).hold(messages).map(|()| Action::Done);
     let _consumer = builder.concurrently_in_batches(4, listener).await.unwrap();
-    assert!(seen.all(&cluster, 8).await <= 6);
+    assert!(seen.all(8).await <= 6);
 }
 
 #[tokio::test]
@@ -107,7 +107,7 @@ async fn op_13_orderly_calls_share_one_bound() {
     let builder = client.push_consumer("cg").subscribe("Orders", "*").consume_from(ConsumeFrom::First);
     let listener = move |message| Arc::clone(&by_listener).hold(vec![message]).map(|()| OrderlyAction::Done);
     let _consumer = builder.orderly(listener).await.unwrap();
-    assert!(seen.all(&cluster, 8).await <= 6);
+    assert!(seen.all(8).await <= 6);
 }
 
 #[tokio::test]
@@ -118,14 +118,14 @@ async fn op_13_a_scheduled_pull_unpacks_one_bounded_batch() {
     let task =
         move |_, messages| Arc::clone(&by_task).hold(messages).map(|()| NextPull::After(Duration::from_millis(5)));
     let _consumer = builder.scheduled(task).await.unwrap();
-    assert_eq!(seen.all(&cluster, 3).await, 1);
+    assert_eq!(seen.all(3).await, 1);
 }
 
 #[tokio::test]
 async fn op_13_a_query_leaves_packed_what_passes_its_bound() {
     let cluster = cluster_with(1, 8).await;
     let admin = cluster.client().admin();
-    let found = until(&cluster.env, async || {
+    let found = eventually(async || {
         let found = admin.messages_by_key("Orders", "k", Millis(0), Millis(i64::MAX), 64).await.unwrap();
         (found.len() == 8).then_some(found)
     })
@@ -138,12 +138,9 @@ async fn op_13_a_query_leaves_packed_what_passes_its_bound() {
 
 /// Runs a command that has to succeed with 768 MiB of data at most; returns its standard output and error.
 async fn run_within_memory(cluster: &Cluster, args: &str) -> (String, String) {
-    let mut shell = std::process::Command::new("sh");
-    shell.args(["-c", &format!("ulimit -d 786432; exec \"$0\" {args}"), env!("CARGO_BIN_EXE_metaq")]);
-    shell.env("NAMESRV_ADDR", cluster.nameserver()).env("HOME", env!("CARGO_TARGET_TMPDIR"));
-    let output = tokio::task::spawn_blocking(move || shell.output().unwrap()).await.unwrap();
-    let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    assert!(output.status.success(), "{args}: {err}");
+    let command = under_ulimit("-d 786432", &Tools::new(cluster.nameserver()).command(args));
+    let Ended { code, out, err } = run_command_async(command).await;
+    assert_eq!(code, Some(0), "{args}: {err}");
     (out, err)
 }
 
@@ -151,13 +148,13 @@ async fn run_within_memory(cluster: &Cluster, args: &str) -> (String, String) {
 async fn op_13_commands_stay_within_memory_and_say_what_is_packed() {
     let cluster = cluster_with(24, 24).await;
     for tail in ["tail Orders --from begin", "tail Orders --from begin -g cg"] {
-        let (out, err) = run_within_memory(&cluster, &format!("{tail} --max 1 --format '{{offset}}'")).await;
+        let (out, err) = run_within_memory(&cluster, &format!("{tail} --max 1 --format {{offset}}")).await;
         assert!(out == "0\n" && !err.contains("warning"), "{out} {err}");
     }
     let (_, err) = run_within_memory(&cluster, "message find Orders --key k").await;
     assert!(err.contains("is shown compressed"), "{err}");
 
     send(&cluster, 0, &packed(65 << 20)).await;
-    let (_, err) = run_within_memory(&cluster, "tail Orders --queue 0 --from 1 --format '{offset}'").await;
+    let (_, err) = run_within_memory(&cluster, "tail Orders --queue 0 --from 1 --format {offset}").await;
     assert!(err.contains("is shown compressed") && err.contains("more than 67108864 bytes"), "{err}");
 }

@@ -3,24 +3,25 @@
 use metaq::proto::remoting::{request, response, Command};
 use serde_json::json;
 
-use super::{ask_json, batch, put_topic, store_topic};
-use crate::cli::process::Process;
-use crate::client::support::Cluster;
-use crate::cluster::support::{bodies, free_port, send_command, until, Broker};
+use super::{ask_json, batch, store_topic};
+use crate::support::{
+    bodies, create_group, create_topic, eventually, send_command, serve, set_flags, Broker, Cluster, Server,
+    SMALL_INDEX,
+};
 
 #[tokio::test]
 async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
     for attribute in ["cleanup.policy=COMPACTION", "queue.type=BatchCQ", "message.type=LITE"] {
-        let refused = client.ask(put_topic("Orders", (1, 1), &format!("+{attribute}"))).await;
+        let refused = client.ask(create_topic("Orders", 1, &format!("+{attribute}"))).await;
         assert_ne!(refused.code, response::SUCCESS);
         assert!(refused.remark.unwrap().contains(&format!("{attribute} is not supported")));
     }
     assert!(broker.handle().shared().topic_directory.get("Orders").is_none());
-    client.get(put_topic("Orders", (1, 1), "+reserve.time=-1,+cleanup.policy=DELETE,+queue.type=SimpleCQ")).await;
+    client.get(create_topic("Orders", 1, "+reserve.time=-1,+cleanup.policy=DELETE,+queue.type=SimpleCQ")).await;
     let group = json!({"groupName": "cg", "attributes": {"+priority.factor": "101"}}).to_string();
-    let refused = client.ask(Command::request(request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP).with_body(group)).await;
+    let refused = client.ask(create_group(group)).await;
     assert!(refused.remark.unwrap().contains("key: priority.factor value: 101"));
 }
 
@@ -28,8 +29,8 @@ async fn mm_11_attributes_that_are_not_served_are_refused_by_name() {
 async fn op_10_a_deduplication_window_above_a_week_is_refused() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    client.get(put_topic("Orders", (1, 1), "+deduplication.window=604800000")).await;
-    let refused = client.ask(put_topic("Orders", (1, 1), "+deduplication.window=604800001")).await;
+    client.get(create_topic("Orders", 1, "+deduplication.window=604800000")).await;
+    let refused = client.ask(create_topic("Orders", 1, "+deduplication.window=604800001")).await;
     assert_ne!(refused.code, response::SUCCESS);
     assert!(refused.remark.unwrap().contains("604800000 ms (one week)"));
 }
@@ -55,13 +56,7 @@ async fn mm_11_a_folder_with_unserved_attributes_opens_with_a_warning_for_each()
     let (store, _) = Broker::start("").await.stop_and_keep().await;
     store_topic(store.path(), "Compact", &json!({"cleanup.policy": "COMPACTION", "queue.type": "BatchCQ"}));
     store_topic(store.path(), "Lite", &json!({"lite.topic.expiration": "5", "reserve.time": "-1"}));
-    let files = ["--set", "mappedFileSizeCommitLog=4194304", "--set", "mappedFileSizeConsumeQueue=20000"];
-    let index = ["--set", "maxHashSlotNum=1000", "--set", "maxIndexNum=4000"];
-    let broker = ["broker", "--listen", "127.0.0.1:0", "--data", store.path().to_str().unwrap()];
-    let mut process = Process::start(&[&broker[..], &files, &index].concat());
-    process.line("ready");
-    process.signal(libc::SIGTERM);
-    let ended = process.ended();
+    let ended = Server::spawn(serve::broker(store.path(), &set_flags(&SMALL_INDEX))).end(libc::SIGTERM);
     let warnings: Vec<_> = ended.lines_with("unsupported attribute").collect();
     assert_eq!(warnings.len(), 3, "{ended:?}");
     for (line, (topic, key)) in warnings.iter().zip([
@@ -75,21 +70,19 @@ async fn mm_11_a_folder_with_unserved_attributes_opens_with_a_warning_for_each()
 
 #[tokio::test]
 async fn mm_11_such_a_topic_can_be_updated_and_a_slave_copies_it() {
-    let mut cluster = Cluster::start(1, &format!("haListenPort={}\n", free_port())).await;
+    let mut cluster = Cluster::start(1, "").await;
     let stored = json!({"queue.type": "BatchCQ", "lite.topic.expiration": "5"});
     let master = cluster.brokers[0].take().unwrap();
     let master = master.restarted_after(async |_, store| store_topic(store, "Old", &stored)).await;
     master.handle().registered().await;
     let client = master.client().await;
-    client.get(put_topic("Old", (2, 2), "+queue.type=BatchCQ,+lite.topic.expiration=5")).await;
+    client.get(create_topic("Old", 2, "+queue.type=BatchCQ,+lite.topic.expiration=5")).await;
     client.send("Old", "a", &[]).await;
 
-    let role = format!("brokerRole=SLAVE\nbrokerId=1\nslaveReadEnable=true\nhaListenPort={}\n", free_port());
-    let slave = Broker::start(&format!("{role}namesrvAddr={}\n", cluster.nameserver())).await;
-    client.get(put_topic("Young", (1, 1), "")).await;
+    let slave = cluster.start_broker("brokerRole=SLAVE\nbrokerId=1\nslaveReadEnable=true\n").await;
+    client.get(create_topic("Young", 1, "")).await;
     let shared = slave.handle().shared();
-    until(&slave.env, async || shared.topic_directory.get("Young").filter(|_| shared.store.stored_end("Old", 0) == 1))
-        .await;
+    eventually(async || shared.topic_directory.get("Young").filter(|_| shared.store.stored_end("Old", 0) == 1)).await;
     let at_slave = slave.client().await;
     let config = ask_json(&at_slave, Command::request(request::GET_TOPIC_CONFIG).with("topic", "Old")).await;
     assert_eq!(config["attributes"], stored);

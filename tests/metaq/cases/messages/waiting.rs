@@ -10,8 +10,7 @@ use metaq::proto::message::ids::parse_offset_message_id;
 use metaq::proto::remoting::{request, Command};
 use metaq::proto::QueueOffset;
 
-use super::put_topic;
-use crate::cluster::support::{bodies, messages, pull_command, send_command, until, Broker, Client, Message};
+use crate::support::{bodies, create_topic, eventually, messages, pull_command, send_command, Broker, Client, Message};
 
 const SEGMENT: u64 = 65_536;
 /// Segments expire at once and are deleted in every hour, however full the disk is.
@@ -55,7 +54,7 @@ async fn fill_segments(client: &Client) {
 }
 
 async fn wait_deleted(broker: &Broker, below: u64) {
-    until(&broker.env, async || (broker.handle().shared().store.min().0 >= below).then_some(())).await;
+    eventually(async || broker.handle().shared().store.min().0 >= below).await;
 }
 
 fn to_queue(queue_id: i32, body: &str, properties: &[(&str, &str)]) -> Command {
@@ -68,8 +67,7 @@ fn to_queue(queue_id: i32, body: &str, properties: &[(&str, &str)]) -> Command {
 async fn read(client: &Client, topic: &str, queue_id: i32, count: usize) -> Vec<Message> {
     let mut pull = pull_command("cg", topic, 0, Duration::ZERO);
     pull.ext.set("queueId", &queue_id.to_string());
-    until(&client.env, async || Some(messages(&client.ask(pull.clone()).await.body)).filter(|all| all.len() >= count))
-        .await
+    eventually(async || Some(messages(&client.ask(pull.clone()).await.body)).filter(|all| all.len() >= count)).await
 }
 
 /// The request that commits the half message which was answered so.
@@ -121,7 +119,7 @@ async fn opn_11_reserve_time_keeps_a_topics_messages_for_its_hours() {
     let (env, ahead_ms) = world();
     let broker = Broker::start_in(env, KEEP_NOTHING).await;
     let client = broker.client().await;
-    client.get(put_topic("Orders", (1, 1), "+reserve.time=2")).await;
+    client.get(create_topic("Orders", 1, "+reserve.time=2")).await;
     fill_segments(&client).await;
     client.send("Orders", "kept", &[]).await;
     let segment = read(&client, "Orders", 0, 1).await[0].position as u64 / SEGMENT * SEGMENT;
@@ -152,7 +150,7 @@ async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
     let broker = Broker::start_in(env, "messageDelayLevel=1h\n").await;
     let client = broker.client().await;
     for topic in ["Orders", "%RETRY%cg"] {
-        client.get(put_topic(topic, (8, 8), "")).await;
+        client.get(create_topic(topic, 8, "")).await;
     }
     client.get(to_queue(7, "level", &[("DELAY", "1")])).await;
     client.get(to_queue(6, "timer", &[("TIMER_DELAY_SEC", "3600")])).await;
@@ -162,7 +160,7 @@ async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
     retry.ext.set("b", "%RETRY%cg");
     client.get(retry).await;
     for topic in ["Orders", "%RETRY%cg"] {
-        client.get(put_topic(topic, (4, 4), "")).await;
+        client.get(create_topic(topic, 4, "")).await;
     }
     client.get(commit(&half)).await;
 
@@ -178,11 +176,11 @@ async fn opn_12_levels_timers_commits_and_retries_go_to_a_queue_that_is_read() {
 async fn opn_12_a_commit_into_another_queue_is_found_when_a_crash_took_its_op() {
     let broker = Broker::start("").await;
     let client = broker.client().await;
-    client.get(put_topic("Orders", (8, 8), "")).await;
+    client.get(create_topic("Orders", 8, "")).await;
     let half = client.get(to_queue(7, "once", &HALF)).await;
-    client.get(put_topic("Orders", (4, 4), "")).await;
+    client.get(create_topic("Orders", 4, "")).await;
     client.get(commit(&half)).await;
-    client.get(put_topic("Orders", (5, 5), "")).await;
+    client.get(create_topic("Orders", 5, "")).await;
     let (store, mut ops) = (Arc::clone(&broker.handle().shared().store), Vec::new());
     store.entries(&store.queue("RMQ_SYS_TRANS_OP_HALF_TOPIC", 0).unwrap(), QueueOffset(0), 1, &mut ops).unwrap();
     drop(store);

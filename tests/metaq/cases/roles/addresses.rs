@@ -9,20 +9,19 @@ use metaq::proto::message::{parse, BodyCrc, Parsed};
 use metaq::proto::remoting::{own_request, request, Command};
 use tempfile::TempDir;
 
-use super::{stop, text, update, NameServer, ANY, SMALL};
-use crate::cli::process::{run, Process};
-use crate::cluster::support::{until, Broker, Client};
+use super::update;
+use crate::support::{eventually, run, serve, set_flags, text, Broker, Client, Cluster, Process, SMALL_FILES};
 
 #[tokio::test]
 async fn opn_8_a_host_name_is_advertised_as_written() {
-    let nameserver = NameServer::start().await;
-    let named = format!("namesrvAddr={}\nbrokerIP1=localhost\n", nameserver.address);
+    let cluster = Cluster::without_brokers().await;
+    let named = cluster.settings("brokerIP1=localhost\n");
     let master = Broker::start(&named).await;
     let slave = Broker::start(&format!("{named}brokerRole=SLAVE\nbrokerId=1\n")).await;
     master.handle().registered().await;
     slave.handle().registered().await;
     let by_name = |address: SocketAddr| format!("localhost:{}", address.port());
-    let route = nameserver.route("TBW102").await;
+    let route = cluster.route("TBW102").await;
     let addresses: Vec<&String> = route.broker_datas[0].broker_addrs.values().collect();
     assert_eq!(addresses, [&by_name(master.address()), &by_name(slave.address())]);
 
@@ -31,25 +30,25 @@ async fn opn_8_a_host_name_is_advertised_as_written() {
     assert_eq!(told.ext("masterHaAddress"), Some(&*by_name(master.handle().ha_address().unwrap())));
     let sent = client.send("Orders", "a", &[]).await;
     assert_eq!(parse_offset_message_id(&sent.message_id).unwrap().0, master.address(), "ids hold numbers");
-    until(&master.env, async || (slave.handle().ha_status().end > 0).then_some(())).await;
+    eventually(async || slave.handle().ha_status().end > 0).await;
 
     master.stop().await;
     // It has to know itself among the members, or it would ask itself to leave the old master.
     slave.handle().shared().promote(true, false).await.unwrap();
     slave.handle().registered().await;
     slave.stop().await;
-    nameserver.wait_route("TBW102", &[]).await;
+    cluster.wait_route("TBW102", &[]).await;
 }
 
 /// Id 0 in a client's route.
-async fn routed(nameserver: &NameServer) -> Option<String> {
-    nameserver.route("TBW102").await.broker_datas.pop()?.broker_addrs.remove(&0)
+async fn routed(cluster: &Cluster) -> Option<String> {
+    cluster.route("TBW102").await.broker_datas.pop()?.broker_addrs.remove(&0)
 }
 
 #[tokio::test]
 async fn fld_7_requests_move_the_advertised_address_and_no_port() {
-    let nameserver = NameServer::start().await;
-    let broker = Broker::start(&format!("namesrvAddr={}\n", nameserver.address)).await;
+    let cluster = Cluster::without_brokers().await;
+    let broker = Broker::start(&cluster.settings("")).await;
     broker.handle().registered().await;
     let (client, port) = (broker.client().await, broker.address().port());
     // The first three are what Testcontainers sends.
@@ -61,31 +60,29 @@ async fn fld_7_requests_move_the_advertised_address_and_no_port() {
     ] {
         let remark = update(&client, change).await.unwrap_or_default();
         assert_eq!(remark.contains("restart required"), change.starts_with("listenPort"), "{change}: {remark}");
-        assert_eq!(routed(&nameserver).await, Some(address), "{change}");
+        assert_eq!(routed(&cluster).await, Some(address), "{change}");
     }
     broker.client().await.send("Orders", "a", &[]).await;
-    let rivals = nameserver.client.get(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
+    let rivals =
+        Client::connect(cluster.nameserver()).await.get(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
     assert_eq!(rivals.body, b"[]", "a former address is no other broker");
 
     assert_eq!(update(&client, "serviceAddress=localhost:7200").await, None);
-    until(&broker.env, async || routed(&nameserver).await.filter(|address| address == "localhost:7200")).await;
+    eventually(async || routed(&cluster).await.filter(|address| address == "localhost:7200")).await;
     broker.stop().await;
-    nameserver.wait_route("TBW102", &[]).await;
+    cluster.wait_route("TBW102", &[]).await;
 }
 
 #[tokio::test]
 async fn fld_7_a_flag_gives_the_advertised_address() {
-    let (nameserver, directory) = (NameServer::start().await, TempDir::new().unwrap());
-    let place = ["broker", "-n", &nameserver.address, "--listen", ANY, "--data", text(directory.path())];
-    let sets = SMALL.lines().flat_map(|line| ["--set", line]);
-    let args: Vec<&str> = place.into_iter().chain(sets).chain(["--advertise", "127.0.0.2:7000"]).collect();
-    let mut broker = Process::start(&args);
-    let line = broker.line("broker ");
-    let listens = line.split([' ', ',']).next().unwrap().parse().unwrap();
-    assert_eq!(until(&real::env(), async || routed(&nameserver).await).await, "127.0.0.2:7000");
-    let sent = Client::connect(&real::env(), listens).await.send("Orders", "a", &[]).await;
+    let (cluster, directory) = (Cluster::without_brokers().await, TempDir::new().unwrap());
+    let flags = ["-n", &cluster.nameserver(), "--advertise", "127.0.0.2:7000"];
+    let broker = Process::spawn(serve::broker(directory.path(), &flags));
+    let listens = broker.address("broker");
+    assert_eq!(eventually(async || routed(&cluster).await).await, "127.0.0.2:7000");
+    let sent = Client::connect(listens).await.send("Orders", "a", &[]).await;
     assert_eq!(parse_offset_message_id(&sent.message_id).unwrap().0.to_string(), "127.0.0.2:7000");
-    stop(broker);
+    broker.stop();
 
     for (wrong, says) in
         [("a", "HOST:PORT"), ("a:0", "HOST:PORT"), ("0.0.0.0:1", "wildcard"), ("fd00::5:1", "brackets")]
@@ -97,27 +94,20 @@ async fn fld_7_a_flag_gives_the_advertised_address() {
     }
 }
 
-/// `up` with small files, free ports and these flags.
-fn up(directory: &TempDir, flags: &[&str]) -> Process {
-    let place = ["up", "--data", text(directory.path()), "--nameserver", ANY, "--broker", ANY];
-    let sets = SMALL.lines().flat_map(|line| ["--set", line]);
-    Process::start(&place.into_iter().chain(sets).chain(flags.iter().copied()).collect::<Vec<_>>())
-}
-
 #[test]
 fn as_8_a_node_waits_for_its_own_name_and_can_be_stopped_meanwhile() {
     let directory = TempDir::new().unwrap();
     // The resolver refuses an empty label without asking a server.
-    let mut node = up(&directory, &["--advertise", "not..yet:10911"]);
+    let mut node = Process::spawn(serve::up(directory.path(), &["--advertise", "not..yet:10911"]));
     node.line_with("for this broker's own name `not..yet`");
-    node.signal(libc::SIGTERM);
-    assert_eq!(node.ended().code, Some(0));
+    node.stop();
 }
 
 #[test]
 fn as_8_a_node_that_advertises_ipv6_and_listens_on_ipv4_warns() {
     let directory = TempDir::new().unwrap();
-    let warning = up(&directory, &["--set", "brokerIP1=::1"]).line_with("listens on IPv4 only");
+    let warning =
+        Process::spawn(serve::up(directory.path(), &["--set", "brokerIP1=::1"])).line_with("listens on IPv4 only");
     assert!(warning.contains("--broker [::]:"), "{warning}");
 }
 
@@ -128,20 +118,20 @@ async fn mm_14_a_broker_with_an_ipv6_address_serves_both_families() {
     }
     let directory = TempDir::new().unwrap();
     let mut args = vec!["broker", "--data", text(directory.path()), "--set", "brokerIP1=::1", "--set", "listenPort=0"];
-    args.extend(SMALL.lines().flat_map(|line| ["--set", line]));
+    args.extend(set_flags(&SMALL_FILES));
     let mut broker = Process::start(&args);
     let line = broker.line("broker ");
     let port = line.rsplit(':').next().unwrap().parse().unwrap();
     assert!(line.starts_with("[::]:") && line.ends_with(&format!("clients are told [::1]:{port}")), "{line}");
     broker.line("ready");
     for (offset, ip) in [Ipv6Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into()].into_iter().enumerate() {
-        let client = Client::connect(&real::env(), SocketAddr::new(ip, port)).await;
+        let client = Client::connect(SocketAddr::new(ip, port)).await;
         client.send("Orders", "a", &[]).await;
         let pulled = client.pull("cg", "Orders", offset as i64, Duration::from_secs(20)).await;
         let Ok(Parsed::Record(record)) = parse(&pulled.body, BodyCrc::Verify) else { panic!("{pulled:?}") };
         assert_eq!(record.born_host().ip(), ip, "an IPv4 peer is stored as IPv4");
     }
-    stop(broker);
+    broker.stop();
 }
 
 #[test]

@@ -2,21 +2,21 @@
 
 use metaq::proto::remoting::{request, response, Command};
 
-use super::{update, NameServer};
-use crate::cluster::support::{send_command, until, Broker};
+use super::update;
+use crate::support::{send_command, Broker, Cluster};
 
 #[tokio::test]
 async fn opn_13_the_list_of_nameservers_changes_at_run_time() {
-    let (a, b) = (NameServer::start().await, NameServer::start().await);
-    let broker = Broker::start(&format!("namesrvAddr={}\n", a.address)).await;
+    let (a, b) = (Cluster::without_brokers().await, Cluster::without_brokers().await);
+    let broker = Broker::start(&a.settings("")).await;
     let client = broker.client().await;
     client.send("Orders", "a", &[]).await;
     a.wait_route("Orders", &["broker-a"]).await;
 
-    assert_eq!(update(&client, &format!("namesrvAddr={};{}", a.address, b.address)).await, None);
+    assert_eq!(update(&client, &format!("namesrvAddr={};{}", a.nameserver(), b.nameserver())).await, None);
     b.wait_route("Orders", &["broker-a"]).await;
     a.wait_route("Orders", &["broker-a"]).await;
-    update(&client, &format!("namesrvAddr={}", b.address)).await;
+    update(&client, &format!("namesrvAddr={}", b.nameserver())).await;
     a.wait_route("Orders", &[]).await;
 
     update(&client, "namesrvAddr=").await;
@@ -56,12 +56,12 @@ async fn opn_13_a_master_changes_how_many_nodes_it_waits_for() {
 /// At 1,000 bytes a second the slave needs a quarter of an hour for the message, and the first time-out is an hour.
 #[tokio::test]
 async fn opn_13_the_pace_of_replication_and_its_time_out_change_at_run_time() {
-    let nameserver = NameServer::start().await;
-    let named = format!("namesrvAddr={}\n", nameserver.address);
+    let cluster = Cluster::without_brokers().await;
+    let named = cluster.settings("");
     let master = Broker::start(&format!("{named}brokerRole=SYNC_MASTER\nslaveTimeout=3600000\n")).await;
     master.handle().registered().await;
     let _slave = Broker::start(&format!("{named}brokerRole=SLAVE\nbrokerId=1\n")).await;
-    until(&master.env, async || (master.handle().ha_status().in_sync == 2).then_some(())).await;
+    master.wait_in_sync(2).await;
     let client = master.client().await;
     let slow = "haFlowControlEnable=true\nmaxHaTransferByteInSecond=1000\nslaveTimeout=50";
     assert_eq!(update(&client, slow).await, None);
@@ -73,24 +73,24 @@ async fn opn_13_the_pace_of_replication_and_its_time_out_change_at_run_time() {
 
 #[tokio::test]
 async fn opn_21_a_broker_that_creates_no_topics_leaves_the_route_of_the_template() {
-    let nameserver = NameServer::start().await;
-    let named = format!("namesrvAddr={}\n", nameserver.address);
+    let cluster = Cluster::without_brokers().await;
+    let named = cluster.settings("");
     let a = Broker::start(&named).await;
     let b = Broker::start(&format!("{named}brokerName=broker-b\nautoCreateTopicEnable=false\n")).await;
     b.handle().registered().await;
-    nameserver.wait_route("TBW102", &["broker-a"]).await;
+    cluster.wait_route("TBW102", &["broker-a"]).await;
 
     update(&b.client().await, "autoCreateTopicEnable=true").await;
-    nameserver.wait_route("TBW102", &["broker-a", "broker-b"]).await;
+    cluster.wait_route("TBW102", &["broker-a", "broker-b"]).await;
     b.client().await.send("Orders", "a", &[]).await;
     update(&a.client().await, "autoCreateTopicEnable=false").await;
-    nameserver.wait_route("TBW102", &["broker-b"]).await;
+    cluster.wait_route("TBW102", &["broker-b"]).await;
 }
 
 #[tokio::test]
 async fn opn_21_topics_of_a_setting_leave_the_routes_when_a_restart_switches_it_off() {
-    let nameserver = NameServer::start().await;
-    let named = format!("namesrvAddr={}\n", nameserver.address);
+    let cluster = Cluster::without_brokers().await;
+    let named = cluster.settings("");
     let mut broker = Broker::start(&format!("{named}traceTopicEnable=true\n")).await;
     let off = "autoCreateTopicEnable=false\nclusterTopicEnable=false\nbrokerTopicEnable=false\n";
     for (settings, shown) in
@@ -101,7 +101,7 @@ async fn opn_21_topics_of_a_setting_leave_the_routes_when_a_restart_switches_it_
         for (topic, permission) in
             ["TBW102", "RMQ_SYS_TRACE_TOPIC", "DefaultCluster", "broker-a"].into_iter().zip(shown)
         {
-            assert_eq!(nameserver.route(topic).await.queue_datas.first().map(|it| it.perm), permission, "{topic}");
+            assert_eq!(cluster.route(topic).await.queue_datas.first().map(|it| it.perm), permission, "{topic}");
         }
         broker.client().await.get(Command::request(request::GET_TOPIC_CONFIG).with("topic", "TBW102")).await;
     }

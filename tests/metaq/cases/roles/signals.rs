@@ -1,29 +1,19 @@
 //! Signals that were ignored at the start.
 
+use std::process::Command;
+
 use tempfile::TempDir;
 
-use super::{stop, text, ANY, SMALL};
-use crate::cli::process::Process;
+use crate::support::{ignoring, serve, Process, Server};
 
 /// The three servers, each with a folder of its own.
-fn servers(directory: &TempDir) -> Vec<Vec<String>> {
-    let small = SMALL.lines().flat_map(|line| ["--set", line]).collect::<Vec<_>>();
-    let commands = [
-        vec!["nameserver", "--listen", ANY],
-        [&["broker", "--listen", ANY], &small[..]].concat(),
-        [&["up", "--nameserver", ANY, "--broker", ANY], &small[..]].concat(),
-    ];
-    let with_data = |command: Vec<&str>| {
-        let data = directory.path().join(command[0]);
-        command.into_iter().chain(["--data", text(&data)]).map(str::to_owned).collect()
-    };
-    commands.map(with_data).into()
-}
-
-fn start(ignored: &'static [i32], args: &[String]) -> Process {
-    let mut server = Process::start_ignoring(ignored, &args.iter().map(String::as_str).collect::<Vec<_>>());
-    server.line("ready");
-    server
+fn servers(directory: &TempDir) -> [(&str, Command); 3] {
+    let data = |name| directory.path().join(name);
+    [
+        ("nameserver", serve::nameserver(&data("nameserver"), &[])),
+        ("broker", serve::broker(&data("broker"), &[])),
+        ("up", serve::up(&data("up"), &[])),
+    ]
 }
 
 /// The kernel's word that a signal has no effect: waiting could only show that it has had none yet.
@@ -38,23 +28,22 @@ fn ignores(process: &Process, signal: i32) -> bool {
 #[test]
 fn opn_16_a_server_under_nohup_survives_a_hang_up() {
     let directory = TempDir::new().unwrap();
-    for args in servers(&directory) {
-        let server = start(&[libc::SIGHUP, libc::SIGINT], &args);
+    for (role, command) in servers(&directory) {
+        let server = Server::spawn(ignoring(&[libc::SIGHUP, libc::SIGINT], command)).process;
         for signal in [libc::SIGHUP, libc::SIGINT] {
             server.signal(signal);
-            assert!(ignores(&server, signal), "{args:?} {signal}");
+            assert!(ignores(&server, signal), "{role} {signal}");
         }
-        stop(server);
+        server.stop();
     }
 }
 
 #[test]
 fn mm_1_a_hang_up_that_is_not_ignored_stops_a_server_cleanly() {
     let directory = TempDir::new().unwrap();
-    for args in servers(&directory) {
-        let server = start(&[], &args);
-        server.signal(libc::SIGHUP);
-        assert_eq!(server.ended().code, Some(0), "{args:?}");
+    for (role, command) in servers(&directory) {
+        let server = Server::spawn(command);
+        assert_eq!(server.end(libc::SIGHUP).code, Some(0), "{role}");
     }
 }
 
@@ -62,10 +51,9 @@ fn mm_1_a_hang_up_that_is_not_ignored_stops_a_server_cleanly() {
 #[test]
 fn mm_1_a_tool_keeps_running_with_every_stop_signal_ignored() {
     const ALL: &[i32] = &[libc::SIGHUP, libc::SIGINT, libc::SIGTERM];
-    let server = crate::cli::tool::Server::start();
+    let server = Server::start();
     server.done(&["send", "Orders", "first"]);
-    let mut tail =
-        Process::start_ignoring(ALL, &["tail", "Orders", "--from", "begin", "--follow", "-n", server.nameserver()]);
+    let mut tail = Process::spawn(ignoring(ALL, server.command("tail Orders --from begin --follow")));
     tail.line_with("first");
     for signal in ALL {
         tail.signal(*signal);

@@ -1,14 +1,13 @@
 //! How settings files are read, and which values are refused or warned of.
 
-use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use metaq::actors::settings_file::SettingsFile;
 use metaq::env::real;
 use tempfile::TempDir;
 
-use super::{assert_refused, printed, ran, value};
-use crate::cli::process::metaq;
+use super::{assert_refused, printed, value};
+use crate::support::{metaq, run_command};
 
 fn utf_16(text: &str, bytes_of: fn(u16) -> [u8; 2]) -> Vec<u8> {
     text.encode_utf16().flat_map(bytes_of).collect()
@@ -59,12 +58,9 @@ async fn op_4_a_saved_change_keeps_the_encoding_and_the_line_ends() {
 
 #[test]
 fn op_4_a_pipe_is_read_to_its_end() {
-    let mut command = metaq(&["broker", "-p", "-c", "/dev/stdin"]);
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     // More than a pipe holds at once.
     let content = format!("{}flushDiskType=SYNC_FLUSH\n", "# comment\n".repeat(20_000));
-    child.stdin.take().unwrap().write_all(content.as_bytes()).unwrap();
-    let shown = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    let shown = run_command(metaq("broker -p -c /dev/stdin"), content).out;
     assert!(shown.contains("flushDiskType=SYNC_FLUSH\n"), "{shown}");
 }
 
@@ -136,7 +132,7 @@ fn opn_7_an_address_that_can_never_work_is_refused() {
     assert_refused(&printed("broker", "", &["-n", "localhost"]), 2, &["-n: `localhost`", "HOST:PORT"]);
     let mut inherits = metaq(&["broker", "-p"]);
     inherits.env("NAMESRV_ADDR", "localhost");
-    assert_refused(&ran(inherits), 2, &["NAMESRV_ADDR: `localhost`"]);
+    assert_refused(&run_command(inherits, ""), 2, &["NAMESRV_ADDR: `localhost`"]);
 
     let valid = "not-yet.invalid:9876; ns_2:9876,[::1]:9876;127.0.0.1:1;";
     let shown = printed("broker", format!("namesrvAddr={valid}"), &[]);

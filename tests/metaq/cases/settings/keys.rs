@@ -7,10 +7,8 @@ use metaq::config::broker::BrokerSettings;
 use metaq::env::real;
 use tempfile::TempDir;
 
-use super::{assert_refused, printed, ran, text, value, ANY};
-use crate::cli::process::{metaq, run, Process};
-use crate::cli::tool::file;
-use crate::cluster::support::free_port;
+use super::{assert_refused, printed, value};
+use crate::support::{free_port, metaq, put, run_command, serve, text, Process, Server, ANY};
 
 const BROKER: &str = include_str!("../../../vectors/settings/apache-broker.properties");
 const NAMESRV: &str = include_str!("../../../vectors/settings/apache-namesrv.properties");
@@ -29,11 +27,9 @@ fn op_1_every_key_of_apache_is_known_and_silent_at_its_default() {
 fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
     let directory = TempDir::new().unwrap();
     let ports = format!("{BROKER}haListenPort={}\n", free_port());
-    let (file, data) = (file(&directory, "broker.conf", ports.as_bytes()), directory.path().join("store"));
-    let mut broker = Process::start(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]);
-    broker.line("ready");
-    broker.signal(libc::SIGTERM);
-    let ended = broker.ended();
+    let (file, data) = (put(&directory, "broker.conf", ports.as_bytes()), directory.path().join("store"));
+    let ended =
+        Server::spawn(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)])).end(libc::SIGTERM);
     let warnings: Vec<&str> = ended.lines_with("warning: ").filter(|line| !line.contains("no NameServer")).collect();
     assert_eq!((ended.code, warnings), (Some(0), vec![]));
 }
@@ -42,11 +38,11 @@ fn mm_4_a_broker_starts_with_all_of_apaches_defaults_and_no_warning() {
 fn opn_3_a_broker_that_cannot_give_the_protection_asked_for_does_not_start() {
     let directory = TempDir::new().unwrap();
     let data = directory.path().join("store");
-    let file = file(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
-    let refused = ran(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]));
+    let file = put(&directory, "broker.conf", b"brokerName=a\naclEnable=true\nauthenticationEnabled=TRUE\n");
+    let refused = run_command(metaq(&["broker", "-c", &file, "--listen", ANY, "--data", text(&data)]), "");
     assert_refused(&refused, 1, &["aclEnable excludes authenticationEnabled"]);
     assert_refused(&printed("broker", "authorizationEnabled=true", &[]), 1, &["needs authenticationEnabled"]);
-    let up = run(&["up", "--data", text(&data), "--nameserver", ANY, "--broker", ANY, "--set", "aclEnable=true"]);
+    let up = Process::spawn(serve::up(&data, &["--set", "aclEnable=true"])).ended();
     assert!(up.code == Some(1) && up.says("plain_acl.yml"), "{up:?}");
     assert!(!data.exists(), "nothing was touched");
 }
@@ -137,7 +133,7 @@ fn opn_4_all_three_ports_are_bound_to_bind_address() {
     let (directory, port) = (TempDir::new().unwrap(), free_port());
     let settings = format!("bindAddress=127.0.0.1\nlistenPort={port}\nmappedFileSizeCommitLog=4194304\n");
     assert_eq!(value(&printed("broker", &settings, &[]), "bindAddress"), "127.0.0.1");
-    let file = file(&directory, "broker.conf", settings.as_bytes());
+    let file = put(&directory, "broker.conf", settings.as_bytes());
     let mut broker = Process::start(&["broker", "-c", &file, "--data", text(&directory.path().join("store"))]);
     let line = broker.line("broker ");
     assert!(line.starts_with(&format!("127.0.0.1:{port} ")) && line.ends_with(&format!("told 127.0.0.1:{port}")));
@@ -178,7 +174,7 @@ fn opn_5_every_default_is_apaches_or_documented() {
         let working = TempDir::new().unwrap();
         let mut command = metaq(&[server, "-p"]);
         command.env("HOME", "/home/rocketmq").current_dir(working.path());
-        let (ours, apaches) = (ran(command), printed(server, all, &[]));
+        let (ours, apaches) = (run_command(command, ""), printed(server, all, &[]));
         for (key, default) in ours.out.lines().filter_map(|line| line.split_once('=')) {
             let listed = computed.contains(&key) || differences.contains(&format!("\n| `{key}` |"));
             assert!(listed || value(&apaches, key) == default, "{key}={default}");

@@ -8,10 +8,8 @@ use metaq::env::real;
 use metaq::proto::remoting::{self, request};
 use tempfile::TempDir;
 
-use super::{ran, text, value, ANY};
-use crate::cli::process::{metaq, Process};
-use crate::cli::tool::file;
-use crate::cluster::support::{self, bodies, free_port, until};
+use super::value;
+use crate::support::{self, bodies, eventually, free_address, metaq, put, run_command, text, Process, Server, ANY};
 
 /// The keys of Apache's `conf/broker.conf`, `2m-noslave` and `2m-2s-sync`.
 fn sample(name: &str, id: u64, role: &str) -> String {
@@ -24,46 +22,42 @@ fn sample(name: &str, id: u64, role: &str) -> String {
 /// Starts a NameServer and a broker for each sample, then sends to every master and reads everything back.
 async fn serves(samples: &[(&str, u64, &str)]) {
     let (env, directory) = (real::env(), TempDir::new().unwrap());
-    let mut nameserver = Process::start(&["nameserver", "--listen", ANY, "--data", text(directory.path())]);
-    let address = nameserver.line("nameserver ");
+    let nameserver = Server::start_nameserver(&[]);
+    let address = nameserver.nameserver();
     let mut brokers = Vec::new();
     for (name, id, role) in samples {
-        let file = file(&directory, &format!("{name}-{id}.conf"), sample(name, *id, role).as_bytes());
-        let (listen, data) = (format!("127.0.0.1:{}", free_port()), directory.path().join(format!("{name}-{id}")));
-        let mut broker =
-            Process::start(&["broker", "-c", &file, "-n", &address, "--listen", &listen, "--data", text(&data)]);
-        broker.line("ready");
-        brokers.push((broker, listen));
+        let file = put(&directory, &format!("{name}-{id}.conf"), sample(name, *id, role).as_bytes());
+        let (listen, data) = (free_address(), directory.path().join(format!("{name}-{id}")));
+        let args = ["broker", "-c", &file, "-n", address, "--listen", &listen, "--data", text(&data)];
+        brokers.push((Server::spawn(metaq(&args)), listen));
     }
-    let client = Client::new(&env, &address).unwrap();
+    let client = Client::new(&env, address).unwrap();
     let masters = samples.iter().filter(|(_, id, _)| *id == 0).count();
     let admin = client.admin();
-    until(&env, async || {
+    eventually(async || {
         let table = admin.clusters().await.ok()?.broker_addr_table;
         (table.values().map(|group| group.broker_addrs.len()).sum::<usize>() == samples.len()).then_some(())
     })
     .await;
     for ((_, listen), _) in brokers.iter().zip(samples).filter(|(_, sample)| sample.2 == "SYNC_MASTER") {
-        until(&env, async || (admin.replication(listen).await.ok()?.in_sync_slave_nums == 1).then_some(())).await;
+        eventually(async || (admin.replication(listen).await.ok()?.in_sync_slave_nums == 1).then_some(())).await;
     }
-    let created = ran(metaq(&["topic", "create", "Orders", "-q", "1", "-n", &address]));
-    assert_eq!(created.code, Some(0), "{created:?}");
+    nameserver.done("topic create Orders -q 1");
     let producer = client.producer("shop").start().unwrap();
     for n in 0..2 * masters {
         assert_eq!(producer.send(Message::new("Orders", n.to_string())).await.unwrap().durability, Durability::AsAsked);
     }
     for ((_, listen), _) in brokers.iter().zip(samples).filter(|(_, sample)| sample.1 == 0) {
-        let master = support::Client::connect(&env, listen.parse().unwrap()).await;
+        let master = support::Client::connect(listen).await;
         assert_eq!(master.wait_messages("cg", "Orders", 0).await.len(), 2, "{listen}");
     }
-    let read = ran(metaq(&["tail", "Orders", "--from", "begin", "--format", "{body}", "-n", &address]));
+    let read = nameserver.run("tail Orders --from begin --format {body}");
     let mut read: Vec<usize> = read.out.lines().map(|body| body.parse().unwrap()).collect();
     read.sort_unstable();
     assert_eq!(read, (0..2 * masters).collect::<Vec<_>>());
     client.close().await;
     for (broker, _) in brokers {
-        broker.signal(libc::SIGTERM);
-        let ended = broker.ended();
+        let ended = broker.end(libc::SIGTERM);
         assert!(ended.code == Some(0) && !ended.says("warning: "), "{ended:?}");
     }
 }
@@ -91,24 +85,18 @@ fn at(home: &Path, working: &Path, args: &[&str]) -> Command {
     command
 }
 
-async fn connected(server: &mut Process, line: &str) -> support::Client {
-    let address = server.line(line).split([' ', ',']).next().unwrap().parse().unwrap();
-    support::Client::connect(&real::env(), address).await
-}
-
 #[tokio::test]
 async fn opn_5_op_3_mm_3_the_store_in_the_home_folder_is_found_from_any_working_folder() {
     let home = TempDir::new().unwrap();
-    let file = file(&home, "broker.conf", sample("broker-a", 0, "ASYNC_MASTER").as_bytes());
+    let file = put(&home, "broker.conf", sample("broker-a", 0, "ASYNC_MASTER").as_bytes());
     for sent in [&["0"][..], &["0", "1"]] {
         let working = TempDir::new().unwrap();
         let mut broker = Process::spawn(at(home.path(), working.path(), &["broker", "-c", &file, "--listen", ANY]));
-        let client = connected(&mut broker, "broker ").await;
+        let client = support::Client::connect(broker.address("broker")).await;
         assert_eq!(broker.line("data "), text(&home.path().join("store")));
         client.send("Orders", sent.last().unwrap(), &[]).await;
         assert_eq!(bodies(&client.wait_messages("cg", "Orders", 0).await), sent);
-        broker.signal(libc::SIGTERM);
-        assert_eq!(broker.ended().says("is new"), sent.len() == 1);
+        assert_eq!(broker.end(libc::SIGTERM).says("is new"), sent.len() == 1);
         assert_eq!(std::fs::read_dir(working.path()).unwrap().count(), 0);
     }
 }
@@ -120,7 +108,7 @@ fn opn_5_a_store_in_the_working_folder_stays_in_use() {
         std::fs::create_dir_all(working.path().join(held)).unwrap();
         std::fs::create_dir_all(home.path().join("store/config")).unwrap();
         let is_store = !["store/commitlog", "store/other"].contains(&held);
-        let shown = ran(at(home.path(), working.path(), &["broker", "-p"]));
+        let shown = run_command(at(home.path(), working.path(), &["broker", "-p"]), "");
         let expected = if is_store { working.path().canonicalize().unwrap() } else { home.path().to_owned() };
         assert_eq!(value(&shown, "storePathRootDir"), text(&expected.join("store")), "{held}");
         assert_eq!(shown.err.contains("holds another one"), is_store, "{shown:?}");
@@ -139,9 +127,9 @@ fn op_3_a_relative_folder_is_printed_as_an_absolute_path() {
 async fn op_3_a_nameserver_finds_apaches_kv_config_in_the_home_folder() {
     let (home, working) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     std::fs::create_dir(home.path().join("namesrv")).unwrap();
-    file(&home, "namesrv/kvConfig.json", br#"{"configTable":{"space":{"key":"kept"}}}"#);
+    put(&home, "namesrv/kvConfig.json", br#"{"configTable":{"space":{"key":"kept"}}}"#);
     let mut nameserver = Process::spawn(at(home.path(), working.path(), &["nameserver", "--listen", ANY]));
-    let client = connected(&mut nameserver, "nameserver ").await;
+    let client = support::Client::connect(nameserver.address("nameserver")).await;
     assert_eq!(nameserver.line("data "), text(&home.path().join("namesrv")));
     let mut get = remoting::Command::request(request::GET_KV_CONFIG);
     get.ext.push("namespace", "space");
@@ -149,13 +137,13 @@ async fn op_3_a_nameserver_finds_apaches_kv_config_in_the_home_folder() {
     assert_eq!(client.get(get).await.ext("value"), Some("kept"));
 
     let paths = |more: &[&str]| {
-        let shown = ran(at(home.path(), working.path(), &[&["nameserver", "-p"], more].concat()));
+        let shown = run_command(at(home.path(), working.path(), &[&["nameserver", "-p"], more].concat()), "");
         ["kvConfigPath", "configStorePath"].map(|key| Path::new(value(&shown, key)).parent().unwrap().to_owned())
     };
     let local = working.path().canonicalize().unwrap().join("metaq-data/namesrv");
     assert_eq!(paths(&[]), [home.path().join("namesrv"), home.path().join("namesrv")]);
     assert_eq!(paths(&["--data", "./metaq-data"]), [local.clone(), local.clone()]);
     std::fs::create_dir_all(&local).unwrap();
-    file(&working, "metaq-data/namesrv/kvConfig.json", b"{}");
+    put(&working, "metaq-data/namesrv/kvConfig.json", b"{}");
     assert_eq!(paths(&[]), [local.clone(), local], "where earlier releases kept it");
 }

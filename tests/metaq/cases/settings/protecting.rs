@@ -4,8 +4,8 @@ use metaq::config::broker::{BrokerConfig, BrokerSettings, UpdateError};
 use metaq::config::keys::SetError;
 use metaq::config::nameserver::NameServerSettings;
 
-use super::{assert_refused, printed, ran, value};
-use crate::cli::process::metaq;
+use super::{assert_refused, printed, value};
+use crate::support::{metaq, run_command};
 
 #[test]
 fn og_4_a_near_miss_of_a_protecting_key_stops_the_start() {
@@ -38,7 +38,7 @@ fn og_4_a_near_miss_of_a_protecting_key_stops_the_start() {
         assert_refused(&printed(server, "", &["--set", "tls.server.mod=enforcing"]), 2, &says);
         let mut command = metaq(&[server, "-p"]);
         command.env("METAQ_SET_TLS_SERVER_MOD", "enforcing");
-        assert_refused(&ran(command), 2, &says);
+        assert_refused(&run_command(command, ""), 2, &says);
     }
 }
 

@@ -9,9 +9,8 @@ use metaq::proto::remoting::{request, Command};
 use tempfile::TempDir;
 
 use super::keys::UNSERVED;
-use super::{ran, text, value, ANY};
-use crate::cli::process::{metaq, Process};
-use crate::cluster::support::{Broker, Client};
+use super::value;
+use crate::support::{metaq, run_command, text, Broker, Client, Process, ANY};
 
 async fn assert_answer(client: &Client, request: i32, body: &str, code: i32, says: &str) {
     let answer = client.ask(Command::request(request).with_body(body)).await;
@@ -67,7 +66,7 @@ async fn op_5_a_nameserver_saves_nothing_that_the_next_start_would_refuse() {
     let (env, directory) = (real::env(), TempDir::new().unwrap());
     let settings = NameServerSettings { config_black_list: String::new(), ..NameServerSettings::default() };
     let nameserver = NameServerHandle::start(&env, settings, ANY.parse().unwrap(), directory.path()).await.unwrap();
-    let client = Client::connect(&env, nameserver.address()).await;
+    let client = Client::connect(nameserver.address()).await;
     for (body, code, says) in [
         ("bindAddress=not an address", 1, "`bindAddress`"),
         ("bindAddress=nowhere.invalid", 1, "loopback or wildcard"),
@@ -100,7 +99,7 @@ fn op_5_a_store_with_saved_values_that_are_refused_now_still_opens() {
     std::fs::create_dir(directory.path().join("config")).unwrap();
     std::fs::write(directory.path().join("config/broker.properties"), saved).unwrap();
     let args = ["broker", "--listen", ANY, "--data", text(directory.path())];
-    let shown = ran(metaq(&[&args[..], &["-p"]].concat()));
+    let shown = run_command(metaq(&[&args[..], &["-p"]].concat()), "");
     let values =
         ["sessionsMax", "namesrvAddr", "mappedFileSizeCommitLog", "storePathRootDir"].map(|key| value(&shown, key));
     assert_eq!(values, ["50000", "", "4194304", text(directory.path())]);

@@ -1,12 +1,12 @@
 //! `metaq send --delay`.
 
-use super::Site;
+use super::{start_broker, start_site};
 
 #[test]
 fn a_delay_is_sent_as_a_level_only_if_all_brokers_have_it() {
-    let site = Site::start();
-    let _a = site.broker("C", "a", 0, &["messageDelayLevel=7h 8h 9h"]);
-    let _b = site.broker("C", "b", 0, &["messageDelayLevel=7h 9h 8h"]);
+    let site = start_site();
+    let _a = start_broker(&site, "C", "a", 0, &["messageDelayLevel=7h 8h 9h"]);
+    let _b = start_broker(&site, "C", "b", 0, &["messageDelayLevel=7h 9h 8h"]);
     site.done("topic create T -q 1");
     let stored = |delay: &str| {
         let sent = site.json(&format!("send T x --delay {delay}"));
@@ -15,5 +15,5 @@ fn a_delay_is_sent_as_a_level_only_if_all_brokers_have_it() {
         level.map_or("by time".to_owned(), |level| level["value"].as_str().unwrap().to_owned())
     };
     assert_eq!(["7h", "8h", "8h -b b", "10s"].map(stored), ["1", "by time", "3", "by time"]);
-    assert!(site.done("send T x --delay 1").err.contains("in this cluster 7h"));
+    site.exits("send T x --delay 1", 0, "in this cluster 7h");
 }

@@ -2,17 +2,17 @@
 
 use serde_json::{json, Value};
 
-use super::Site;
-use crate::cli::tool::file;
+use super::{start_broker, start_site};
+use crate::support::{put, Server};
 
-fn import(site: &Site, kind: &str, entries: &Value) -> String {
-    format!("cluster import {kind} {}", file(&site.directory, "import.json", entries.to_string().as_bytes()))
+fn import(site: &Server, kind: &str, entries: &Value) -> String {
+    format!("cluster import {kind} {}", put(site.directory(), "import.json", entries.to_string().as_bytes()))
 }
 
 #[test]
 fn og_2_an_import_shows_its_changes_and_keeps_unread_queues() {
-    let site = Site::start();
-    let _brokers = ["a", "b"].map(|name| site.broker("C", name, 0, &[]));
+    let site = start_site();
+    let _brokers = ["a", "b"].map(|name| start_broker(&site, "C", name, 0, &[]));
     site.done("topic create Pay -q 32 --order");
     site.done("group create g --orderly true");
     site.done("group reset g Pay --to begin --yes");
@@ -22,21 +22,21 @@ fn og_2_an_import_shows_its_changes_and_keeps_unread_queues() {
         site.rows(&format!("{topics} --dry-run"), "{name}={changes}"),
         "Pay=a: writeQueueNums 32 -> 16; b: readQueueNums 32 -> 16, writeQueueNums 32 -> 16|New=new"
     );
-    assert!(site.done(&format!("{topics} --yes")).err.contains("group g has 1 unconsumed message"));
+    site.exits(&format!("{topics} --yes"), 0, "group g has 1 unconsumed message");
     assert_eq!(site.rows("tail Pay", "{body}"), "unread");
     assert_eq!(site.rows("topic order Pay", "{queues}"), "16|16");
-    assert!(site.done("topic create Pay --replace").err.contains("were not drained"));
+    site.exits("topic create Pay --replace", 0, "were not drained");
     let lopsided = import(&site, "topics", &json!([{ "topicName": "New", "readQueueNums": 2 }]));
-    assert!(site.done(&format!("{lopsided} --dry-run")).err.contains("16 write queues and 2 read queues"));
+    site.exits(&format!("{lopsided} --dry-run"), 0, "16 write queues and 2 read queues");
 
     let groups = import(&site, "groups", &json!([{ "groupName": "g" }]));
-    assert!(site.done(&format!("{groups} --yes")).err.contains("group g: consumeMessageOrderly true -> false"));
+    site.exits(&format!("{groups} --yes"), 0, "group g: consumeMessageOrderly true -> false");
 }
 
 #[test]
 fn og_2_an_import_is_read_strictly_and_takes_apaches_files() {
-    let site = Site::start();
-    let _broker = site.broker("C", "a", 0, &[]);
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
     for (kind, entries, code, says) in [
         ("topics", json!([{ "topicName": "Pay", "partitions": 32 }]), 2, "unknown key `partitions`"),
         ("topics", json!([{ "topicName": "Pay" }, { "topicName": "Pay" }]), 2, "listed twice"),
@@ -50,7 +50,7 @@ fn og_2_an_import_is_read_strictly_and_takes_apaches_files() {
         ("groups", json!([{ "groupName": "g", "retryQueueNums": -1 }]), 2, "at least 0"),
         ("groups", json!([{ "groupName": "TOOLS_CONSUMER", "consumeEnable": false }]), 1, "system group"),
     ] {
-        site.fails(&format!("{} --yes", import(&site, kind, &entries)), code, says);
+        site.exits(&format!("{} --yes", import(&site, kind, &entries)), code, says);
     }
     for (kind, table, text) in [
         ("topics", "topicConfigTable", include_str!("../../../vectors/store/captured/config/topics.json")),

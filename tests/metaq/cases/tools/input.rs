@@ -1,11 +1,11 @@
 //! What `send` reads, and how messages are found again.
 
-use super::Site;
+use super::{start_broker, start_site};
 
 #[test]
 fn op_10_line_ends_and_byte_order_marks_are_not_sent() {
-    let site = Site::start();
-    let _broker = site.broker("C", "a", 0, &[]);
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");
     let send = |input: &[u8]| site.run_with(&["send", "T", "--split", ":", "--ordered"], input);
     assert_eq!(send(b"\xEF\xBB\xBFk1:a\r\n\r\n \t\r\nk2:b\rc\r\nk3:d").code, Some(0));
@@ -22,30 +22,30 @@ fn op_10_line_ends_and_byte_order_marks_are_not_sent() {
 
 #[test]
 fn op_10_a_space_in_a_key_is_explained() {
-    let site = Site::start();
-    let _broker = site.broker("C", "a", 0, &[]);
-    let sent = site.run_with(&["send", "T", "x", "-k", "order 17"], b"");
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "a", 0, &[]);
+    let sent = site.run(&["send", "T", "x", "-k", "order 17"]);
     assert!(sent.code == Some(0) && sent.err.contains("a space separates keys"), "{sent:?}");
     site.until("message find T -k 17", |ran| ran.code == Some(0));
-    let found = site.run_with(&["message", "find", "T", "-k", "order 17"], b"");
+    let found = site.run(&["message", "find", "T", "-k", "order 17"]);
     assert!(found.code == Some(1) && found.err.contains("one of its parts: `order`, `17`"), "{found:?}");
 }
 
 #[test]
 fn op_10_a_file_that_is_too_long_is_refused_with_its_size() {
-    let site = Site::start();
-    let path = site.directory.path().join("sparse");
+    let site = start_site();
+    let path = site.directory().join("sparse");
     std::fs::File::create(&path).unwrap().set_len(200_000_000).unwrap();
-    let ran = site.run_with(&["send", "T", "-f", path.to_str().unwrap()], b"");
+    let ran = site.run(&["send", "T", "-f", path.to_str().unwrap()]);
     assert!(ran.code == Some(2) && ran.err.contains("has 200000000 bytes"), "{ran:?}");
 }
 
 #[test]
 fn op_10_a_message_shown_by_its_offset_id_names_its_broker() {
-    let site = Site::start();
-    let _broker = site.broker("C", "east", 0, &[]);
+    let site = start_site();
+    let _broker = start_broker(&site, "C", "east", 0, &[]);
     let id = site.json("send T x")["offsetId"].as_str().unwrap().to_owned();
-    assert!(site.done(&format!("message show {id}")).out.contains("east/"));
-    let unrouted = Site::start();
-    unrouted.fails(&format!("message show {id}"), 1, "none of the selected brokers has it");
+    assert!(site.done(&format!("message show {id}")).contains("east/"));
+    let unrouted = start_site();
+    unrouted.exits(&format!("message show {id}"), 1, "none of the selected brokers has it");
 }

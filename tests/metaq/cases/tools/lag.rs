@@ -4,44 +4,43 @@ use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{words, Site};
-use crate::cli::process::Process;
-use crate::client::support::Server;
+use super::{kill, start_broker, start_site};
+use crate::support::{Process, ScriptedServer};
 
 #[test]
 fn opn_14_op_10_expired_messages_do_not_wait() {
-    let site = Site::start();
+    let site = start_site();
     let hours: Vec<_> = (0..24).map(|hour| format!("{hour:02}")).collect();
     let always = format!("deleteWhen={}", hours.join(";"));
-    let _broker = site.broker("C", "a", 0, &[&always, "fileReservedTime=0", "cleanResourceInterval=100"]);
+    let _broker = start_broker(&site, "C", "a", 0, &[&always, "fileReservedTime=0", "cleanResourceInterval=100"]);
     site.done("topic create T -q 1");
     site.done("topic create Filler -q 1");
     site.done("group create g");
     site.done("send T 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14");
     site.done("group reset g T --to 2 --yes");
     let filler = format!("{}\n", "x".repeat(400_000)).repeat(3);
-    assert_eq!(site.run_with(&words("send Filler --compress none"), filler.as_bytes()).code, Some(0));
+    assert_eq!(site.run_with("send Filler --compress none", filler.as_bytes()).code, Some(0));
     site.until("offset search T --time 1h --format {begin}", |ran| ran.out == "15\n");
 
-    let lag = site.done("group lag g");
+    let lag = site.exits("group lag g", 0, "");
     assert!(lag.err.contains("total lag: 0 messages") && lag.err.contains("13 messages expired unread"), "{lag:?}");
     site.done("group lag g --watch --exit-when-done --timeout 0");
     site.done("send T 15 16");
     assert_eq!(site.rows("group lag g", "{committed}:{lag}:{expired}"), "2:2:13");
     assert_eq!(site.rows("group list", "{lag}"), "2");
-    site.fails("group reset g T --to end", 2, "skip 2 messages");
+    site.exits("group reset g T --to end", 2, "skip 2 messages");
 }
 
 /// The first rebalance is slow here because the broker cannot be reached for some seconds.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn op_9_tail_in_a_group_waits_for_its_queues() {
-    let site = Site::start();
-    let broker = site.broker("C", "a", 0, &[]);
+    let site = start_site();
+    let broker = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");
     site.done("send T only");
     let relay = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let nameserver = Server::nameserver("T", &[("a", &relay.local_addr().unwrap().to_string())]).await;
-    let address = broker.address.clone();
+    let nameserver = ScriptedServer::nameserver("T", &[("a", &relay.local_addr().unwrap().to_string())]).await;
+    let address = broker.broker().to_string();
     tokio::spawn(async move {
         drop(relay.accept().await);
         let first = std::time::Instant::now();
@@ -57,23 +56,23 @@ async fn op_9_tail_in_a_group_waits_for_its_queues() {
 
 #[test]
 fn op_9_a_broker_that_was_not_heard_is_not_done() {
-    let site = Site::start();
+    let site = start_site();
     for command in ["txn list", "dlq list", "dlq show g", "topic stats"] {
-        site.fails(command, 3, "no broker is registered");
+        site.exits(command, 3, "no broker is registered");
     }
-    let (_a, b) = (site.broker("C", "a", 0, &[]), site.broker("C", "b", 0, &[]));
+    let (_a, b) = (start_broker(&site, "C", "a", 0, &[]), start_broker(&site, "C", "b", 0, &[]));
     site.done("topic create T -q 1");
     site.done("group create g");
     site.done("send T waits -b b");
     let watch = "group lag g --watch --exit-when-done";
-    site.fails(&format!("{watch} --timeout 0"), 3, "has consumed nothing yet");
+    site.exits(&format!("{watch} --timeout 0"), 3, "has consumed nothing yet");
     site.done("group reset g T --to begin -b a --yes");
-    site.fails(&format!("{watch} --timeout 0"), 3, "still has a lag of 1 message");
+    site.exits(&format!("{watch} --timeout 0"), 3, "still has a lag of 1 message");
 
     site.done("group reset g T --to begin --yes");
-    let mut watching = Process::start(&words(&format!("{watch} --timeout 2 --format lag={{lag}} -n {}", site.address)));
+    let mut watching = Process::start(&format!("{watch} --timeout 2 --format lag={{lag}} -n {}", site.nameserver()));
     assert_eq!(watching.line("lag="), "1");
-    b.kill(&site);
+    kill(&site, b);
     let ended = watching.ended();
     assert_eq!(ended.code, Some(3), "{ended:?}");
 }

@@ -1,11 +1,12 @@
 //! `mqadmin` and `--cluster` with two clusters at one NameServer.
 
-use super::{Node, Site};
+use super::{start_broker, start_site};
+use crate::support::Server;
 
 /// Clusters Test and Live, each with one broker and one queue of topic T; `test` has one message and `live` two.
-fn two_clusters() -> (Site, Node, Node) {
-    let site = Site::start();
-    let (test, live) = (site.broker("Test", "test", 0, &[]), site.broker("Live", "live", 0, &[]));
+fn two_clusters() -> (Server, Server, Server) {
+    let site = start_site();
+    let (test, live) = (start_broker(&site, "Test", "test", 0, &[]), start_broker(&site, "Live", "live", 0, &[]));
     site.done("topic create T -q 1");
     site.done("send T t0 --cluster Test");
     site.done("send T l0 l1 --cluster Live");
@@ -16,15 +17,15 @@ fn two_clusters() -> (Site, Node, Node) {
 fn opn_17_delete_topic_deletes_in_the_named_cluster_only() {
     let (site, _test, _live) = two_clusters();
     site.done("topic order T --fix test:1 --fix live:1");
-    site.fails("mqadmin deleteTopic -t T", 2, "several clusters: Live, Test");
-    site.fails("topic delete T", 2, "delete topic T in clusters Live and Test with 3 messages");
-    site.fails("topic delete T --broker test --yes", 2, "not from one broker");
+    site.exits("mqadmin deleteTopic -t T", 2, "several clusters: Live, Test");
+    site.exits("topic delete T", 2, "delete topic T in clusters Live and Test with 3 messages");
+    site.exits("topic delete T --broker test --yes", 2, "not from one broker");
     site.done("mqadmin deleteTopic -c Test -t T");
     assert_eq!(site.rows("tail T", "{broker}:{body}"), "live:l0|live:l1");
     assert_eq!(site.rows("topic list --cluster Test", "{topic}"), "");
     assert_eq!(site.rows("topic order T", "{broker}"), "live|test", "RocketMQ's tool keeps the order configuration");
 
-    site.fails("mqadmin deleteTopic -c Test -t T", 1, "topic `T` not found in cluster `Test`");
+    site.exits("mqadmin deleteTopic -c Test -t T", 1, "topic `T` not found in cluster `Test`");
     site.done("topic create T -q 1 --cluster Test");
     site.done("topic delete T --cluster Test --yes");
     assert_eq!(site.rows("topic order T", "{broker}"), "live");
@@ -51,15 +52,15 @@ fn op_6_an_unknown_cluster_is_an_error_for_every_command() {
         "clusterList",
         "brokerStatus",
     ] {
-        site.fails(&format!("mqadmin {command} -c Lvie"), 1, "cluster `Lvie` is not registered");
+        site.exits(&format!("mqadmin {command} -c Lvie"), 1, "cluster `Lvie` is not registered");
     }
-    site.fails("send T x --cluster Liv", 1, "did you mean `Live`?");
-    site.fails(
-        &format!("mqadmin updateTopic -t New -c Test -b {}", live.address),
+    site.exits("send T x --cluster Liv", 1, "did you mean `Live`?");
+    site.exits(
+        &format!("mqadmin updateTopic -t New -c Test -b {}", live.broker()),
         1,
         "not registered in cluster `Test`",
     );
-    site.fails("tail T -g g --cluster Test", 2, "`--group` cannot be limited to some brokers");
+    site.exits("tail T -g g --cluster Test", 2, "`--group` cannot be limited to some brokers");
     assert_eq!(site.rows("topic list", "{topic}:{brokers}:{perm}"), "T:2:rw");
     assert_eq!(site.rows("group list", "{group}"), "g");
     assert_eq!(site.rows("cluster list --cluster Live", "{broker}"), "live");
@@ -83,8 +84,8 @@ fn op_6_topics_and_groups_are_changed_in_the_named_cluster_only() {
     assert_eq!((retries("Test"), retries("Live")), (3.into(), 16.into()));
 
     site.done("topic create %DLQ%g -q 1");
-    site.done(&format!("mqadmin deleteSubGroup -b {} -g g", test.address));
-    site.fails("group show g --cluster Test", 1, "not found");
+    site.done(&format!("mqadmin deleteSubGroup -b {} -g g", test.broker()));
+    site.exits("group show g --cluster Test", 1, "not found");
     assert_eq!(site.rows("dlq list --cluster Test", "{group}"), "g", "with -b the dead letters stay");
     site.done("mqadmin deleteSubGroup -c Live -g g");
     assert_eq!(site.rows("dlq list --cluster Live", "{group}"), "");
@@ -100,9 +101,9 @@ fn opn_17_options_that_narrow_a_reset_are_obeyed_or_refused() {
     let reset = |more: &str| format!("mqadmin resetOffsetByTime -g g -t T {more}");
     site.done(&reset("-s now -f false"));
     site.done("mqadmin skipAccumulatedMessage -g g -t T -f false");
-    site.fails(&reset("-s 0 -o 1"), 2, "an offset belongs to one queue");
+    site.exits(&reset("-s 0 -o 1"), 2, "an offset belongs to one queue");
     assert_eq!(committed(), "live:0|test:0");
-    site.done(&reset(&format!("-s now -b {} -q 0 -o 1", live.address)));
+    site.done(&reset(&format!("-s now -b {} -q 0 -o 1", live.broker())));
     assert_eq!(committed(), "live:1|test:0");
     site.done("mqadmin skipAccumulatedMessage -g g -t T -c Test");
     assert_eq!(committed(), "live:1|test:1");
@@ -115,10 +116,10 @@ fn opn_17_commands_that_only_read_in_apaches_tool_change_nothing() {
     let (site, _test, _live) = two_clusters();
     site.done("group create g");
     site.done("group reset g T --to begin --yes");
-    assert_eq!(site.done("mqadmin consumeMessage -t T -g g").out.lines().count(), 3);
+    assert_eq!(site.done("mqadmin consumeMessage -t T -g g").lines().count(), 3);
     assert_eq!(site.rows("group lag g", "{committed}"), "0|0");
     let id = site.rows("tail T --cluster Test", "{offsetId}");
-    assert!(site.done(&format!("mqadmin queryMsgById -t T -i {id} -g g")).out.contains("t0"));
-    site.fails(&format!("mqadmin queryMsgById -i {id} -s true -c Live"), 1, "not found in cluster `Live`");
+    assert!(site.done(&format!("mqadmin queryMsgById -t T -i {id} -g g")).contains("t0"));
+    site.exits(&format!("mqadmin queryMsgById -i {id} -s true -c Live"), 1, "not found in cluster `Live`");
     assert_eq!(site.json("topic show T")["messages"], 3);
 }

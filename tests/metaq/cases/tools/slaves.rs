@@ -3,14 +3,13 @@
 use metaq::proto::body::{to_vec, BrokerData, ClusterInfo};
 use metaq::proto::remoting::Response;
 
-use super::Site;
-use crate::client::support::Server;
-use crate::cluster::support::free_port;
+use super::{kill, start_broker, start_site};
+use crate::support::{free_address, ScriptedServer};
 
 #[test]
 fn opn_15_commands_that_only_read_ask_the_slave() {
-    let site = Site::start();
-    let (master, _other) = (site.broker("C", "a", 0, &[]), site.broker("C", "b", 0, &[]));
+    let site = start_site();
+    let (master, _other) = (start_broker(&site, "C", "a", 0, &[]), start_broker(&site, "C", "b", 0, &[]));
     site.done("topic create T -q 1");
     site.done("topic create %DLQ%g -q 1 -b a");
     site.done("send %DLQ%g dead");
@@ -18,14 +17,14 @@ fn opn_15_commands_that_only_read_ask_the_slave() {
     let id = site.json("send T 4 -k last -b a")["offsetId"].as_str().unwrap().to_owned();
     site.done("group create g -b a");
     site.done("group reset g T --to 2 -b a --yes");
-    let slave = site.broker("C", "a", 1, &[]);
-    site.until(&format!("group lag g -b {} --format {{lag}}", slave.address), |ran| ran.out == "3\n");
-    site.until(&format!("message find T -k last -b {}", slave.address), |ran| ran.code == Some(0));
-    site.fails(&format!("mqadmin deleteSubGroup -g g -b {}", slave.address), 2, "is a slave of `a`");
-    master.kill(&site);
+    let slave = start_broker(&site, "C", "a", 1, &[]);
+    site.until(&format!("group lag g -b {} --format {{lag}}", slave.broker()), |ran| ran.out == "3\n");
+    site.until(&format!("message find T -k last -b {}", slave.broker()), |ran| ran.code == Some(0));
+    site.exits(&format!("mqadmin deleteSubGroup -g g -b {}", slave.broker()), 2, "is a slave of `a`");
+    kill(&site, master);
 
     assert_eq!(site.rows("group lag g", "{broker}:{lag}"), "a:3");
-    assert!(site.done("group lag g").err.contains("the master of a is down; this data comes from a slave"));
+    site.exits("group lag g", 0, "the master of a is down; this data comes from a slave");
     assert_eq!(site.rows("group list", "{group}:{lag}"), "g:3");
     assert_eq!(site.json("group show g")["lag"], 3);
     assert_eq!(site.rows("topic list", "{topic}:{brokers}"), "T:2");
@@ -41,23 +40,23 @@ fn opn_15_commands_that_only_read_ask_the_slave() {
     site.done("txn list");
     site.done("group producers p T");
 
-    assert!(site.done("topic update T --perm r").err.contains("a has no master and was not changed"));
-    site.fails("group clone g copy --yes", 3, "broker `a`");
-    site.fails("group reset g T --to 0 --yes", 3, "broker `a`");
+    site.exits("topic update T --perm r", 0, "a has no master and was not changed");
+    site.exits("group clone g copy --yes", 3, "broker `a`");
+    site.exits("group reset g T --to 0 --yes", 3, "broker `a`");
 }
 
 /// NameServers keep a master whose host is lost for two minutes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn opn_15_a_master_that_is_routed_but_unreachable_is_passed_over() {
-    let site = Site::start();
-    let alive = site.broker("C", "a", 0, &[]);
+    let site = start_site();
+    let alive = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create T -q 1");
     site.done("send T 0 1 2 3 4");
     site.done("group create g");
     site.done("group reset g T --to 2 --yes");
-    let broker_addrs = [(0, format!("127.0.0.1:{}", free_port())), (1, alive.address.clone())].into();
+    let broker_addrs = [(0, free_address()), (1, alive.broker().to_string())].into();
     let broker = BrokerData { broker_name: "a".into(), broker_addrs, ..BrokerData::default() };
     let info = to_vec(&ClusterInfo { broker_addr_table: [("a".into(), broker)].into(), ..ClusterInfo::default() });
-    let stale = Server::start(move |_| Some(Response::success().with_body(info.clone()))).await;
+    let stale = ScriptedServer::start(move |_| Some(Response::success().with_body(info.clone()))).await;
     assert_eq!(site.rows(&format!("group lag g -n {}", stale.address), "{lag}"), "3");
 }

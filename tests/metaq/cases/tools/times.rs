@@ -1,11 +1,12 @@
 //! Times, durations and offsets on the command line.
 
-use super::{Node, Site};
+use super::{start_broker, start_site};
+use crate::support::Server;
 
 /// Topic R with 8 messages in one queue, and group g at 2.
-fn eight_messages() -> (Site, Node) {
-    let site = Site::start();
-    let broker = site.broker("C", "a", 0, &[]);
+fn eight_messages() -> (Server, Server) {
+    let site = start_site();
+    let broker = start_broker(&site, "C", "a", 0, &[]);
     site.done("topic create R -q 1");
     site.done("send R 0 1 2 3 4 5 6 7");
     site.done("group create g");
@@ -24,18 +25,18 @@ fn op_7_a_time_in_the_past_never_skips_messages() {
         ("202001010000", "ambiguous"),
         ("1577836800000000", "far in the future"),
     ] {
-        site.fails(&format!("group reset g R --to {to} --yes"), 2, says);
-        site.fails(&format!("tail R --from {to}"), 2, says);
+        site.exits(&format!("group reset g R --to {to} --yes"), 2, says);
+        site.exits(&format!("tail R --from {to}"), 2, says);
     }
-    site.fails("mqadmin resetOffsetByTime -g g -t R -s 20200101000000", 2, "2610-");
+    site.exits("mqadmin resetOffsetByTime -g g -t R -s 20200101000000", 2, "2610-");
     assert_eq!(site.rows("group lag g", "{lag}"), "6");
     let asked = "replay 2 messages of topic R, from the time 2020-01-01 00:00:00.000 +00:00";
     for to in ["20200101000000", "@1577836800", "1577836800000", "2020/1/1", "2020-01-01T08:00:00+08:00"] {
-        site.fails(&format!("group reset g R --to {to}"), 2, asked);
+        site.exits(&format!("group reset g R --to {to}"), 2, asked);
     }
-    site.fails("group reset g R --to 8", 2, "skip 6 messages of topic R, up to offset 8");
+    site.exits("group reset g R --to 8", 2, "skip 6 messages of topic R, up to offset 8");
     assert_eq!(site.rows("tail R --from 20200101000000 --to 1000", "{body}"), "0|1|2|3|4|5|6|7");
-    assert_eq!(site.done("mqadmin printMsg -t R -b 5").out.lines().count(), 8);
+    assert_eq!(site.done("mqadmin printMsg -t R -b 5").lines().count(), 8);
     site.done("mqadmin resetOffsetByTime -g g -t R -s 1577836800");
     assert_eq!(site.rows("group lag g", "{lag}"), "8");
 }
@@ -46,19 +47,19 @@ fn op_7_every_command_reads_the_same_durations() {
     for time in ["1h30m", "1.5h", "1w", "-5m"] {
         assert_eq!(site.rows(&format!("offset search R --time {time}"), "{since}"), "8", "{time}");
     }
-    site.fails("group lag g --watch --exit-when-done --timeout 1ms", 3, "group g still has a lag of 6 messages");
+    site.exits("group lag g --watch --exit-when-done --timeout 1ms", 3, "group g still has a lag of 6 messages");
     site.done("send R x --timeout 1m");
     site.done("bench transactions --seconds 100ms --in-flight 1");
-    site.fails("send R x --timeout 5x", 2, "`5x` is not a duration");
-    site.fails("send R x --at 5m", 2, "write `--delay 5m`");
-    assert!(site.done("send R x --delay 10").err.contains("10 is a delay level, by default 6m 0s"));
+    site.exits("send R x --timeout 5x", 2, "`5x` is not a duration");
+    site.exits("send R x --at 5m", 2, "write `--delay 5m`");
+    site.exits("send R x --delay 10", 0, "10 is a delay level, by default 6m 0s");
 }
 
 #[test]
 fn mm_12_a_time_has_the_utc_offset_of_its_own_date() {
     let (mut site, _broker) = eight_messages();
     // Berlin's rules, written out so that no time zone database is needed.
-    site.zone = "CET-1CEST,M3.5.0,M10.5.0/3";
+    site.tools.zone = "CET-1CEST,M3.5.0,M10.5.0/3";
     for (to, understood) in [
         ("2021-07-01T12:00", "2021-07-01 12:00:00.000 +02:00"),
         ("2021-07-01T10:00Z", "2021-07-01 12:00:00.000 +02:00"),
@@ -68,6 +69,6 @@ fn mm_12_a_time_has_the_utc_offset_of_its_own_date() {
         ("2021-10-31T02:30", "write `2021-10-31 02:30:00.000 +02:00` or `2021-10-31 02:30:00.000 +01:00`"),
         ("2021-03-28T02:30", "does not occur in this time zone"),
     ] {
-        site.fails(&format!("group reset g R --to {to}"), 2, understood);
+        site.exits(&format!("group reset g R --to {to}"), 2, understood);
     }
 }

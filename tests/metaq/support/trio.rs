@@ -4,23 +4,19 @@ use std::collections::BTreeSet;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::ops::Deref;
-use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
 
 use metaq::proto::controller::{Group, Overview};
 use metaq::proto::remoting::own_request;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::cli::process::Process;
-use crate::cli::tool::Tools;
-use crate::cluster::support::free_port;
+use super::{eventually_blocking, free_address, serve, set_flags, Process, Tools};
 
 /// The broker name of the group.
 pub const NAME: &str = "broker-a";
-/// Small files, so that no test takes a gigabyte.
-const SMALL: [&str; 2] = ["mappedFileSizeCommitLog=4194304", "mappedFileSizeConsumeQueue=20000"];
-const LIMIT: Duration = Duration::from_secs(30);
 
 /// A NameServer with a controller, and a broker. It keeps its addresses and its folder over restarts.
 pub struct Node {
@@ -64,19 +60,18 @@ impl Trio {
     /// Chooses addresses and folders, and starts nothing.
     pub fn new(settings: &[&str]) -> Trio {
         let directory = TempDir::new().unwrap();
-        let address = || format!("127.0.0.1:{}", free_port());
         let nodes = [1, 2, 3].map(|n| Node {
-            nameserver: address(),
-            broker: address(),
-            grpc: address(),
+            nameserver: free_address(),
+            broker: free_address(),
+            grpc: free_address(),
             data: directory.path().join(format!("m{n}")),
             process: None,
             seen_start: 0,
             ended_start: 0,
         });
         let peers = nodes.each_ref().map(|node| node.nameserver.as_str()).join(";");
-        let settings = SMALL.iter().chain(settings).map(|setting| setting.to_string()).collect();
-        Trio { nodes, tools: Tools { peers, connection: Vec::new() }, settings, directory }
+        let settings = settings.iter().map(|setting| setting.to_string()).collect();
+        Trio { nodes, tools: Tools::new(peers), settings, directory }
     }
 
     pub fn start_all(&mut self) {
@@ -85,32 +80,35 @@ impl Trio {
 
     /// Starts a node with the line that it always has. It does not wait.
     pub fn start_node(&mut self, n: usize) {
-        self.nodes[n].process = Some(self.up(n, &["--peers", &self.peers]));
+        self.nodes[n].process = Some(self.up(n, &["--peers", &self.nameservers]));
     }
 
     /// `metaq up` on a node's folder and addresses. It has no `--peers` unless `more` does.
     pub fn up(&self, n: usize, more: &[&str]) -> Process {
         let node = &self.nodes[n];
         let addresses = ["--nameserver", &node.nameserver, "--broker", &node.broker, "--grpc", &node.grpc];
-        self.server(&[&["up", "--data", node.data.to_str().unwrap(), "--http", "off"], &addresses[..], more].concat())
+        self.server(serve::up, n, &[&addresses[..], &["--http", "off"], more].concat())
     }
 
     /// Only the NameServer of a node.
     pub fn nameserver(&self, n: usize, more: &[&str]) -> Process {
         let Node { nameserver, data, .. } = &self.nodes[n];
-        Process::start(&[&["nameserver", "--listen", nameserver, "--data", data.to_str().unwrap()], more].concat())
+        Process::spawn(serve::nameserver(data, &[&["--listen", nameserver], more].concat()))
     }
 
     /// Only the broker of a node.
     pub fn broker(&self, n: usize, more: &[&str]) -> Process {
-        let Node { broker, data, .. } = &self.nodes[n];
-        let place = ["broker", "-n", &self.peers, "--listen", broker, "--data", data.to_str().unwrap()];
-        self.server(&[&place[..], &["--set", "brokerName=broker-a", "--set", "brokerIP1=127.0.0.1"], more].concat())
+        let place = ["-n", &self.nameservers, "--listen", &self.nodes[n].broker];
+        self.server(
+            serve::broker,
+            n,
+            &[&place[..], &["--set", "brokerName=broker-a", "--set", "brokerIP1=127.0.0.1"], more].concat(),
+        )
     }
 
-    fn server(&self, args: &[&str]) -> Process {
-        let settings = self.settings.iter().flat_map(|setting| ["--set", setting]);
-        Process::start(&args.iter().copied().chain(settings).collect::<Vec<_>>())
+    fn server(&self, command: fn(&Path, &[&str]) -> Command, n: usize, flags: &[&str]) -> Process {
+        let settings: Vec<&str> = self.settings.iter().map(String::as_str).collect();
+        Process::spawn(command(&self.nodes[n].data, &[flags, &set_flags(&settings)].concat()))
     }
 
     /// kill -9
@@ -126,18 +124,16 @@ impl Trio {
     fn end(&mut self, n: usize, signal: i32) -> Option<i32> {
         let node = &mut self.nodes[n];
         node.ended_start = node.seen_start;
-        let process = node.process.take().expect("the node runs");
-        process.signal(signal);
-        let ended = process.ended();
+        let ended = node.process.take().expect("the node runs").end(signal);
         // Shown only if the test fails.
-        eprintln!("node {n} ended:\n{}", ended.lines_with("").collect::<Vec<_>>().join("\n"));
+        eprintln!("node {n} ended:\n{}{}", ended.out, ended.err);
         ended.code
     }
 
     /// Waits until the leading controller reports a group that is `so`, and whose master takes sends.
     #[track_caller]
-    pub fn group_when(&self, what: &str, so: impl Fn(&Group) -> bool) -> Group {
-        until(what, || {
+    pub fn group_when(&self, so: impl Fn(&Group) -> bool) -> Group {
+        eventually_blocking(|| {
             let mut overviews = self.nodes.iter().filter_map(|node| overview(&node.nameserver));
             let report = overviews.find(|overview| overview.leads)?.groups.remove(NAME)?;
             let group = report.group.filter(&so)?;
@@ -153,8 +149,7 @@ impl Trio {
             let mut trusted = group.trusted().map(|id| &group.members[&id]);
             trusted.find(|member| member.address == node.broker && member.start != node.ended_start).map(|it| it.start)
         };
-        let group =
-            self.group_when("all three in the set", |group| self.nodes.iter().all(|n| start_of(group, n).is_some()));
+        let group = self.group_when(|group| self.nodes.iter().all(|n| start_of(group, n).is_some()));
         for node in &mut self.nodes {
             node.seen_start = start_of(&group, node).unwrap();
         }
@@ -168,7 +163,7 @@ impl Trio {
             let address = &group.master_member()?.address;
             self.nodes.iter().position(|node| node.process.is_some() && node.broker == *address)
         };
-        running(&self.group_when("a master", |group| running(group).is_some())).unwrap()
+        running(&self.group_when(|group| running(group).is_some())).unwrap()
     }
 
     /// Sends to `Orders` until the message is acknowledged. An attempt that fails may store it too.
@@ -183,19 +178,6 @@ impl Trio {
     pub fn bodies(&self) -> BTreeSet<String> {
         let tail = ["tail", "Orders", "--from", "begin", "--format", "{body}"];
         self.until(&tail, |ran| ran.code == Some(0)).out.lines().map(str::to_owned).collect()
-    }
-}
-
-/// Asks until there is an answer.
-#[track_caller]
-pub fn until<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
-    let started = Instant::now();
-    loop {
-        if let Some(found) = ask() {
-            return found;
-        }
-        assert!(started.elapsed() < LIMIT, "waited in vain for {what}");
-        std::thread::sleep(Duration::from_millis(50));
     }
 }
 

@@ -1,100 +1,32 @@
-//! A cluster in this process and clients for it; servers that answer as a test says.
+//! Servers that answer as a test says, for what no real one can be made to do.
 
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
-use metaq::actors::nameserver::NameServerHandle;
-use metaq::client::Client;
-use metaq::config::nameserver::NameServerSettings;
-use metaq::env::{real, Env};
+use metaq::env::Millis;
 use metaq::proto::body::{to_vec, BrokerData, QueueData, TopicRouteData};
+use metaq::proto::message::{encode_record, patch_offsets, NewRecord};
 use metaq::proto::remoting::{encode_response, frame, request, response, Command, Response, Serialization};
-use tempfile::TempDir;
+use metaq::proto::{PhysicalOffset, QueueOffset};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-pub use crate::cluster::support::{until, Broker};
+use super::ANY;
 
-/// How long anything may take before a test fails.
-pub const LIMIT: Duration = Duration::from_secs(20);
-
-/// A NameServer and brokers `broker-a`, `broker-b`, ….
-pub struct Cluster {
-    pub env: Env,
-    nameserver: NameServerHandle,
-    pub brokers: Vec<Option<Broker>>,
-    settings: String,
-    _directory: TempDir,
-}
-
-impl Cluster {
-    /// Brokers with `settings`, `key=value` a line.
-    pub async fn start(brokers: usize, settings: &str) -> Cluster {
-        let (env, directory) = (real::env(), TempDir::new().unwrap());
-        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-        let settings_of = NameServerSettings::default();
-        let nameserver = NameServerHandle::start(&env, settings_of, any_port, directory.path()).await.unwrap();
-        let settings = format!("namesrvAddr={}\n{settings}", nameserver.address());
-        let mut cluster = Cluster { env, nameserver, brokers: Vec::new(), settings, _directory: directory };
-        for index in 0..brokers {
-            let settings = format!("{}brokerName={}\n", cluster.settings, broker_name(index));
-            cluster.brokers.push(Some(Broker::start(&settings).await));
-        }
-        let client = cluster.client();
-        until(&cluster.env, async || {
-            let info = client.admin().clusters().await.ok()?;
-            (info.broker_addr_table.len() == brokers).then_some(())
-        })
-        .await;
-        cluster
-    }
-
-    pub fn nameserver(&self) -> String {
-        self.nameserver.address().to_string()
-    }
-
-    /// A client of its own, as another process would have.
-    pub fn client(&self) -> Client {
-        Client::new(&self.env, &self.nameserver()).unwrap()
-    }
-
-    /// Makes a topic with `queues` queues on every broker, and waits until its route says so.
-    pub async fn make_topic(&self, topic: &str, queues: i32) {
-        let admin = self.client().admin();
-        admin.create_topic(topic, queues).await.unwrap();
-        let brokers = self.brokers.iter().flatten().count();
-        until(&self.env, async || {
-            let route = admin.route(topic).await.ok()?;
-            (route.queue_datas.len() == brokers).then_some(())
-        })
-        .await;
-    }
-
-    pub async fn stop_broker(&mut self, index: usize) {
-        self.brokers[index].take().unwrap().stop().await;
-    }
-}
-
-pub fn broker_name(index: usize) -> String {
-    format!("broker-{}", (b'a' + index as u8) as char)
-}
-
-/// What a [`Server`] answers; `None`: nothing.
+/// What a [`ScriptedServer`] answers; `None`: nothing.
 type Script = dyn Fn(&Command) -> Option<Response> + Send + Sync;
 
 /// A server that answers as a test says, and remembers what it was asked.
 #[derive(Clone)]
-pub struct Server {
+pub struct ScriptedServer {
     pub address: String,
     asked: Arc<Mutex<Vec<Command>>>,
 }
 
-impl Server {
-    pub async fn start(script: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static) -> Server {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let server = Server { address: listener.local_addr().unwrap().to_string(), asked: Arc::default() };
+impl ScriptedServer {
+    pub async fn start(script: impl Fn(&Command) -> Option<Response> + Send + Sync + 'static) -> ScriptedServer {
+        let listener = TcpListener::bind(ANY).await.unwrap();
+        let server = ScriptedServer { address: listener.local_addr().unwrap().to_string(), asked: Arc::default() };
         let (asked, script) = (Arc::clone(&server.asked), Arc::new(script) as Arc<Script>);
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
@@ -121,18 +53,18 @@ impl Server {
     }
 
     /// A NameServer that knows one topic, with one queue on each of these brokers.
-    pub async fn nameserver(topic: &str, brokers: &[(&str, &str)]) -> Server {
+    pub async fn nameserver(topic: &str, brokers: &[(&str, &str)]) -> ScriptedServer {
         let route = route(brokers.iter().map(|&(name, address)| (name, 0, address)));
-        Server::nameserver_saying(topic, move |_| route.clone()).await
+        ScriptedServer::nameserver_saying(topic, move |_| route.clone()).await
     }
 
     /// A NameServer that knows one topic, and describes it as `say` does when it is asked for the n-th time.
     pub async fn nameserver_saying(
         topic: &str,
         say: impl Fn(usize) -> TopicRouteData + Send + Sync + 'static,
-    ) -> Server {
+    ) -> ScriptedServer {
         let (topic, asked) = (topic.to_owned(), AtomicUsize::new(0));
-        Server::start(move |command| {
+        ScriptedServer::start(move |command| {
             let known = command.code == request::GET_ROUTEINFO_BY_TOPIC && command.ext("topic") == Some(&topic);
             Some(if known {
                 Response::success().with_body(to_vec(&say(asked.fetch_add(1, Ordering::SeqCst))))
@@ -165,4 +97,32 @@ pub fn route<'a>(brokers: impl Iterator<Item = (&'a str, i64, &'a str)>) -> Topi
         })
         .unzip();
     TopicRouteData { queue_datas, broker_datas, ..TopicRouteData::default() }
+}
+
+/// What a broker responds to a send that it stored at offset 7 of queue 0.
+pub fn sent_response() -> Response {
+    Response::success().with("msgId", "0".repeat(32)).with("queueId", "0").with("queueOffset", "7")
+}
+
+/// The first record of `Orders`, as a broker hands it out.
+pub fn stored_record(body: &[u8], properties: &str) -> Vec<u8> {
+    let host = "127.0.0.1:10911".parse().unwrap();
+    let mut out = Vec::new();
+    let record = NewRecord {
+        topic: "Orders",
+        queue_id: 0,
+        flag: 0,
+        sys_flag: 0,
+        born_timestamp: Millis(1),
+        born_host: host,
+        store_host: host,
+        reconsume_times: 0,
+        prepared_transaction_offset: 0,
+        body,
+        properties,
+        edits: &[],
+    };
+    encode_record(&mut out, &record).unwrap();
+    patch_offsets(&mut out, QueueOffset(0), PhysicalOffset(0), Millis(1));
+    out
 }

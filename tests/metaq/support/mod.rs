@@ -1,0 +1,33 @@
+//! What the tests over TCP share. Tests import from here, not from the files below.
+
+mod broker;
+mod client;
+mod cluster;
+mod command;
+mod files;
+mod http;
+mod peer;
+mod process;
+mod requests;
+mod scripted;
+pub mod serve;
+mod server;
+mod settings;
+mod tools;
+pub mod trio;
+mod wait;
+
+pub use self::broker::*;
+pub use self::client::*;
+pub use self::cluster::*;
+pub use self::command::*;
+pub use self::files::*;
+pub use self::http::*;
+pub use self::peer::*;
+pub use self::process::*;
+pub use self::requests::*;
+pub use self::scripted::*;
+pub use self::server::*;
+pub use self::settings::*;
+pub use self::tools::*;
+pub use self::wait::*;
