@@ -27,12 +27,16 @@ fn allowed() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("net", vec!["env", "proto"]),
         ("audit", vec!["proto", "store"]),
         ("client", vec!["env", "proto", "store", "net", "audit"]),
-        ("cli", [&server[..], &["client", "audit"]].concat()),
+        ("admin", [&server[..], &["client"]].concat()),
+        ("http", [&server[..], &["client", "admin"]].concat()),
+        ("cli", [&server[..], &["client", "audit", "admin", "http"]].concat()),
         ("compat", server.to_vec()),
     ]);
     allowed
 }
 
+/// The folders of `cli/`. Each may use those before it, and nothing else of `cli`.
+const CLI_FOLDERS: [&str; 5] = ["support", "commands", "mqadmin", "bench", "serve"];
 /// Modules that hold the rules of the servers.
 const RULES: [&str; 5] = ["access", "nameserver", "controller", "broker", "ha"];
 /// All that rules may name of the store: plain values, and traits that the caller implements.
@@ -180,6 +184,10 @@ fn check_imports(source: &Source, allowed: &BTreeMap<&str, Vec<&str>>, findings:
         {
             found(&format!("`{module}` may not use `{used}`"));
         }
+        let folder = |path: &[String]| CLI_FOLDERS.iter().position(|it| path.len() > 1 && path[..2] == ["cli", it]);
+        if used == "cli" && folder(&source.module()).is_some_and(|own| folder(&path).is_none_or(|other| other > own)) {
+            found("a folder of `cli` uses only the folders before it");
+        }
         let is_io = used == "store" && !STORE_VALUES.contains(&item)
             || used == "env" && path.iter().any(|name| ENV_TRAITS.contains(&&**name));
         if RULES.contains(&module) && is_io {
@@ -202,7 +210,7 @@ fn check_lines(source: &Source, findings: &mut Vec<String>) {
             let named = words.iter().filter(|word| line.contains(**word));
             findings.extend(named.map(|word| format!("src/{}:{at}: `{}`: {why}", source.name, word.trim())));
         };
-        forbid(&LOUD, "panics behind `| head`: use cli::console");
+        forbid(&LOUD, "panics behind `| head`: use cli::support::output");
         forbid(&BY_NAME, "actors have no names, they are handed to who needs them");
         if decides {
             forbid(&["tokio", "ractor"], "code that decides names no runtime");
@@ -298,6 +306,9 @@ fn each_way_to_leave_the_plan_is_seen() {
     seen(&[("ops/a/b.rs", "use super::super::super::frontend::Backend;")], "may not use `frontend`");
     seen(&[("ops/a.rs", "use crate::compat::Shared;")], "may not use `compat`");
     seen(&[("ops/a.rs", "use crate::actors::broker::shared::Shared;")], "released path");
+    seen(&[("cli/support/a.rs", "use crate::cli::commands::topic;")], "only the folders before it");
+    seen(&[("cli/serve/a.rs", "use crate::cli::Cli;")], "only the folders before it");
+    seen(&[("http/a.rs", "use crate::cli::support::output::say;")], "may not use `cli`");
     seen(&[("ops/a.rs", "node.role.fence();")], "only ha::leadership");
     seen(&[("actors/a.rs", "standing.phase = Phase::Master;")], "only ha::member");
     seen(&[("actors/a.rs", "Effect::Register => register(),\n_ => {}")], "would be dropped");

@@ -1,16 +1,20 @@
 //! Generates the pages in docs/reference, and tests that they are current.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use clap::{Arg, Args, Command, CommandFactory};
 
-use super::support::connect::ClusterArgs;
-use super::support::show::ConfirmArgs;
+use super::bench::Common;
+use super::support::login::LoginArgs;
+use super::support::show::{ConfirmArgs, ListArgs};
 use super::Cli;
+use crate::admin::cluster::ScopeArgs;
 use crate::env::{real, OpenMode};
+use crate::http::HttpArgs;
 
 const VARIABLE: &str = "METAQ_WRITE_REFERENCE";
-const REGENERATE: &str = "METAQ_WRITE_REFERENCE=1 cargo test --lib cli::reference";
+const REGENERATE: &str = "METAQ_WRITE_REFERENCE=1 cargo test --workspace --lib cli::reference";
 const OPTIONS_HEAD: &str = "\n| Argument | Default | Meaning |\n| --- | --- | --- |\n";
 
 #[test]
@@ -39,10 +43,7 @@ fn check(name: &str, committed: &str, generated: &str) {
 fn commands_page() -> String {
     let mut root = Cli::command();
     root.build();
-    let mut common = ConfirmArgs::augment_args(ClusterArgs::augment_args(Command::new("")));
-    common.build();
-    let common: Vec<String> = arguments(&common).map(row).collect();
-
+    let shared = shared_options();
     let mut page = String::from(
         "# Command reference\n\nLook up any `metaq` command and its options. [The command line](../cli.md) is the guide: \
          it covers output, exit codes, and the forms of times and positions.\n\n| Command | Purpose |\n| --- | --- |\n",
@@ -50,15 +51,38 @@ fn commands_page() -> String {
     for command in subcommands(&root) {
         page += &format!("| [`{0}`](#metaq-{0}) | {1} |\n", command.get_name(), about(command));
     }
-    page += "\n## Common options\n\nEach command below lists which of these it takes.\n";
-    page += &(OPTIONS_HEAD.to_owned() + &common.concat());
+    page += "\n## Shared options\n\nEach command below names the groups that it takes, and in brackets if it takes only some of a group.\n";
+    for (name, rows) in &shared {
+        page += &format!("\n### {name}\n{OPTIONS_HEAD}{}", rows.concat());
+    }
     for command in subcommands(&root) {
-        section(&mut page, command, &["metaq"], &common);
+        section(&mut page, command, &["metaq"], &shared);
     }
     page
 }
 
-fn section(page: &mut String, command: &Command, parents: &[&str], common: &[String]) {
+/// Groups of options by name, each with its rows.
+type Shared = [(&'static str, Vec<String>)];
+
+fn shared_options() -> Box<Shared> {
+    let groups: [(_, fn(Command) -> Command); 6] = [
+        ("Connection", LoginArgs::augment_args),
+        ("Scope", ScopeArgs::augment_args),
+        ("Output", ListArgs::augment_args),
+        ("Confirmation", ConfirmArgs::augment_args),
+        ("HTTP", HttpArgs::augment_args),
+        ("Benchmark", Common::augment_args),
+    ];
+    let mut seen = BTreeSet::new();
+    let rows = |(name, add): (_, fn(Command) -> Command)| {
+        let mut command = add(Command::new(""));
+        command.build();
+        (name, arguments(&command).map(row).filter(|row| seen.insert(row.clone())).collect())
+    };
+    groups.into_iter().map(rows).collect()
+}
+
+fn section(page: &mut String, command: &Command, parents: &[&str], shared: &Shared) {
     let path = [parents, &[command.get_name()]].concat();
     *page += &format!("\n{} `{}`\n", "#".repeat(path.len()), path.join(" "));
     let description = command.get_long_about().or(command.get_about()).expect("every command has help").to_string();
@@ -73,20 +97,27 @@ fn section(page: &mut String, command: &Command, parents: &[&str], common: &[Str
     if arguments(command).next().is_some() {
         *page += &format!("\n```\n{}\n```\n", command.clone().render_usage());
     }
-    let (shared, own): (Vec<&Arg>, Vec<&Arg>) = arguments(command).partition(|arg| common.contains(&row(arg)));
-    if !own.is_empty() {
-        *page += OPTIONS_HEAD;
-        page.extend(own.into_iter().map(row));
+    let (mut own, mut groups) = (Vec::from_iter(arguments(command).map(row)), Vec::new());
+    for (name, rows) in shared {
+        let taken: Vec<String> = own.extract_if(.., |row| rows.contains(row)).collect();
+        let link = format!("[{name}](#{})", name.to_lowercase());
+        let flag = |row: &String| format!("`{}`", row.split(['`', ' ']).find(|word| word.starts_with("--")).unwrap());
+        match taken.len() {
+            0 => {}
+            all if all == rows.len() => groups.push(link),
+            _ => groups.push(format!("{link} ({})", Vec::from_iter(taken.iter().map(flag)).join(", "))),
+        }
     }
-    if !shared.is_empty() {
-        let names: Vec<String> =
-            shared.iter().filter_map(|arg| arg.get_long()).map(|long| format!("`--{long}`")).collect();
-        *page += &format!("\n[Common options](#common-options): {}.\n", names.join(", "));
+    if !own.is_empty() {
+        *page += &(OPTIONS_HEAD.to_owned() + &own.concat());
+    }
+    if !groups.is_empty() {
+        *page += &format!("\nOptions: {}.\n", groups.join(", "));
     }
     if command.get_name() == "mqadmin" {
         *page += &mqadmin_table(command);
     } else {
-        subcommands(command).for_each(|subcommand| section(page, subcommand, &path, common));
+        subcommands(command).for_each(|subcommand| section(page, subcommand, &path, shared));
     }
 }
 

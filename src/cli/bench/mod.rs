@@ -160,7 +160,7 @@ enum BenchCommand {
 }
 
 #[derive(Debug, Args)]
-struct Common {
+pub(super) struct Common {
     #[command(flatten)]
     login: LoginArgs,
     /// Topic; created by the first message if missing

@@ -2,6 +2,7 @@
 
 mod api;
 mod guards;
+mod openapi;
 mod probes;
 mod reading;
 mod released;

@@ -1,10 +1,12 @@
-//! The routes, parameters and JSON keys of a release still work. tests/released/README.md describes the files.
+//! The routes, parameters and JSON keys of a release still work, and the responses fit the OpenAPI description.
+//! tests/released/README.md describes the files.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use super::openapi::Description;
 use crate::released::{unpack, SETTINGS};
 use crate::support::trio::Trio;
 use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Process, Server, Tools, ANY};
@@ -15,9 +17,8 @@ fn released_routes_and_commands_give_their_keys() {
     let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
     let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
     let port = server.http();
-    let described: Value = serde_json::from_str(&port.get("/api/v1/openapi.json").body).unwrap();
-    keeps("parameters.txt", parameters(&described));
-    Tour { port, tools: &server, id: String::new() }.take("keys.txt");
+    keeps("parameters.txt", parameters(&Description::of(&port).0));
+    Tour { description: Description::of(&port), port, tools: &server, id: String::new() }.take("keys.txt");
 }
 
 #[test]
@@ -25,7 +26,7 @@ fn released_routes_of_failover_give_their_keys() {
     let trio = Trio::start(&[]);
     let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
     let port = console.http_port("console");
-    Tour { port, tools: &trio, id: String::new() }.take("failover-keys.txt");
+    Tour { description: Description::of(&port), port, tools: &trio, id: String::new() }.take("failover-keys.txt");
 }
 
 fn released(file: &str) -> String {
@@ -64,6 +65,7 @@ fn parameters(described: &Value) -> BTreeSet<String> {
 /// Requests and commands, in their order, on one cluster.
 struct Tour<'a> {
     port: HttpPort,
+    description: Description,
     tools: &'a Tools,
     /// That of the last message sent; it replaces `{id}`.
     id: String,
@@ -107,6 +109,9 @@ impl Tour<'_> {
         let (request, body) = step.find(" {").map_or((&*step, ""), |at| step.split_at(at));
         let response = self.port.ask(request, &[], body);
         let result: Value = serde_json::from_str(&response.body).unwrap_or_default();
+        if request.contains("/api/v1/") {
+            assert_eq!(self.description.faults(request, response.status, &result), [""; 0], "{step}: {result}");
+        }
         if let (true, Some(id)) = (request.starts_with("POST"), result["data"][0]["id"].as_str()) {
             self.id = id.to_owned();
         }
