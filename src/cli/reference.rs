@@ -65,7 +65,8 @@ fn commands_page() -> String {
 type Shared = [(&'static str, Vec<String>)];
 
 fn shared_options() -> Box<Shared> {
-    let groups: [(_, fn(Command) -> Command); 6] = [
+    type Augment = fn(Command) -> Command;
+    let groups: [(_, Augment); 6] = [
         ("Connection", LoginArgs::augment_args),
         ("Scope", ScopeArgs::augment_args),
         ("Output", ListArgs::augment_args),
@@ -74,7 +75,7 @@ fn shared_options() -> Box<Shared> {
         ("Benchmark", Common::augment_args),
     ];
     let mut seen = BTreeSet::new();
-    let rows = |(name, add): (_, fn(Command) -> Command)| {
+    let rows = |(name, add): (_, Augment)| {
         let mut command = add(Command::new(""));
         command.build();
         (name, arguments(&command).map(row).filter(|row| seen.insert(row.clone())).collect())

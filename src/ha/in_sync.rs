@@ -183,6 +183,7 @@ impl InSyncSet {
     /// Up to where the whole set has the log, which ends at `end` here. The caller may confirm that much.
     pub(crate) fn replicated(&mut self, end: u64) -> u64 {
         let replicated = self.least(end, |slave| slave.acked.unwrap_or(0));
+        debug_assert!(self.is_held_by_every_set(replicated), "INV-FO-5: a member that may be elected lacks it");
         self.granted.0 = self.granted.0.max(replicated);
         replicated
     }
@@ -247,19 +248,22 @@ impl InSyncSet {
     pub(crate) fn wish(&mut self, own: MasterLog, now: Millis) -> Option<&Alter> {
         if self.asked.is_none() && !self.group.manual {
             self.asked = self.next_change(own, now);
-            self.check();
+            self.check_shrink();
         }
         self.asked.as_ref()
     }
 
-    /// A planted bug is left to the checker that it proves.
-    fn check(&self) {
+    /// INV-FO-5: whichever set the controllers hold, all of its members have the log up to `replicated`. A planted bug is
+    /// left to the checker that it proves, here and below.
+    fn is_held_by_every_set(&self, replicated: u64) -> bool {
+        let planted = [Canary::JoinerNotCounted, Canary::ShrinkAtOnce, Canary::AnySlaveConfirms];
+        let mut members = self.group.set.iter().chain(self.asked.iter().flat_map(|asked| &asked.set));
+        members.all(|id| *id == self.own || self.slave(*id).and_then(|slave| slave.acked).unwrap_or(0) >= replicated)
+            || planted.iter().any(|canary| self.canaries.has(*canary))
+    }
+
+    fn check_shrink(&self) {
         let Some(asked) = &self.asked else { return };
-        if !self.canaries.has(Canary::JoinerNotCounted) && !self.canaries.has(Canary::ShrinkAtOnce) {
-            let counted: BTreeSet<u64> = self.counted().collect();
-            assert!(self.group.set.is_subset(&counted), "INV-FO-5: a member of the committed set is not counted");
-            assert!(asked.set.is_subset(&counted), "INV-FO-5: a member that it asks for is not counted");
-        }
         if !self.group.set.is_subset(&asked.set) && !self.canaries.has(Canary::ShrinkBelowMin) {
             let trusted = asked.set.difference(&asked.doubted).count();
             assert!(trusted >= asked.min_in_sync, "INV-FO-6: a shrink leaves too few trusted members");

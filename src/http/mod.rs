@@ -1,6 +1,7 @@
 //! The HTTP port: metrics, health checks, the JSON API and the console. It has a thread of its own, so no page delays a send.
 
 mod api;
+mod data;
 mod guard;
 mod listen;
 mod login;

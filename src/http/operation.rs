@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::rc::Rc;
-use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
@@ -12,14 +11,14 @@ use futures::future::LocalBoxFuture;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
+use super::data::{Data, LIMITS};
 use super::reply::{success, Problem, Reply};
-use crate::admin::cluster::{Caller, Limits, ScopeArgs, Session};
+use crate::admin::cluster::{Caller, ScopeArgs, Session};
 use crate::admin::record::camel_case;
-use crate::admin::text::{append_json, bounded_line};
+use crate::admin::text::bounded_line;
 use crate::admin::{note, Cluster, Plan};
 use crate::client::ClientOptions;
 
-const LIMITS: Limits = Limits { time: Some(Duration::from_secs(20)), result_bytes: 16 << 20, ..Limits::NONE };
 const NOTES_MAX: usize = 100;
 /// The most messages that one request reads.
 const MESSAGES_MAX: u64 = 1000;
@@ -68,19 +67,26 @@ impl Operation {
     ) -> Operation
     where
         A: Args,
-        R: Serialize + JsonSchema,
+        R: Data,
         F: Future<Output = Result<R>>,
     {
         let (method, path) = request.split_once(' ').expect("a method and a path");
         let run: Run = Box::new(move |cluster, matches| {
             Box::pin(async move {
-                let (result, mut json) = (operation(cluster, A::from_arg_matches(&matches)?).await?, Vec::new());
-                append_json(&mut json, &result, LIMITS.result_bytes);
+                let json = operation(cluster, A::from_arg_matches(&matches)?).await?.into_json();
                 LIMITS.check(json.len()).map(|()| json)
             })
         });
         let arguments = ScopeArgs::augment_args(A::augment_args(Command::new(command))).no_binary_name(true);
-        Operation { method, path, command, summary, schema: SchemaGenerator::subschema_for::<R>, arguments, run }
+        Operation {
+            method,
+            path,
+            command,
+            summary,
+            schema: SchemaGenerator::subschema_for::<R::Described>,
+            arguments,
+            run,
+        }
     }
 
     /// A destructive one. It does not ask: with `dryRun` it returns its plan instead.

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use anyhow::Result;
 use clap::Args;
 
+use super::data::JsonArray;
 use super::operation::Operation;
 use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats};
 use crate::admin::messages::records::Message;
@@ -75,16 +76,21 @@ struct IdleDryRun {
     dry_run: bool,
 }
 
-async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result<Vec<Message>> {
+async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result<JsonArray<Message>> {
     args.max = args.max.or(args.last.is_none().then_some(MESSAGES_DEFAULT));
-    read::list(cluster, args).await
+    let mut messages = JsonArray::new();
+    read::each(&cluster, &args, |message| messages.push(&message)).await?;
+    Ok(messages)
 }
 
-async fn send_messages(cluster: Cluster, args: SendMessages) -> Result<Vec<SentMessage>> {
+async fn send_messages(cluster: Cluster, args: SendMessages) -> Result<JsonArray<SentMessage>> {
     if args.bodies.is_empty() {
         return Err(Failure::usage("the parameter `body` is missing").into());
     }
-    send::send(cluster, args).await
+    let mut results = JsonArray::new();
+    // All are sent, also if the results do not fit.
+    send::send(&cluster, &args, |sent| drop(results.push(&sent))).await?;
+    Ok(results)
 }
 
 async fn create_user(cluster: Cluster, args: CreateUser) -> Result<String> {

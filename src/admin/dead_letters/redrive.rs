@@ -15,7 +15,7 @@ use crate::admin::messages::records::Message;
 use crate::admin::messages::resend::copy_of;
 use crate::admin::text::{count, words};
 use crate::admin::{groups, note, record, Cluster, Partial, Plan};
-use crate::client::{Durability, Producer, Received};
+use crate::client::{Durability, Error, MessageQueue, Producer, Received};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::properties;
 use crate::proto::remoting::frame::MAX_FRAME_LEN;
@@ -103,6 +103,8 @@ impl Redrive {
         let Redrive { cluster, args, queues, filter, from_mark, found, to } = self;
         let producer =
             cluster.client.producer("metaq-redrive").body_max(MAX_FRAME_LEN).timeout(Duration::from_secs(5)).start()?;
+        let lacks_retry_topic = args.to_topic.is_none()
+            && matches!(cluster.admin.route(&retry_topic(&args.group)).await, Err(Error::NoRoute { .. }));
         let mut marks = if from_mark { queues.clone() } else { Vec::new() };
         // Without the right to save the marks, each try would send the same letters again.
         mark(&cluster, &marks).await.context("nothing was sent, because the progress could not be saved")?;
@@ -113,7 +115,9 @@ impl Redrive {
                 note!(cluster, "warning: skipped {}: {error}", message.message_id());
                 left += 1;
             } else {
-                send(&producer, &args, &message).await.with_context(|| format!("at {}", message.message_id()))?;
+                send(&producer, &args, &message, lacks_retry_topic)
+                    .await
+                    .with_context(|| format!("at {}", message.message_id()))?;
                 sent += 1;
             }
             if let Some(mark) = marks.iter_mut().find(|mark| mark.queue == *message.queue) {
@@ -144,7 +148,7 @@ impl Redrive {
     }
 }
 
-async fn send(producer: &Producer, args: &RedriveArgs, message: &Received) -> Result<()> {
+async fn send(producer: &Producer, args: &RedriveArgs, message: &Received, lacks_retry_topic: bool) -> Result<()> {
     let copy = match &args.to_topic {
         Some(topic) => copy_of(message, topic),
         None => {
@@ -154,7 +158,11 @@ async fn send(producer: &Producer, args: &RedriveArgs, message: &Received) -> Re
             copy.property(properties::ORIGIN_MESSAGE_ID, message.message_id())
         }
     };
-    let durability = producer.send(copy).await?.durability;
+    // The broker makes a retry topic with one queue, while a producer assumes several for a topic without a route.
+    let first =
+        MessageQueue { topic: copy.topic().to_owned(), broker_name: message.queue.broker_name.clone(), queue_id: 0 };
+    let sent = if lacks_retry_topic { producer.send_to(copy, &first).await } else { producer.send(copy).await };
+    let durability = sent?.durability;
     anyhow::ensure!(durability == Durability::AsAsked, "the broker did not confirm the flush or replication: see `metaq cluster health`, then redrive again; the message may be delivered twice");
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::bodies::{unpack, warn_if_packed, BodyArg, Excerpt};
+use super::bodies::{unpack, warn_if_packed, BodyArg};
 use super::records::Message;
 use crate::admin::Cluster;
 use crate::client::{Allowance, Received};
@@ -28,10 +28,7 @@ impl MessageList {
 
     /// Fails as soon as the list is too large.
     pub fn push(&mut self, message: Received) -> Result<()> {
-        self.push_excerpt(self.body.excerpt(&self.cluster, message))
-    }
-
-    pub(super) fn push_excerpt(&mut self, mut excerpt: Excerpt) -> Result<()> {
+        let mut excerpt = self.body.excerpt(&self.cluster, message);
         let (cluster, message) = (&self.cluster, &mut excerpt.message);
         unpack(cluster, message, &mut self.allowance)?;
         warn_if_packed(cluster, message);

@@ -5,8 +5,7 @@ use std::collections::VecDeque;
 use anyhow::Result;
 use clap::Args;
 
-use super::bodies::{BodyArg, Excerpt};
-use super::list::MessageList;
+use super::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
 use super::merge::{weight, Merge};
 use super::place::{From, Place};
 use super::range::{ends, named, readable, Range};
@@ -54,13 +53,17 @@ fn expression(text: &str) -> Result<String, FilterError> {
     Filter::compile(&ExpressionType::Sql92, text).map(|_| text.to_owned())
 }
 
-/// All at once.
-pub async fn list(cluster: Cluster, args: ReadMessages) -> Result<Vec<Message>> {
+/// Gives each message to `take`, up to `max`.
+pub async fn each(cluster: &Cluster, args: &ReadMessages, mut take: impl FnMut(Message) -> Result<()>) -> Result<()> {
     cluster.route(&args.topic).await?;
-    let mut list = MessageList::new(&cluster, args.body);
-    let take = |excerpt, _| list.push_excerpt(excerpt).map(|()| Some(list.len() as u64) != args.max);
-    read(&cluster, &args, false, take).await?;
-    Ok(list.into_messages())
+    let mut taken = 0;
+    let take = |mut excerpt: Excerpt, _| {
+        excerpt.message = unpacked(cluster, excerpt.message)?;
+        warn_if_packed(cluster, &excerpt.message);
+        taken += 1;
+        take(Message::of(excerpt)).map(|()| Some(taken) != args.max)
+    };
+    read(cluster, args, false, take).await.map(drop)
 }
 
 /// Gives each message to `take`, with whether another follows at once, until that wants no more. `max` is the caller's to

@@ -14,6 +14,8 @@ use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer
 
 /// The longest body that is sent.
 pub const BODY_MAX: usize = 4 * 1024 * 1024;
+/// For a caller that does not choose its [`SendOptions`].
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// The `durability` of a send that has all that was asked for.
 pub const STORED: &str = "stored";
 
@@ -78,15 +80,11 @@ record! {
 }
 
 /// Sends the bodies of `args`, one after the other.
-pub async fn send(cluster: Cluster, args: SendMessages) -> Result<Vec<SentMessage>> {
-    let options = SendOptions {
-        timeout: Duration::from_secs(5),
-        compression: Some(CompressionType::Zlib),
-        bodies_have_keys: false,
-    };
-    let (sender, mut all) = (Sender::start(&cluster, &args, options).await?, Vec::new());
-    match sender.send_bodies(|sent| all.push(sent)).await {
-        Ok(()) => Ok(all),
+pub async fn send(cluster: &Cluster, args: &SendMessages, on_sent: impl FnMut(SentMessage)) -> Result<()> {
+    let options = SendOptions { timeout: TIMEOUT, compression: Some(CompressionType::Zlib), bodies_have_keys: false };
+    let sender = Sender::start(cluster, args, options).await?;
+    match sender.send_bodies(on_sent).await {
+        Ok(()) => Ok(()),
         Err(error) => Err(sender.explained(error).await),
     }
 }

@@ -108,9 +108,13 @@ pub async fn revoke(cluster: Cluster, RevokeArgs { rights, deny }: RevokeArgs) -
 
 pub async fn delete(cluster: Cluster, DeleteEntries { name, resources }: DeleteEntries) -> Result<Plan<Vec<AclEntry>>> {
     let changes = merged_entries(&cluster, Some(&name), &resources).await?;
-    let what = format!("delete these entries of user `{name}`");
-    let apply = async move { change::apply(&cluster, &name, &[Edit::Delete(resources)]).await };
-    Ok(if changes.is_empty() { Plan::without_change(apply) } else { Plan::new(what, changes, apply) })
+    if changes.is_empty() {
+        // It says whether the user or the entry is missing.
+        return Ok(Plan::without_change(async move { change::apply(&cluster, &name, &[]).await }));
+    }
+    Ok(Plan::new(format!("delete these entries of user `{name}`"), changes, async move {
+        change::apply(&cluster, &name, &[Edit::Delete(resources)]).await
+    }))
 }
 
 /// A broker's entries with their users; with `only`, that user's.

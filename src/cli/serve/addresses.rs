@@ -6,7 +6,7 @@ use crate::config::values::reachable_address;
 
 /// The options that say how a broker is reached.
 #[derive(Clone, Debug, Default, Args)]
-pub(in crate::cli) struct AddressArgs {
+pub struct AddressArgs {
     /// The address at which clients and other brokers reach this broker, if it is not the listen address, as behind NAT or a
     /// mapped port. Sets brokerIP1 and advertisedPort
     #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
@@ -23,7 +23,7 @@ fn host_and_port(text: &str) -> Result<(String, u16), &'static str> {
 
 impl AddressArgs {
     /// Puts the flags' settings before those of `--set`, which override them.
-    pub(in crate::cli) fn add_to(&self, sets: &mut Vec<String>) {
+    pub fn add_to(&self, sets: &mut Vec<String>) {
         let own = (self.advertise.iter())
             .flat_map(|(host, port)| [format!("brokerIP1={host}"), format!("advertisedPort={port}")]);
         let service = self.service_address.iter().map(|(host, port)| format!("serviceAddress={host}:{port}"));

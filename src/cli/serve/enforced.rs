@@ -4,7 +4,7 @@ use crate::cli::support::output::say;
 use crate::config::security::{AccessConfig, SecurityConfig};
 
 /// `security` includes its `tls.config.file`. A NameServer has no `access`.
-pub(in crate::cli) fn announce(security: &SecurityConfig, access: Option<&AccessConfig>) {
+pub fn announce(security: &SecurityConfig, access: Option<&AccessConfig>) {
     let is_tls = security.mode() == "enforcing";
     let mut guards = match access {
         Some(access) => {

@@ -16,7 +16,7 @@ const DEFAULT_PORT: u16 = 8081;
 
 /// The gRPC option of a broker.
 #[derive(Clone, Debug, Default, Args)]
-pub(in crate::cli) struct GrpcArgs {
+pub struct GrpcArgs {
     /// Serve the gRPC clients of RocketMQ 5 at this address, or `off` (default: `grpcServerPort`; without it, port 8081 of
     /// the broker's host for `up`, otherwise off)
     #[arg(long, value_name = "HOST:PORT")]
@@ -28,12 +28,12 @@ pub(in crate::cli) struct GrpcArgs {
 
 impl GrpcArgs {
     /// With `--enable-proxy`, or without.
-    pub(in crate::cli) fn on_by_default(self, is_on_by_default: bool) -> GrpcArgs {
+    pub fn on_by_default(self, is_on_by_default: bool) -> GrpcArgs {
         GrpcArgs { is_on_by_default, ..self }
     }
 
     /// Lets the flag override `grpcServerPort`, and returns the flag's address.
-    pub(in crate::cli) fn apply(&self, extra: &mut ExtraConfig) -> Result<Option<SocketAddr>> {
+    pub fn apply(&self, extra: &mut ExtraConfig) -> Result<Option<SocketAddr>> {
         if self.is_on_by_default && extra.grpc_server_port == 0 {
             extra.grpc_server_port = DEFAULT_PORT;
         }
@@ -44,7 +44,7 @@ impl GrpcArgs {
     }
 
     /// Listens where the flag says. Without flag and setting it tries the default port beside `default_for`, which may be taken.
-    pub(in crate::cli) async fn listen(
+    pub async fn listen(
         &self,
         env: &Env,
         extra: &mut ExtraConfig,
@@ -68,7 +68,7 @@ impl GrpcArgs {
 }
 
 /// Prints the port's line, if the broker has one.
-pub(in crate::cli) fn announce(broker: &BrokerHandle) {
+pub fn announce(broker: &BrokerHandle) {
     if let Some(address) = broker.grpc_address() {
         say!("grpc        {address}");
     }

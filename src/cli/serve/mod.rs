@@ -417,7 +417,7 @@ fn print_broker(broker: &BrokerHandle) {
     }
 }
 
-pub(in crate::cli) fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
+pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> {
     // Boxed, so that the runtime's code is there once.
     let serving: LocalBoxFuture<'_, _> = Box::pin(serving);
     // The console reads messages with the client library, whose progress is no event of a server.

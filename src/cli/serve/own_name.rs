@@ -19,13 +19,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// How the wait has ended.
 #[derive(PartialEq, Eq)]
-pub(in crate::cli) enum Waited {
+pub enum Waited {
     Resolved,
     /// The process is asked to stop.
     Stopped,
 }
 
-pub(in crate::cli) async fn wait(
+pub async fn wait(
     env: &Env,
     config: &BrokerConfig,
     stop: impl Future<Output = io::Result<()>> + Unpin,

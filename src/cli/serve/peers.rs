@@ -24,7 +24,7 @@ const SHARED_SECRETS: &str =
 
 /// The option that makes a NameServer a controller.
 #[derive(Clone, Debug, Default, Args)]
-pub(in crate::cli) struct PeersArgs {
+pub struct PeersArgs {
     /// Take part in automatic failover. Lists the NameServers of all nodes, this one included, separated by `;`; sets
     /// controllerPeers
     #[arg(long, value_name = "HOST:PORT;...", value_parser = listed)]
@@ -37,7 +37,7 @@ fn listed(text: &str) -> Result<String, &'static str> {
 }
 
 /// Refuses the flags of `up` that do not go with peers.
-pub(in crate::cli) fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerConfig) -> Result<()> {
+pub fn check_flags(args: &Given<UpArgs>, secure: bool, controller: &ControllerConfig) -> Result<()> {
     let peers = controller.peers();
     let remote = peers.iter().find(|peer| !is_loopback(peer));
     let failure = match remote {
@@ -59,13 +59,13 @@ fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host)
 }
 
-pub(in crate::cli) fn is_loopback(address: &str) -> bool {
+pub fn is_loopback(address: &str) -> bool {
     let host = host_of(address);
     host == "localhost" || values::ip(host).is_some_and(|ip| ip.is_loopback())
 }
 
 /// Refuses settings with which `up` would make secrets that its peers do not have. `security` includes the TLS file's keys.
-pub(in crate::cli) fn check_secrets(settings: &BrokerSettings, security: &SecurityConfig) -> Result<()> {
+pub fn check_secrets(settings: &BrokerSettings, security: &SecurityConfig) -> Result<()> {
     let missing = if settings.access.is_on() && !security.has_inner_credentials() {
         "access control needs the inner credentials of all nodes"
     } else if (security.client_tls || security.mode() == "enforcing") && security.server_cert_path.is_empty() {
@@ -78,7 +78,7 @@ pub(in crate::cli) fn check_secrets(settings: &BrokerSettings, security: &Securi
 
 /// If the other nodes would refuse the broker's certificate at its address, has it advertise the one host of the peers that the
 /// certificate names. Where that is no cure, it warns. `security` includes the TLS file's keys.
-pub(in crate::cli) fn advertise_certified(
+pub fn advertise_certified(
     env: &Env,
     config: &mut BrokerConfig,
     security: &SecurityConfig,
@@ -113,7 +113,7 @@ pub(in crate::cli) fn advertise_certified(
 }
 
 /// The NameServers that this process's broker and tools use: the peers, or else its own.
-pub(in crate::cli) fn nameservers(controller: &ControllerConfig, own: SocketAddr) -> String {
+pub fn nameservers(controller: &ControllerConfig, own: SocketAddr) -> String {
     match controller.peers().join(";") {
         peers if peers.is_empty() => own.to_string(),
         peers => peers,
@@ -121,7 +121,7 @@ pub(in crate::cli) fn nameservers(controller: &ControllerConfig, own: SocketAddr
 }
 
 /// Prints the `peers` line, if there are any.
-pub(in crate::cli) fn announce(controller: &ControllerConfig) {
+pub fn announce(controller: &ControllerConfig) {
     let peers = controller.peers();
     if !peers.is_empty() {
         say!("peers       {}; the first start waits for all of them", peers.join(", "));

@@ -42,7 +42,10 @@ impl<A: Args> Show<A> {
         self,
         operation: impl FnOnce(Cluster, A) -> F,
     ) -> Result<ExitCode> {
-        self.run_with(async |cluster, args, json| Ok(json.print(operation(cluster, args).await?, &[])))
+        self.run_with(async |cluster, args, json| {
+            json.print(operation(cluster, args).await?, &[]);
+            Ok(())
+        })
     }
 
     /// For a command that prints in its own way.

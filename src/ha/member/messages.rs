@@ -22,7 +22,7 @@ pub(crate) enum Event {
     /// The leading controller's last response, which was for this start. It is repeated too.
     LeaderResponded {
         start: u64,
-        answer: HeartbeatAnswer,
+        answer: Box<HeartbeatAnswer>,
     },
     /// A save has ended, and this is what the file holds. After a failure that is the old record.
     RecordSaved(MemberRecord),

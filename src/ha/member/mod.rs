@@ -120,7 +120,7 @@ impl Member {
         match event {
             Event::GroupChanged { group, log_min } => self.on_group_changed(group, log_min, out),
             Event::RecordSaved(record) => self.on_record_saved(record, out),
-            Event::LeaderResponded { start, answer } => self.on_leader_responded(start, answer, out),
+            Event::LeaderResponded { start, answer } => self.on_leader_responded(start, *answer, out),
             Event::FitnessMeasured(fitness) => self.succession.on_measured(fitness, now),
             Event::Tick(facts) => {
                 self.review_role(&facts, now, out);

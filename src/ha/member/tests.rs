@@ -30,7 +30,7 @@ fn changed(group: Group) -> Event {
 }
 
 fn responded(answer: HeartbeatAnswer) -> Event {
-    Event::LeaderResponded { start: START, answer }
+    Event::LeaderResponded { start: START, answer: Box::new(answer) }
 }
 
 fn alter_wanted() -> Event {
@@ -288,7 +288,7 @@ fn an_operator_s_order_to_hand_over_counts_once_and_for_its_epoch() {
 fn the_controllers_refuse_a_start() {
     let answer = HeartbeatAnswer { refusal: Some("another cluster".to_owned()), ..Default::default() };
     in_each_phase(responded(answer.clone()), &[(&PHASES, None, "Fail")]);
-    in_each_phase(Event::LeaderResponded { start: START - 1, answer }, &[]);
+    in_each_phase(Event::LeaderResponded { start: START - 1, answer: Box::new(answer) }, &[]);
 }
 
 #[test]

@@ -94,3 +94,12 @@ async fn dead_letters_are_shown_and_consumed_again() {
     assert_eq!(server.json(&["topic", "show", "Orders"])["messages"], 6);
     client.close().await;
 }
+
+#[test]
+fn a_redrive_makes_a_missing_retry_topic() {
+    let server = Server::start();
+    server.done("group create g");
+    server.done("send %DLQ%g a b c d e f --queue 0");
+    assert_eq!(server.json("dlq redrive g --yes")["redriven"], 6);
+    server.until("tail %RETRY%g", |ran| ran.out.lines().count() == 6);
+}

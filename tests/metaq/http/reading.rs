@@ -133,3 +133,11 @@ async fn og_5_commands_read_100_000_messages_in_order() {
     let open = || up.http().data("GET", "/dead-letters", "")[0]["new"].as_u64().unwrap() as usize;
     eventually_blocking(|| (COUNT - 19_999..COUNT).contains(&open()));
 }
+
+#[tokio::test]
+async fn a_read_is_limited_by_its_json_and_not_by_its_properties() {
+    let up = Server::with_http(&[]);
+    let message = (0..300).fold(Message::new("T", "x"), |message, at| message.property(format!("p{at}"), "v"));
+    send(&up, message, 1000, None).await;
+    assert_eq!(column(&up.http().data("GET", "/topics/T/messages?last=1000", ""), "body").len(), 1000);
+}

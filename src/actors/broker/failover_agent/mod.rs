@@ -133,7 +133,11 @@ impl Actor for FailoverAgent {
                 agent.on(Event::StopRequested).await;
                 agent.reconcile().await;
             }
-            AgentMessage::Stop { file } => drop(state.take().map(|agent| file.send(agent.file))),
+            AgentMessage::Stop { file } => {
+                if let Some(agent) = state.take() {
+                    let _ = file.send(agent.file);
+                }
+            }
         }
         Ok(())
     }
@@ -163,7 +167,7 @@ impl Agent {
             self.on(Event::GroupChanged { group, log_min: log.store.min().0 }).await;
         }
         if let Some((start, answer)) = view.leader {
-            self.on(Event::LeaderResponded { start, answer }).await;
+            self.on(Event::LeaderResponded { start, answer: Box::new(answer) }).await;
         }
         if self.member.succession().is_measuring_due(node.now()) {
             self.on(Event::FitnessMeasured(log.store.fitness(&checked_retention_policy(&node.settings()).0))).await;

@@ -72,7 +72,7 @@ pub fn run(args: TailArgs) -> Result<ExitCode> {
         cluster.route(&args.read.topic).await?;
         match &args.group {
             Some(group) => consume(&cluster, &args, group, &mut printer).await?,
-            None => until_stopped(look(&cluster, &args, &mut printer)).await?.unwrap_or_default(),
+            None => until_stopped(read_without_group(&cluster, &args, &mut printer)).await?.unwrap_or_default(),
         }
         Ok(())
     })
@@ -88,8 +88,7 @@ async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Optio
     }
 }
 
-/// In no group.
-async fn look(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
+async fn read_without_group(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
     let print = |excerpt, another_follows| Ok(printer.add(excerpt, another_follows)? == Printed::Fine);
     match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
         Some(ranges) => follow(cluster, args, &ranges, |message| printer.print(message)).await,

@@ -31,7 +31,7 @@ const PORTS_BETWEEN: usize = 10;
 
 /// Prepare a cluster with TLS and users: init
 #[derive(Debug, Args)]
-pub(in crate::cli) struct SecureCommands {
+pub struct SecureCommands {
     #[command(subcommand)]
     command: SecureCommand,
 }
@@ -215,7 +215,7 @@ impl InitArgs {
 }
 
 /// Runs `metaq secure`.
-pub(in crate::cli) fn run(commands: SecureCommands) -> Result<ExitCode> {
+pub fn run(commands: SecureCommands) -> Result<ExitCode> {
     let (SecureCommand::Init(args), env) = (commands.command, real::env());
     let controller = ControllerConfig { controller_peers: args.peers(), ..ControllerConfig::default() };
     controller.check().map_err(|reason| Failure::usage(format!("--hosts: {reason}")))?;

@@ -11,7 +11,7 @@ use anyhow::Result;
 use clap::Args;
 
 use self::folder::NodeFolder;
-pub(in crate::cli) use self::init::{run, SecureCommands};
+pub use self::init::{run, SecureCommands};
 use crate::cli::support::login::{read_secret, Login, DEFAULT_NAMESERVER};
 use crate::cli::support::output::say;
 use crate::config::broker::BrokerSettings;
@@ -25,7 +25,7 @@ const SETTINGS: [&str; 3] = ["tls.server.mode=enforcing", "authenticationEnabled
 
 /// The options that make `metaq up` secure.
 #[derive(Clone, Debug, Default, Args)]
-pub(in crate::cli) struct SecureArgs {
+pub struct SecureArgs {
     /// Require TLS and credentials. Creates a certificate and the super user `admin`, and prints how to connect. The data
     /// directory stays secure from then on
     #[arg(long)]
@@ -37,7 +37,7 @@ pub(in crate::cli) struct SecureArgs {
 }
 
 /// Where a secure data directory has its secrets.
-pub(in crate::cli) struct Secrets {
+pub struct Secrets {
     /// Without one, the node makes its own.
     folder: Option<NodeFolder>,
     admin_file: PathBuf,
@@ -45,7 +45,7 @@ pub(in crate::cli) struct Secrets {
 
 impl Secrets {
     /// `None` unless they are asked for now or were before: a forgotten flag must not open the data to everybody.
-    pub(in crate::cli) fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
+    pub fn of(env: &Env, data: &Path, args: &SecureArgs) -> Result<Option<Secrets>> {
         let folder = NodeFolder::of(env, data, args.secure_dir.as_deref())?;
         let own = data.join("secrets").join(ADMIN);
         // A node that was secure by itself has its administrator already.
@@ -55,7 +55,7 @@ impl Secrets {
     }
 
     /// Call it once the store is known to be usable: one that is refused stays as it is.
-    pub(in crate::cli) async fn remember(&self, env: &Env) -> Result<()> {
+    pub async fn remember(&self, env: &Env) -> Result<()> {
         match &self.folder {
             Some(folder) => folder.remember(env).await,
             None => Ok(()),
@@ -63,12 +63,12 @@ impl Secrets {
     }
 
     /// What they set, as `key=value`. `--set` overrides it.
-    pub(in crate::cli) fn settings(&self) -> Vec<String> {
+    pub fn settings(&self) -> Vec<String> {
         SETTINGS.map(str::to_owned).into_iter().chain(self.folder.iter().flat_map(NodeFolder::settings)).collect()
     }
 
     /// Makes the administrator the initial user. A node without a folder creates the secret, unless that exists.
-    pub(in crate::cli) async fn add_administrator(&self, env: &Env, settings: &mut BrokerSettings) -> Result<()> {
+    pub async fn add_administrator(&self, env: &Env, settings: &mut BrokerSettings) -> Result<()> {
         if !env.disk.exists(&self.admin_file) {
             if self.folder.is_some() {
                 return Ok(());
@@ -83,7 +83,7 @@ impl Secrets {
     }
 
     /// Prints how to connect, and returns the flags for it.
-    pub(in crate::cli) fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr) -> String {
+    pub fn announce(&self, settings: &BrokerSettings, nameserver: SocketAddr) -> String {
         let (security, user) = (&settings.security, settings.access.initial_user().map(|user| user.user));
         let (context, nameservers, trusted) = match self.folder {
             Some(_) => (init::CONTEXT, settings.config.namesrv_addr.clone(), &security.client_trust_path),

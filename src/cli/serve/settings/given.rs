@@ -7,14 +7,14 @@ use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
 
 /// Arguments, and which of them were on the command line.
 #[derive(Debug)]
-pub(in crate::cli) struct Given<A> {
+pub struct Given<A> {
     args: A,
     ids: Vec<String>,
 }
 
 impl<A> Given<A> {
     /// Whether the flag of this field was on the command line.
-    pub(in crate::cli) fn has(&self, field: &str) -> bool {
+    pub fn has(&self, field: &str) -> bool {
         self.ids.iter().any(|id| id == field)
     }
 }

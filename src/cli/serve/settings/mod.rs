@@ -24,15 +24,15 @@ use crate::config::security::SecurityConfig;
 use crate::config::security::APACHE_TLS_FILE;
 use crate::env::real;
 
-pub(in crate::cli) use self::given::Given;
-pub(in crate::cli) use self::places::{announce_store, holds_store};
+pub use self::given::Given;
+pub use self::places::{announce_store, holds_store};
 
 const STORE: &str = "storePathRootDir";
 const FAILOVER: &str = "enableFailover";
 
 /// All that a NameServer is started with.
 #[derive(Default)]
-pub(in crate::cli) struct OfNameServer {
+pub struct OfNameServer {
     pub settings: NameServerSettings,
     pub security: SecurityConfig,
     pub controller: ControllerConfig,
@@ -62,7 +62,7 @@ fn is_only_nameservers(key: &str) -> bool {
 }
 
 /// The settings of `metaq broker`.
-pub(in crate::cli) fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
+pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     let (sets, mut variables) = (Layers::sets(&args.set)?, environment::of_broker()?);
     let mut layers = Layers::default();
     if let Some(path) = &args.config {
@@ -116,12 +116,7 @@ pub(in crate::cli) fn broker(args: &BrokerArgs, failover: bool) -> Result<Broker
 }
 
 /// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
-pub(in crate::cli) fn member(
-    defaults: BrokerConfig,
-    data: &Path,
-    sets: &[String],
-    has_peers: bool,
-) -> Result<BrokerSettings> {
+pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: bool) -> Result<BrokerSettings> {
     let (sets, mut variables) = (Layers::sets(sets)?, environment::of_broker()?);
     for (key, flag) in [(STORE, "--data"), ("listenPort", "--broker"), ("namesrvAddr", "--nameserver")] {
         if variables.last(key).is_some() {
@@ -187,7 +182,7 @@ fn saved_path(settings: &BrokerSettings, sets: &Layers, variables: &Layers) -> P
 }
 
 /// The settings of `metaq nameserver`, with absolute paths, and its data folder.
-pub(in crate::cli) fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(OfNameServer, PathBuf)> {
+pub fn nameserver(args: &Given<NameserverArgs>, peers: Option<&str>) -> Result<(OfNameServer, PathBuf)> {
     let sets = given(environment::of_nameserver()?, peers, &args.set)?;
     let mut all = OfNameServer::default();
     let settings = &mut all.settings;
@@ -228,7 +223,7 @@ fn given(mut layers: Layers, peers: Option<&str>, sets: &[String]) -> Result<Lay
 
 /// The settings of the NameServer of `metaq up`: what requests saved in its data folder, and its keys among those given. The
 /// caller adds its broker's security settings.
-pub(in crate::cli) fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
+pub fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[String]) -> Result<OfNameServer> {
     let mut sets = given(environment::of_nameserver()?, peers, sets)?;
     sets.retain(|key| ControllerConfig::has(key) || is_only_nameservers(key));
     let (mut all, mut layers) = (OfNameServer::default(), Layers::default());
@@ -241,7 +236,7 @@ pub(in crate::cli) fn nameserver_in(data: &Path, peers: Option<&str>, sets: &[St
 }
 
 /// Replaces `bindAddress` by the address that `flag` names. A `bindAddress` that loses is never dropped silently.
-pub(in crate::cli) fn override_bind_address(bind_address: &mut String, flag: &str, address: SocketAddr) {
+pub fn override_bind_address(bind_address: &mut String, flag: &str, address: SocketAddr) {
     let ip = address.ip().to_string();
     if ![ip.as_str(), "0.0.0.0"].contains(&bind_address.as_str()) {
         tell!("warning: {flag} overrides bindAddress={bind_address}: listening on {ip}");

@@ -38,13 +38,13 @@ pub(super) fn default_nameserver_data(local: &Path, kv_config_path: Option<&str>
 }
 
 /// Whether a broker has run on this folder. An empty `commit_log` is the default one.
-pub(in crate::cli) fn holds_store(root: &Path, commit_log: &str) -> bool {
+pub fn holds_store(root: &Path, commit_log: &str) -> bool {
     let log = if commit_log.is_empty() { root.join("commitlog") } else { PathBuf::from(commit_log) };
     real::env().disk.exists(&root.join("config")) || has_entries(&log)
 }
 
 /// Prints the `data` line of a broker, and a note if its store is new.
-pub(in crate::cli) fn announce_store(root: &Path, is_new: bool) {
+pub fn announce_store(root: &Path, is_new: bool) {
     say!("data        {}", absolute(root).display());
     if is_new {
         say!("note        this store is new; to open an existing one, name it with --data");

@@ -41,7 +41,8 @@ impl Refusal {
     }
 }
 
-/// The tables that one poll of the master fetched. A table that cannot be read fails all of it: the slave must not report what it lacks.
+/// The tables that one poll of the master fetched. A table that cannot be read fails all of it:
+/// the slave must not report what it lacks.
 #[derive(Default)]
 pub(super) struct Fetched {
     /// Its marks are those of the tables that the slave has afterwards.
