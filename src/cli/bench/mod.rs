@@ -348,7 +348,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
             }
             if delivered.missed > 0 {
                 tell!("error: {} messages were not delivered within a second", delivered.missed);
-                return Ok(ExitCode::from(super::EXIT_REFUSED));
+                return Ok(ExitCode::from(crate::cli::support::EXIT_REFUSED));
             }
         }
         BenchCommand::Client { common } => {

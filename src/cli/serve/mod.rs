@@ -34,7 +34,7 @@ use crate::admin::address::{reachable, resolve, resolve_bind_address};
 use crate::admin::failure::UsageError;
 use crate::admin::text::words;
 use crate::cli::support::output::{say, start_logging, tell, write_talk};
-use crate::cli::support::{signals, EXIT_BUG};
+use crate::cli::support::{signals, EXIT_BUG, EXIT_REFUSED};
 use crate::config::broker::{BrokerConfig, BrokerRole, BrokerSettings};
 use crate::env::{real, Env, Listener};
 use crate::http::{Host, Http, HttpArgs, Protection};
@@ -400,7 +400,7 @@ async fn serve_until_stopped(members: &[BrokerHandle], stop: impl Future<Output 
         Either::Right(((why, ..), _)) => {
             tell!("error: the broker is stopping: {why}");
             let is_refused = why.starts_with(crate::actors::failover::REFUSED);
-            Ok(ExitCode::from(if is_refused { super::EXIT_REFUSED } else { EXIT_BUG }))
+            Ok(ExitCode::from(if is_refused { EXIT_REFUSED } else { EXIT_BUG }))
         }
     }
 }
