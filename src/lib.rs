@@ -54,7 +54,11 @@ pub mod audit;
     allow(dead_code, unused_imports, reason = "some private items serve only the command line")
 )]
 pub mod client;
-#[cfg(feature = "tokio")]
+#[cfg(feature = "operations")]
+#[cfg_attr(
+    not(feature = "tokio"),
+    allow(dead_code, unused_imports, reason = "the simulator runs only some operations")
+)]
 mod admin;
 #[cfg(feature = "tokio")]
 mod http;
@@ -64,6 +68,9 @@ pub mod cli;
 mod compat;
 mod sync;
 
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub use admin::moving::simulated;
 pub use server::Embedded;
 #[doc(hidden)]
 pub use server::PopProbe;

@@ -18,6 +18,7 @@ use crate::scenarios;
 use crate::scenarios::failover::owed;
 use crate::scenarios::pop::inside;
 use crate::scenarios::store::cold::{NEVER_BLOCKED, SHARED, SIDE_BY_SIDE, WARM_WAITS};
+use crate::scenarios::topics::replace;
 use crate::shrink::{shrink, Effort, Shrunk};
 use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
@@ -302,6 +303,10 @@ pub const ALL: &[Planted] = &[
     row(Canary::PopFifoTrustsClock, "pop_fifo_promotion", &[pop::FIFO, pop::INVISIBLE]),
     row(Canary::CutOffMasterLocks, "pop_fifo_promotion", &[pop::FIFO]),
     row(Canary::PromotedLocksAtOnce, "pop_fifo_promotion", &[pop::FIFO]),
+    row(Canary::MoveOpensNothing, "replace", &[replace::WRITABLE]),
+    row(Canary::MoveSeedsNoOffsets, "replace", &[replace::UNSKIPPED]),
+    row(Canary::RemainingSkipsTimers, "replace", &[replace::EMPTY]),
+    row(Canary::MovePausesWithLag, "replace", &[replace::IN_ORDER]),
 ];
 
 /// What reports a run that differs from itself.

@@ -44,7 +44,7 @@ mod swarm;
 #[path = "../scenarios/timers/mod.rs"]
 mod timers;
 #[path = "../scenarios/topics/mod.rs"]
-mod topics;
+pub(crate) mod topics;
 #[path = "../scenarios/transactions/mod.rs"]
 mod transactions;
 

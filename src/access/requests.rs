@@ -11,7 +11,7 @@ use crate::proto::body::{
     SetMessageRequestModeRequestBody, SubscriptionGroupConfig, SubscriptionGroupList, TopicConfigList,
 };
 use crate::proto::message::receipt::Origin;
-use crate::proto::message::{ids, properties, system};
+use crate::proto::message::{ids, names, properties, system};
 use crate::proto::remoting::{
     own_request::*, request::*, requests as header, response, ExtFields, FieldError, Response,
 };
@@ -110,7 +110,13 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
             let acks = from_slice::<BatchAckBody>(body)?.acks.into_iter();
             acks.flat_map(|ack| [Need::topic(ack.topic, subscribe), Need::group(ack.group, subscribe)]).collect()
         }
-        QUERY_CONSUMER_OFFSET => named!(QueryConsumerOffset: topic(topic, read), group(consumer_group, read)),
+        QUERY_CONSUMER_OFFSET => match header::QueryConsumerOffset::decode(ext)? {
+            // Up to 0.2.0, this offset said which dead letters were redriven.
+            query if query.consumer_group == system::TOOLS_GROUP && names::is_dlq_topic(&query.topic) => {
+                one(Need::topic(query.topic, Actions::WATCH))
+            }
+            query => smallvec![Need::topic(query.topic, read), Need::group(query.consumer_group, read)],
+        },
         UPDATE_CONSUMER_OFFSET => {
             named!(UpdateConsumerOffset: topic(topic, subscribe | update), group(consumer_group, subscribe | update))
         }
@@ -176,6 +182,19 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         QUERY_SUBSCRIPTION_BY_CONSUMER => named!(QuerySubscriptionByConsumer: group(group, read)),
         GET_ALL_SUBSCRIPTIONGROUP_CONFIG | GET_ALL_MESSAGE_REQUEST_MODE => one(Need::every(Kind::Group, Actions::LIST)),
 
+        GET_GROUP_REPORT => match header::GetGroupReport::decode(ext)? {
+            report if report.settings_only == Some(true) => {
+                one(Need::group(report.group, Actions::WATCH | write | delete))
+            }
+            report => one(Need::group(report.group, Actions::WATCH)),
+        },
+        // Their handlers leave out what the caller may not see.
+        GET_GROUP_SUMMARIES => Needs::new(),
+        GET_TOPIC_REPORTS => {
+            let topic = header::GetTopicReports::decode(ext)?.topic;
+            topic.map(|topic| Need::topic(topic, Actions::WATCH | publish | write)).into_iter().collect()
+        }
+
         // The broker as a whole, and its users.
         GET_BROKER_CONFIG
         | GET_BROKER_RUNTIME_INFO
@@ -209,6 +228,8 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | AUTH_CREATE_ACL
         | AUTH_UPDATE_ACL
         | AUTH_DELETE_ACL => one(Need::cluster(update)),
+
+        COPY_USERS => one(Need::Super("copy users")),
 
         // Between servers.
         WAIT_METADATA_CHANGE

@@ -20,6 +20,8 @@ impl Actions {
     pub(crate) const DELETE: Actions = Actions(1 << 4);
     pub(crate) const GET: Actions = Actions(1 << 5);
     pub(crate) const LIST: Actions = Actions(1 << 6);
+    /// Any of these shows figures and settings. `List` is the one that opens no message.
+    pub(crate) const WATCH: Actions = Actions(Actions::SUB.0 | Actions::GET.0 | Actions::LIST.0);
     pub(crate) const ALL: Actions = Actions(0x7F);
 
     /// In the order of the bits.
@@ -115,6 +117,11 @@ impl<'a> Need<'a> {
         let name = name.into();
         if system::is_internal_topic(&name) {
             return Need::Super("use a topic that holds messages of other topics");
+        }
+        if let Some(group) = names::group_of_marks_topic(&name) {
+            // Marks follow the dead letters, and hold nothing of their content.
+            let actions = if actions.overlaps(Actions::SUB) { actions | Actions::WATCH } else { actions };
+            return Need::topic(names::dlq_topic(group), actions);
         }
         let Some(group) = names::group_of_retry_topic(&name) else {
             return Need::Right(Right { kind: Kind::Topic, name: Some(name), actions });

@@ -68,11 +68,16 @@ pub(crate) struct User {
 }
 
 impl User {
-    /// An enabled user without rights.
-    pub(super) fn new(name: &str, secret: Option<&str>) -> Result<User, String> {
+    pub(crate) fn check_name(name: &str) -> Result<(), String> {
         if !(1..=NAME_BYTES_MAX).contains(&name.len()) || name.contains(|c: char| c.is_control() || c.is_whitespace()) {
             return Err(format!("a user name has 1 to {NAME_BYTES_MAX} bytes and no white space"));
         }
+        Ok(())
+    }
+
+    /// An enabled user without rights.
+    pub(super) fn new(name: &str, secret: Option<&str>) -> Result<User, String> {
+        User::check_name(name)?;
         Ok(User {
             name: name.to_owned(),
             secret: checked_secret(secret.unwrap_or_default())?,

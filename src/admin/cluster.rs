@@ -1,6 +1,6 @@
 //! The cluster that an operation works with, and the caller that it works for.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::pin;
@@ -15,7 +15,7 @@ use super::text::{words, When, Zone};
 use super::Failure;
 use crate::client::{Admin, Client, ClientOptions, Error, Scope};
 use crate::config::keys::nearest;
-use crate::env::{real, Env, Millis};
+use crate::env::{Env, Millis};
 use crate::proto::body::TopicRouteData;
 
 /// Gives the caller a line at once. A warning begins with `warning: `, and a remark with `note: `.
@@ -100,10 +100,31 @@ pub struct Cluster {
     scope: Scope,
     session: Rc<Session>,
     closing_notes: Rc<RefCell<Vec<String>>>,
+    pub(super) has_named_lost: Rc<Cell<bool>>,
 }
 
 type Work<'a> = Box<dyn FnOnce(Cluster) -> LocalBoxFuture<'a, Result<()>> + 'a>;
 
+impl Session {
+    /// The caller closes its client.
+    pub fn open(self, env: Env) -> Result<Cluster, Error> {
+        let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
+        let client = Client::within(&env, &self.nameservers, scope.clone(), self.options.clone())?;
+        let (admin, limits, session) = (client.admin(), self.limits, Rc::new(self));
+        Ok(Cluster {
+            client,
+            admin,
+            env,
+            limits,
+            scope,
+            session,
+            closing_notes: Rc::default(),
+            has_named_lost: Rc::default(),
+        })
+    }
+}
+
+#[cfg(feature = "tokio")]
 impl Session {
     /// Runs `work` on this thread, which must be free to block.
     pub fn run<T, F: Future<Output = Result<T>>>(self, work: impl FnOnce(Cluster) -> F) -> Result<T> {
@@ -116,12 +137,9 @@ impl Session {
     fn run_boxed(self, work: Work<'_>) -> Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let outcome = runtime.block_on(async {
-            let (env, limits) = (real::env(), self.limits);
-            let scope = Scope { cluster: self.scope.only_cluster.clone(), broker: self.scope.only_broker.clone() };
-            let client = Client::within(&env, &self.nameservers, scope.clone(), self.options.clone())?;
-            let limit = limits.time.map_or_else(|| Box::pin(pending()) as _, |time| env.clock.sleep(time));
-            let (admin, session) = (client.admin(), Rc::new(self));
-            let cluster = Cluster { client, admin, env, limits, scope, session, closing_notes: Rc::default() };
+            let cluster = self.open(crate::env::real::env())?;
+            let limit =
+                cluster.limits.time.map_or_else(|| Box::pin(pending()) as _, |time| cluster.env.clock.sleep(time));
             let operation = async {
                 if !cluster.session.awaits_brokers {
                     cluster.check_scope().await?;
@@ -132,6 +150,12 @@ impl Session {
                 Either::Left((outcome, _)) => outcome,
                 Either::Right(_) => Err(Failure::unreachable("the operation timed out").into()),
             };
+            for address in &cluster.admin.missed_masters().nameservers {
+                note!(
+                    cluster,
+                    "warning: the NameServer {address} does not respond, and was not changed; the others were"
+                );
+            }
             cluster.client.close().await;
             outcome
         });
@@ -175,6 +199,18 @@ impl Cluster {
         Client::within(&self.env, &self.session.nameservers, self.scope.clone(), self.session.options.clone())
     }
 
+    /// The same caller at one broker, with a client of its own that has to be closed. It says nothing of the others.
+    pub fn narrowed_to(&self, broker: &str) -> Result<Cluster, Error> {
+        let scope = Scope { broker: Some(broker.to_owned()), ..self.scope.clone() };
+        let client = Client::within(&self.env, &self.session.nameservers, scope.clone(), self.session.options.clone())?;
+        Ok(Cluster { admin: client.admin(), client, scope, has_named_lost: Rc::new(Cell::new(true)), ..self.clone() })
+    }
+
+    /// Who signs the requests.
+    pub fn user(&self) -> Option<&str> {
+        self.session.options.credentials.as_ref().map(|credentials| credentials.user.as_str())
+    }
+
     /// Now.
     pub fn now(&self) -> Millis {
         self.env.clock.now()
@@ -193,6 +229,11 @@ impl Cluster {
     /// Whether `--cluster` or `--broker` leaves brokers out.
     pub fn is_narrowed(&self) -> bool {
         !self.scope.is_all()
+    }
+
+    /// Whether `--broker` was given.
+    pub fn is_one_broker(&self) -> bool {
+        self.scope.broker.is_some()
     }
 
     /// ` in cluster …` or ` on broker …` for sentences; empty if neither was chosen.

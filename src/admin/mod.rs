@@ -6,13 +6,17 @@
 //! The arguments derive `clap::Args`, which gives both users their names, defaults, ranges and help. No argument of an
 //! operation that has a route may name a file or make it wait.
 
+#[cfg(feature = "tokio")]
 pub mod address;
 pub mod brokers;
 pub mod cluster;
 pub mod dead_letters;
+pub mod definition;
+pub mod each_broker;
 pub mod failure;
 pub mod groups;
 pub mod messages;
+pub mod moving;
 pub mod offsets;
 mod plan;
 pub mod record;

@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Args;
 
 use crate::admin::text::{count, words};
 use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::env::Disk;
 use crate::proto::body::access::UserInfo;
 use crate::proto::remoting::{own_request, request};
 use crate::server::new_secret;
+
+const SECRET_FILE_BYTES_MAX: usize = 4096;
 
 #[derive(Debug, Args)]
 pub struct ListUsers {
@@ -66,14 +70,16 @@ record! {
 
 pub async fn list(cluster: Cluster, args: ListUsers) -> Result<Vec<User>> {
     let mut rows = Vec::new();
-    for broker in cluster.admin.brokers().await? {
-        let users = cluster.admin.users(&broker).await?.into_iter();
-        rows.extend(users.filter(|user| args.name.is_none() || user.username == args.name).map(|user| User {
-            r#type: user.user_type.as_deref().unwrap_or("normal").to_lowercase(),
-            enabled: user.user_status.as_deref() != Some("disable"),
-            rotating: user.rotating,
-            user: user.username,
-            brokers: vec![broker.broker_name.clone()],
+    let brokers = cluster.admin.brokers().await?;
+    for (broker, users) in cluster.ask_each(&brokers, |broker| cluster.admin.users(broker)).await? {
+        rows.extend(users.into_iter().filter(|user| args.name.is_none() || user.username == args.name).map(|user| {
+            User {
+                r#type: user.user_type.as_deref().unwrap_or("normal").to_lowercase(),
+                enabled: user.user_status.as_deref() != Some("disable"),
+                rotating: user.rotating,
+                user: user.username,
+                brokers: vec![broker.clone()],
+            }
         }));
     }
     match args.name {
@@ -114,6 +120,18 @@ pub async fn delete(cluster: Cluster, OneUser { name }: OneUser) -> Result<Plan<
     Ok(Plan::new(format!("delete user `{name}`"), changes, async move {
         change(&cluster, &name, (request::AUTH_DELETE_USER, "deleted"), UserInfo::default(), None).await
     }))
+}
+
+/// The first line of a file or pipe.
+pub fn read_secret(disk: &dyn Disk, path: &Path) -> Result<String> {
+    let unreadable = || format!("cannot read the secret in {}", path.display());
+    let bytes = disk.read_to_end(path, SECRET_FILE_BYTES_MAX).with_context(unreadable)?;
+    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
+    let line = text
+        .as_deref()
+        .and_then(|text| text.trim_start_matches('\u{feff}').split(['\r', '\n']).next())
+        .filter(|line| !line.is_empty());
+    Ok(line.context("its first line is empty or not UTF-8").with_context(unreadable)?.to_owned())
 }
 
 pub(super) fn not_found(cluster: &Cluster, user: &str) -> Failure {

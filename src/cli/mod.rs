@@ -15,6 +15,7 @@ use self::commands::{
     acl, audit, broker, cluster, context, dlq, generate, group, message, offset, send, store, tail, topic, txn, user,
 };
 use self::serve::addresses::AddressArgs;
+use self::serve::apply::ApplyAtStart;
 pub use self::serve::args::{BrokerArgs, NameserverArgs, UpArgs};
 use self::serve::grpc::GrpcArgs;
 use self::serve::peers::PeersArgs;
@@ -77,6 +78,8 @@ enum Command {
         #[command(flatten)]
         secure: secure::SecureArgs,
         #[command(flatten)]
+        apply: ApplyAtStart,
+        #[command(flatten)]
         addresses: AddressArgs,
         #[command(flatten)]
         grpc: GrpcArgs,
@@ -93,7 +96,7 @@ enum Command {
         #[command(flatten)]
         http: HttpArgs,
     },
-    /// Start a broker, or administer one: promote, forget, manual, drain, undrain, lag, producers, clean
+    /// Start a broker, or administer one: init, replace, remaining, promote, forget, manual, drain, undrain, lag, producers, clean
     Broker {
         #[command(flatten)]
         args: BrokerArgs,
@@ -116,17 +119,17 @@ enum Command {
     Tail(tail::TailArgs),
     /// Topics: list, show, create, update, delete, order, stats, brokers
     Topic(topic::TopicArgs),
-    /// Consumer groups: list, show, lag, create, update, producers, reset, clone, delete
+    /// Consumer groups: list, show, lag, explain, create, update, mode, producers, reset, clone, delete
     Group(group::GroupArgs),
-    /// Single messages: show, find, trace, resend, recall
+    /// Single messages: show, find, search, trace, resend, recall
     Message(message::MessageArgs),
-    /// Dead-letter queues: list, show, redrive
+    /// Dead-letter queues: list, show, export, discard, redrive
     Dlq(dlq::DlqArgs),
     /// Unresolved transactions: list, show, commit, rollback
     Txn(txn::TxnArgs),
     /// Offsets: search, entries
     Offset(offset::OffsetArgs),
-    /// Brokers and NameServers: list, health, controllers, config, stats, forget, import, kv
+    /// Brokers and NameServers: list, health, controllers, config, stats, forget, export, apply, import, kv
     Cluster(cluster::ClusterCommands),
     User(user::UserArgs),
     Acl(acl::AclArgs),
@@ -159,9 +162,9 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Up { mut args, peers, secure, addresses, grpc, http } => {
+        Command::Up { mut args, peers, secure, apply, addresses, grpc, http } => {
             addresses.add_to(&mut args.set);
-            serve::up(args, &peers, &secure, grpc, http)
+            serve::up(args, &peers, &secure, &apply, grpc, http)
         }
         Command::Nameserver { args, peers, http } => serve::nameserver(args, &peers, http),
         Command::Broker { args: BrokerArgs { command: Some(command), .. }, .. } => broker::run(command),

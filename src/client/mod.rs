@@ -77,7 +77,7 @@ pub use crate::env::Credentials;
 pub use crate::proto::body::MessageQueue;
 pub use crate::proto::message::trace::{Trace, TraceKind};
 pub use admin::{Admin, GroupLag, ResetTo, TopicTraffic};
-pub(crate) use admin::{Controllers, Expired};
+pub(crate) use admin::{Controllers, IN_FLIGHT};
 pub use compression::{CompressionType, UnpackError};
 pub use consumer::{
     Action, ConsumeFrom, NextPull, OrderlyAction, Position, PullConsumer, PullConsumerBuilder, PushConsumer,
@@ -95,5 +95,5 @@ pub use recorder::Recorder;
 pub use rules::allocation::{Allocation, AllocationError, MachineRooms};
 pub(crate) use scope::Scope;
 pub use simple::{Leased, SimpleConsumer, SimpleConsumerBuilder};
-#[cfg(feature = "tokio")]
+#[cfg(feature = "operations")]
 pub(crate) use {admin::Search, consumer::Scanner, unpacking::Allowance};

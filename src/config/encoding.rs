@@ -47,6 +47,13 @@ impl Encoding {
         Ok((text, Encoding { mark, charset }))
     }
 
+    /// The same with U+FFFD for each byte above 127 of a file in a legacy encoding, for a format that is only read.
+    #[cfg(feature = "operations")]
+    pub(crate) fn decode_lossy(bytes: &[u8]) -> Result<String, String> {
+        let (text, Encoding { charset, .. }) = Encoding::decode(bytes)?;
+        Ok(if charset == Charset::Latin1 { text.replace(|letter: char| !letter.is_ascii(), "\u{fffd}") } else { text })
+    }
+
     /// The bytes of a file with this text. The error names a character that the encoding lacks.
     pub(crate) fn encode(self, text: &str) -> Result<Vec<u8>, String> {
         let mut bytes = self.mark.to_vec();

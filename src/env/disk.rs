@@ -78,6 +78,12 @@ pub trait Disk: Send + Sync + 'static {
     /// Makes a directory and all missing ones above it.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
 
+    /// The same for a directory that other users may not enter; one that exists is closed to them. The default is for a disk with
+    /// one user.
+    fn create_private_dir(&self, path: &Path) -> io::Result<()> {
+        self.create_dir_all(path)
+    }
+
     /// Entries of a directory, sorted by name; names that are not UTF-8 are left out.
     fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>>;
 

@@ -367,6 +367,14 @@ pub enum Canary {
     RetriesStayBehind,
     /// gRPC sends go on to a master that does not respond.
     SendsKeepSilentMaster,
+    /// A replacement gives groups no offsets at the new broker.
+    MoveSeedsNoOffsets,
+    /// A replacement moves a paused topic before its groups have finished it.
+    MovePausesWithLag,
+    /// A broker counts as empty while timed messages wait in it.
+    RemainingSkipsTimers,
+    /// A replacement drains the old broker without opening the topics at the new one.
+    MoveOpensNothing,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

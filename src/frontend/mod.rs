@@ -18,6 +18,8 @@ use crate::actors::log_maintenance::MaintenanceHandle;
 use crate::actors::state::{lock, Log, LongPolls, Node, Peers, Replication, Tables};
 use crate::env::{ConnectionId, LogLimit};
 use crate::net::{Budget, ConnectionHandle};
+use crate::ops::admin::group_report::GroupReporter;
+use crate::ops::admin::retries::RetryCounter;
 use crate::ops::admin::status::Status;
 use crate::ops::pop::Popper;
 use crate::ops::pull::Reader;
@@ -48,6 +50,7 @@ pub(crate) struct Backend {
     /// The memory that all connections share, once the broker listens.
     budget: OnceLock<Arc<Budget>>,
     namespaces: Mutex<LogLimit<String>>,
+    retries: RetryCounter,
 }
 
 impl Backend {
@@ -71,6 +74,7 @@ impl Backend {
             grpc,
             remoting,
             budget: OnceLock::new(),
+            retries: RetryCounter::default(),
             namespaces: Mutex::new(LogLimit::new(NAMESPACE_EVERY)),
         })
     }
@@ -101,6 +105,12 @@ impl Backend {
     pub(crate) fn status(&self) -> Status<'_> {
         let Backend { node, log, tables, replication, long_polls, half_messages, timer, .. } = self;
         Status { node, log, tables, replication, long_polls, half_messages, timer }
+    }
+
+    /// The parts that report on groups.
+    pub(crate) fn group_reporter(&self) -> GroupReporter<'_> {
+        let Backend { node, log, tables, peers, retries, .. } = self;
+        GroupReporter { node, log, tables, peers, retries }
     }
 
     /// Warns of a namespace that a client names in a field of its own. An empty one is none.

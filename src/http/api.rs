@@ -5,18 +5,19 @@ use std::time::Duration;
 
 use futures::future::{select, Either};
 use http_body_util::{BodyExt, Limited};
-use hyper::body::Incoming;
+use hyper::body::{Bytes, Incoming};
 use hyper::header::{HeaderValue, SET_COOKIE};
 use hyper::http::request::Parts;
 use hyper::{Request, StatusCode};
 use percent_encoding::percent_decode_str;
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{json, Map, Value};
+use serde_json::json;
 
 use super::guard::{header, Peer};
-use super::operation::{Operation, Parameters};
+use super::operation::Operation;
 use super::operations::OPERATIONS;
+use super::parameters::{self, Parameters};
 use super::reply::{json_reply, success, Problem, Reply};
 use super::{login, openapi, Site};
 use crate::client::{ClientOptions, Credentials};
@@ -51,7 +52,9 @@ pub(super) async fn respond(site: &Arc<Site>, peer: Peer, request: Request<Incom
         let problem = Problem::forbidden("without access control, only the server's own machine may make changes");
         return Err(problem.hint("turn access control on, or start with `--http-allow-changes`"));
     }
-    let parameters = parameters(site, &head, body).await?;
+    let takes_json =
+        |name: &str| operation.parameters().iter().any(|(own, arg)| own == name && Operation::takes_json(arg));
+    let parameters = parameters::parse(head.uri.query().unwrap_or_default(), &read(site, body).await?, takes_json)?;
     let is_dry_run = parameters.get("dryRun").is_some_and(|values| *values == ["true"]);
     let user = credentials.as_ref().map_or("-".to_owned(), |credentials| credentials.user.clone());
     // Logged before it runs: the operation goes on if the client disconnects.
@@ -89,35 +92,14 @@ fn find(method: &str, path: &str) -> Result<(&'static Operation, Option<String>)
     }
 }
 
-/// Those of the query, and those of a JSON object in the body.
-async fn parameters(site: &Site, head: &Parts, body: Incoming) -> Result<Parameters, Problem> {
-    let mut parameters = Parameters::new();
-    for (name, value) in form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes()) {
-        parameters.entry(name.into_owned()).or_default().push(value.into_owned());
-    }
-    let body = match select(Box::pin(Limited::new(body, BODY_BYTES_MAX).collect()), site.env.clock.sleep(WAIT_LIMIT))
-        .await
-    {
-        Either::Left((Ok(body), _)) => body.to_bytes(),
+async fn read(site: &Site, body: Incoming) -> Result<Bytes, Problem> {
+    match select(Box::pin(Limited::new(body, BODY_BYTES_MAX).collect()), site.env.clock.sleep(WAIT_LIMIT)).await {
+        Either::Left((Ok(body), _)) => Ok(body.to_bytes()),
         Either::Left((Err(_), _)) => {
-            return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "the body is incomplete or larger than 1 MiB"))
+            Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "the body is incomplete or larger than 1 MiB"))
         }
-        Either::Right(_) => return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
-    };
-    let object: Map<String, Value> = serde_json::from_slice(if body.is_empty() { b"{}" } else { &body[..] })
-        .map_err(|_| Problem::bad_request("the body is not a JSON object"))?;
-    for (name, value) in object {
-        for value in if let Value::Array(values) = value { values } else { vec![value] } {
-            let text = match value {
-                Value::Null => continue,
-                Value::String(text) => text,
-                Value::Bool(_) | Value::Number(_) => value.to_string(),
-                _ => return Err(Problem::bad_request(format!("`{name}` is no string, number or boolean"))),
-            };
-            parameters.entry(name.clone()).or_default().push(text);
-        }
+        Either::Right(_) => Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
     }
-    Ok(parameters)
 }
 
 async fn run(
@@ -160,7 +142,8 @@ async fn session(site: &Site, peer: Peer, head: &Parts, body: Incoming) -> Resul
         }
         "GET" => (None, None),
         "POST" if is_required => {
-            let mut given = parameters(site, head, body).await?;
+            let mut given =
+                parameters::parse(head.uri.query().unwrap_or_default(), &read(site, body).await?, |_| false)?;
             let [user, secret] = ["user", "secret"].map(|name| given.remove(name).unwrap_or_default().concat());
             (Some(user.clone()), Some(login::begin(site, peer.remote, Credentials::new(user, secret)).await?))
         }

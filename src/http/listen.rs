@@ -53,10 +53,7 @@ pub(super) async fn accept(site: Arc<Site>, mut listener: Box<dyn Listener>, pur
 }
 
 async fn serve(site: Arc<Site>, stream: Box<dyn Stream>, purpose: Purpose) -> anyhow::Result<()> {
-    let (stream, meets_tls_mode) = match purpose {
-        Purpose::Console => (site.entrance.admit(stream).await?, true),
-        Purpose::Exporter { .. } => site.entrance.admit_probe(stream).await?,
-    };
+    let (stream, meets_tls_mode) = site.entrance.admit_probe(stream).await?;
     let peer = Peer { remote: stream.peer_addr()?, local: stream.local_addr()?, meets_tls_mode };
     let clock = Arc::clone(&site.env.clock);
     let service = service_fn(move |request| {

@@ -9,6 +9,7 @@ mod openapi;
 mod operation;
 mod operations;
 mod pages;
+mod parameters;
 mod probes;
 mod probes_failover;
 mod reply;
@@ -32,7 +33,6 @@ use crate::client::{ClientOptions, Credentials};
 use crate::config::broker::{BrokerSettings, ExtraConfig};
 use crate::config::security::SecurityConfig;
 use crate::env::{Env, Executor, Millis};
-use crate::net::tls::self_signed;
 use crate::net::Entrance;
 use crate::server::BrokerHandle;
 use crate::server::Watched;
@@ -213,11 +213,7 @@ async fn open(
     let place = security::Site { folder: &folder, names, member_cas: "" };
     let Security { entrance, env: member, .. } = Security::open(&env, &security, place).await?;
     let is_enforcing = security.mode() == "enforcing";
-    let own = match security.server_cert_path.as_str() {
-        "" => Some(self_signed::files_in(&folder).certificate).filter(|file| env.disk.exists(file)),
-        path => Some(path.into()),
-    };
-    let tls = (security.client_tls || is_enforcing).then(|| security::client_options(&security, own));
+    let tls = security::own_client_tls(&env, &security, &folder);
     let site = Arc::new(Site {
         client: protection.client().unwrap_or(ClientOptions { tls, ..ClientOptions::new() }),
         voucher: if protection.is_strict() { member } else { env.clone() },

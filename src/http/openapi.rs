@@ -84,6 +84,7 @@ fn schema(arg: &Arg) -> Value {
     let (parsed, values) = (arg.get_value_parser().type_id(), arg.get_possible_values());
     let mut schema = match arg.get_action() {
         ArgAction::Append => json!({ "type": "array", "items": { "type": "string" } }),
+        _ if Operation::takes_json(arg) => json!({ "anyOf": [{ "type": "object" }, { "type": "string" }] }),
         _ if parsed == TypeId::of::<bool>() => json!({ "type": "boolean" }),
         _ if INTEGERS.iter().any(|integer| parsed == integer()) => json!({ "type": "integer" }),
         _ if values.is_empty() => json!({ "type": "string" }),

@@ -1,7 +1,6 @@
 //! An operation of `admin` behind a route: its parameters, the schema of its result, and how it is run.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::rc::Rc;
 
@@ -12,6 +11,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 
 use super::data::{Data, LIMITS};
+use super::parameters::{Parameters, JSON};
 use super::reply::{success, Problem, Reply};
 use crate::admin::cluster::{Caller, ScopeArgs, Session};
 use crate::admin::record::camel_case;
@@ -22,9 +22,6 @@ use crate::client::ClientOptions;
 const NOTES_MAX: usize = 100;
 /// The most messages that one request reads.
 const MESSAGES_MAX: u64 = 1000;
-
-/// Parameters by name, each with its values.
-pub(super) type Parameters = BTreeMap<String, Vec<String>>;
 
 /// Gives the result as JSON.
 type Run = Box<dyn Fn(Cluster, ArgMatches) -> LocalBoxFuture<'static, Result<Vec<u8>>> + Send + Sync>;
@@ -142,6 +139,10 @@ impl Operation {
         self.arguments.get_arguments().filter(|arg| Some(arg.get_id()) != subject).map(|arg| (name(arg), arg)).collect()
     }
 
+    pub(super) fn takes_json(arg: &Arg) -> bool {
+        arg.get_value_names().is_some_and(|names| names[0] == JSON)
+    }
+
     /// Runs on this thread, which must be free to block.
     pub(super) fn run(
         &self,
@@ -222,7 +223,12 @@ mod tests {
             operation.arguments.clone().debug_assert();
             let parameters = operation.parameters();
             assert!(parameters.iter().all(|(_, arg)| arg.get_value_parser().type_id() != TypeId::of::<PathBuf>()));
-            assert_eq!(BTreeMap::from_iter(parameters.clone()).len(), parameters.len(), "{}", operation.command);
+            assert_eq!(
+                std::collections::BTreeMap::from_iter(parameters.clone()).len(),
+                parameters.len(),
+                "{}",
+                operation.command
+            );
         }
     }
 

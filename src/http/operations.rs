@@ -9,12 +9,15 @@ use clap::Args;
 
 use super::data::JsonArray;
 use super::operation::Operation;
+use super::parameters::JSON;
 use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats};
+use crate::admin::definition::{self, ApplyArgs, Definition, Secrets};
 use crate::admin::messages::records::Message;
+use crate::admin::messages::saved::{decode_body, properties_of, Content};
 use crate::admin::messages::send::{SendMessages, SentMessage};
 use crate::admin::messages::{self, read, send, trace};
 use crate::admin::users::{self, CreateUser, Secret};
-use crate::admin::{dead_letters, groups, rights, topics, transactions, Cluster, Failure, Partial};
+use crate::admin::{dead_letters, groups, moving, rights, topics, transactions, Cluster, Failure, Partial};
 
 /// Messages that a read of a topic returns at most, unless it says how many.
 const MESSAGES_DEFAULT: u64 = 100;
@@ -32,6 +35,13 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::planned("POST /brokers/{name}/promote", "broker promote", "Promote a slave to master", promote::promote),
     Operation::planned("POST /brokers/{name}/forget", "broker forget", "Remove a member from a group with failover", orders::forget),
     Operation::planned("POST /brokers/{name}/manual", "broker manual", "End automatic failover for a group", orders::manual),
+    Operation::planned("POST /brokers/{name}/init", "broker init", "Give a new master the topics, groups and users of another broker", |cluster, args| moving::init::init(cluster, args, Secrets::default())),
+    Operation::planned("POST /brokers/{name}/replace", "broker replace", "Plan the replacement of a broker, or take its next step", |cluster, ReplaceStep { args, plan }| moving::replace::step(cluster, args, plan)),
+    Operation::new("GET /brokers/{name}/remaining", "broker remaining", "Show what a drained broker still has to deliver", async |cluster, args| moving::remaining::remaining(&cluster, &args).await),
+    Operation::new("GET /definition", "cluster export", "Return the topics, groups and users' rights as the text of a file", definition::export::export),
+    Operation::planned("POST /definition", "cluster apply", "Make the topics, groups and users' rights as a file says", async |cluster, ApplyText { definition, args }| {
+        definition::apply(cluster, Definition::parse("`definition`", definition.as_bytes())?, args, Secrets::default()).await
+    }),
     Operation::new("GET /controllers", "cluster controllers", "List the controllers", |cluster, _: IdleDryRun| controllers::list(cluster)),
     Operation::planned("PATCH /controllers", "cluster controllers", "Add or remove a controller", controllers::change),
     Operation::new("GET /topics", "topic list", "List topics", topics::list),
@@ -41,6 +51,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::planned("DELETE /topics/{topic}", "topic delete", "Delete a topic and its messages", topics::change::delete),
     Operation::new("GET /topics/{topic}/messages", "tail", "Read messages of a topic", read_messages),
     Operation::new("POST /topics/{topic}/messages", "send", "Send messages", send_messages),
+    Operation::new("GET /topics/{topic}/search", "message search", "Search the bodies of a topic, one page at a time", messages::search::search),
     Operation::new("GET /messages", "message find", "Find messages by key", async |cluster, args| messages::find(cluster, args).await?.complete()),
     Operation::new("GET /messages/{id}", "message show", "Show a message by its id", messages::show),
     Operation::new("GET /messages/{id}/trace", "message trace", "Show which clients sent and consumed a message", trace::trace),
@@ -50,12 +61,14 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::new("PATCH /groups/{group}", "group update", "Change a group's settings", groups::change::update),
     Operation::planned("DELETE /groups/{group}", "group delete", "Delete a group's settings and offsets", groups::remove::delete),
     Operation::new("GET /groups/{group}/lag", "group lag", "Show a group's lag in each queue", async |cluster, args| Ok(groups::lag::lag(cluster, args).await?.queues)),
+    Operation::new("GET /groups/{group}/explanation", "group explain", "Say why a group is behind", groups::explain::explain),
     Operation::planned("POST /groups/{group}/reset", "group reset", "Reset a group's offsets in a topic", groups::reset::reset),
     Operation::new("GET /dead-letters", "dlq list", "List groups that have dead letters", dead_letters::list),
     Operation::new("GET /dead-letters/{group}", "dlq show", "Show a group's dead letters", dead_letters::show),
     Operation::planned("POST /dead-letters/{group}/redrive", "dlq redrive", "Redeliver a group's dead letters", async |cluster, args| {
         Ok(dead_letters::redrive::redrive(cluster, args).await?.and_then(|done| done.map(Partial::complete).transpose()))
     }),
+    Operation::planned("POST /dead-letters/{group}/discard", "dlq discard", "Mark a group's dead letters as discarded", dead_letters::discard::discard),
     Operation::new("GET /transactions", "txn list", "List unresolved transactions", transactions::list),
     Operation::new("GET /transactions/{id}", "txn show", "Show a transaction's half message", async |cluster, args| Ok(transactions::show(cluster, args).await?.0)),
     Operation::planned("POST /transactions/{id}/commit", "txn commit", "Commit a transaction on behalf of its producer", transactions::commit),
@@ -76,6 +89,36 @@ struct IdleDryRun {
     dry_run: bool,
 }
 
+#[derive(Args)]
+struct ApplyText {
+    /// The file, as YAML or JSON
+    #[arg(long, value_name = JSON)]
+    definition: String,
+    #[command(flatten)]
+    args: ApplyArgs,
+}
+
+#[derive(Args)]
+struct ReplaceStep {
+    #[command(flatten)]
+    args: moving::replace::ReplaceArgs,
+    /// The `plan` of the last response; without it, the call only checks and plans
+    #[arg(long, value_name = JSON)]
+    plan: Option<String>,
+}
+
+#[derive(Args)]
+struct SendRequest {
+    #[command(flatten)]
+    args: SendMessages,
+    /// Binary bodies, in place of `body`
+    #[arg(long, conflicts_with = "bodies")]
+    base64: Vec<String>,
+    /// User properties, as reads return them
+    #[arg(long = "properties", value_name = JSON)]
+    all_properties: Option<String>,
+}
+
 async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result<JsonArray<Message>> {
     args.max = args.max.or(args.last.is_none().then_some(MESSAGES_DEFAULT));
     let mut messages = JsonArray::new();
@@ -83,13 +126,23 @@ async fn read_messages(cluster: Cluster, mut args: read::ReadMessages) -> Result
     Ok(messages)
 }
 
-async fn send_messages(cluster: Cluster, args: SendMessages) -> Result<JsonArray<SentMessage>> {
-    if args.bodies.is_empty() {
+async fn send_messages(
+    cluster: Cluster,
+    SendRequest { args, base64, all_properties }: SendRequest,
+) -> Result<JsonArray<SentMessage>> {
+    let properties =
+        all_properties.as_deref().map(properties_of).transpose().map_err(Failure::usage)?.unwrap_or_default();
+    let bodies =
+        args.bodies.iter().map(|body| Ok(body.clone().into_bytes())).chain(base64.iter().map(|body| decode_body(body)));
+    let contents = bodies
+        .map(|body| Ok(Content { properties: properties.clone(), ..Content::of_body(body.map_err(Failure::usage)?) }));
+    let contents: Vec<_> = contents.collect::<Result<_>>()?;
+    if contents.is_empty() {
         return Err(Failure::usage("the parameter `body` is missing").into());
     }
     let mut results = JsonArray::new();
     // All are sent, also if the results do not fit.
-    send::send(&cluster, &args, |sent| drop(results.push(&sent))).await?;
+    send::send(&cluster, &args, contents, |sent| drop(results.push(&sent))).await?;
     Ok(results)
 }
 

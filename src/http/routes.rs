@@ -6,7 +6,7 @@ use hyper::body::Incoming;
 use hyper::{Method, Request, StatusCode};
 
 use super::guard::{self, Peer};
-use super::reply::{Problem, Reply};
+use super::reply::{reply, Problem, Reply};
 use super::{api, login, pages, probes, Purpose, Site};
 
 pub(super) async fn respond(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<Incoming>) -> Reply {
@@ -20,6 +20,11 @@ async fn route(site: &Arc<Site>, purpose: Purpose, peer: Peer, request: Request<
             (Purpose::Exporter { .. }, "/healthz") if only_reads => Ok(status_only(probes::liveness(site).await)),
             (Purpose::Exporter { .. }, "/readyz") if only_reads => probes::readiness(site).await.map(status_only),
             (Purpose::Exporter { is_plain: true }, "/metrics") if only_reads => probes::metrics(site).await,
+            (Purpose::Console, _) if !peer.meets_tls_mode => Ok(reply(
+                StatusCode::BAD_REQUEST,
+                "text/plain; charset=utf-8",
+                "This port needs TLS: use https:// in place of http://\n",
+            )),
             _ => Err(problem),
         };
     }

@@ -85,7 +85,7 @@ impl Entrance {
         self.admit_at(stream, Port::Http2).await
     }
 
-    /// Lets plain text in whatever the mode, at a port for health checks. Says whether [`Entrance::admit`] would have too.
+    /// Lets plain text in whatever the mode, at an HTTP port. Says whether [`Entrance::admit`] would have too.
     #[cfg(feature = "tokio")]
     pub(crate) async fn admit_probe(&self, stream: Box<dyn Stream>) -> Result<(Box<dyn Stream>, bool), EntranceError> {
         let peer = stream.peer_addr()?;

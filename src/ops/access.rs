@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use futures::future::select;
 
-use crate::access::{Caller, ChangeError, Denied, Need, Rules, Table};
+use super::routes::Routes;
+use crate::access::{shown, Caller, ChangeError, Denied, Need, Rules, Table};
 use crate::actors::broker::slave_sync::stamps::stamp;
+use crate::actors::broker::slave_sync::users;
 use crate::actors::security::{AccessControl, Snapshot};
 use crate::actors::state::{store_failure, Lane, Log, Node, Replication};
 use crate::broker::BrokerError;
@@ -90,6 +92,24 @@ async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, B
         record => record,
     };
     record.map_err(|error| if matches!(error, StoreError::NoRecord { .. }) { missing } else { store_failure(&error) })
+}
+
+/// The users of another broker of this cluster, from the master that the NameServers name.
+pub(crate) async fn users_of_broker(node: &Node, routes: &Routes, name: &str) -> Result<Table, ChangeError> {
+    let failed =
+        |why: &dyn std::fmt::Display| ChangeError::Failed(format!("cannot copy the users of {}: {why}", shown(name)));
+    if !node.role.takes_writes() {
+        return Err(failed(&BrokerError::NotAMaster));
+    }
+    if !node.access.has_members() {
+        return Err(failed(&"both brokers need the same inner credentials"));
+    }
+    // Every broker has a topic of its cluster's name.
+    let route = routes.of(node, &node.settings().config.broker_cluster_name).await.map_err(|error| failed(&error))?;
+    let master =
+        route.broker_datas.iter().find(|broker| broker.broker_name == name).and_then(|it| it.broker_addrs.get(&0));
+    let master = master.ok_or_else(|| failed(&"this cluster has no such master"))?;
+    users::fetch_from(node, master).await.map_err(|error| failed(&format!("{error:#}")))
 }
 
 /// Saves a change of users or policies, puts it in force, and waits for the slaves. Returns the ids of those that lack it.

@@ -11,6 +11,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use serde::de::DeserializeOwned;
 
+use super::body::reports::Rows;
 use super::body::{
     from_slice, ConsumerOffsetSerializeWrapper, JsonError, SubscriptionGroupWrapper, TopicConfigSerializeWrapper,
 };
@@ -50,6 +51,13 @@ impl Paged for ConsumerOffsetSerializeWrapper {
     }
 }
 
+impl<T: DeserializeOwned> Paged for Rows<T> {
+    fn append(&mut self, page: Self) {
+        self.rows.extend(page.rows);
+        self.is_partial |= page.is_partial;
+    }
+}
+
 /// Why a table cannot be put together.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum PageError {
@@ -70,7 +78,7 @@ pub enum PageError {
 /// Asks for the pages of a table and puts them together.
 #[derive(Debug)]
 pub struct Pages<T> {
-    code: i32,
+    request: Command,
     bytes: usize,
     /// How many pages have come.
     count: usize,
@@ -80,7 +88,12 @@ pub struct Pages<T> {
 impl<T: Paged> Pages<T> {
     /// The table that the request `code` hands over, in pages of about `bytes`.
     pub fn new(code: i32, bytes: usize) -> Pages<T> {
-        Pages { code, bytes, count: 0, table: None }
+        Pages::of(Command::request(code), bytes)
+    }
+
+    /// The same for a request with fields of its own.
+    pub(crate) fn of(request: Command, bytes: usize) -> Pages<T> {
+        Pages { request, bytes, count: 0, table: None }
     }
 
     /// The first request.
@@ -114,7 +127,7 @@ impl<T: Paged> Pages<T> {
 
     fn request(&self, after: Option<String>) -> Command {
         let page_bytes = i32::try_from(self.bytes).unwrap_or(i32::MAX);
-        Command::request(self.code).with_ext(&TablePage { page_bytes: Some(page_bytes), after: after.map(Into::into) })
+        self.request.clone().with_ext(&TablePage { page_bytes: Some(page_bytes), after: after.map(Into::into) })
     }
 }
 

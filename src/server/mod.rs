@@ -23,8 +23,10 @@ pub(crate) use membership::check_history;
 pub use probe::PopProbe;
 #[cfg(feature = "tokio")]
 pub(crate) use runs::Watched;
+#[cfg(feature = "operations")]
+pub(crate) use security::new_secret;
 #[cfg(feature = "tokio")]
-pub(crate) use security::{new_inner_credentials, new_secret, share_with_nameserver};
+pub(crate) use security::{new_inner_credentials, share_with_nameserver};
 
 #[cfg(all(test, feature = "tokio"))]
 mod tests;

@@ -1,6 +1,7 @@
 // Runs all tests in one process, so that they share a browser.
 
 import "./pages.mjs";
+import "./daily.mjs";
 import "./large.mjs";
 import "./outage.mjs";
 import "./login.mjs";

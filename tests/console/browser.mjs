@@ -63,17 +63,25 @@ export class Tab {
     await this.rows().nth(count).waitFor({ state: "detached" });
   }
 
+  /** Saves a screenshot in the folder that SCREENSHOTS names, if any. @param {string} name */
+  async look(name) {
+    if (!process.env.SCREENSHOTS) return;
+    await this.page.waitForTimeout(700);
+    await this.page.screenshot({ path: join(process.env.SCREENSHOTS, `${name.replace(/\W+/g, "-") || "overview"}.png`) });
+  }
+
   /** Waits for a figure at the top of a page. @param {string} title @param {string} value */
   hasTile = (title, value) => this.page.locator(".tile").filter({ hasText: new RegExp(`^${title}${value}$`) }).waitFor();
 }
 
 /** Declares a test. `refused` matches the requests that may fail, written as `STATUS METHOD PATH`.
  * @param {string} name @param {() => {url: string}} server @param {(tab: Tab) => Promise<void>} body
- * @param {{refused?: RegExp, width?: number}} options */
-export function inTab(name, server, body, { refused, width = 1280 } = {}) {
+ * @param {{refused?: RegExp, width?: number, locale?: string}} options */
+export function inTab(name, server, body, { refused, width = 1280, locale = "en-US" } = {}) {
   it(name, async () => {
     // The browser's zone differs from the server's, which must not shift the times that a user enters.
-    const context = await browser.newContext({ viewport: { width, height: 900 }, timezoneId: "Asia/Tokyo", ignoreHTTPSErrors: true });
+    const viewport = { width, height: 900 };
+    const context = await browser.newContext({ viewport, locale, timezoneId: "Asia/Tokyo", ignoreHTTPSErrors: true });
     context.setDefaultTimeout(WAIT_MS);
     const [page, problems, { url }] = [await context.newPage(), [], server()];
     await page.addInitScript(() => {

@@ -1,4 +1,4 @@
-// `metaq console` in front of a cluster with 10,000 topics, which then goes away.
+// `metaq console` in front of a cluster with 10,000 topics and groups, which then goes away.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -20,6 +20,7 @@ describe("a console of its own", () => {
     mkdirSync(join(data, "config"));
     writeFileSync(join(data, "config", "topics.json"), JSON.stringify({ topicConfigTable: Object.fromEntries(topics) }));
     metaq = await up({ data });
+    await metaq.feed(JSON.stringify({ groups: names.map((name) => ({ name })) }), "cluster", "apply", "-", "--yes");
     alone = await serve("console", "-n", metaq.nameserver);
   });
   after(() => Promise.all([metaq?.stop(), alone?.stop()]));
@@ -35,6 +36,9 @@ describe("a console of its own", () => {
     await tab.sees("topic-9999");
     await tab.field("Search topics").fill("-123");
     await tab.hasRows(10);
+    await tab.click("Groups");
+    await tab.isAt("Groups");
+    await tab.sees("1–25 of 10,000");
   });
 
   inTab("an unreachable cluster is an error on every page", () => alone, async (tab) => {

@@ -31,6 +31,41 @@ describe("with access control", () => {
     await tab.isAt("Log in");
   }, { refused: /^401 / });
 
+  inTab("og_12: a team sees its own topics and groups, and no error", () => metaq, async (tab) => {
+    const ca = join(metaq.data, "tls", "cert.pem");
+    const login = ["--user", "admin", "--secret-file", join(metaq.data, "secrets", "admin"), "--tls-ca", ca];
+    const run = (line) => metaq.run(...line.split(" "), ...login);
+    const secret = (await run("user create team")).trim();
+    await run("acl grant team Pub,Sub Topic:billing Group:billing");
+    for (const name of ["billing", "foreign"]) {
+      for (const line of ["send NAME x", "group create NAME", "group reset NAME billing --to begin --yes"]) {
+        await run(line.replace("NAME", name));
+      }
+    }
+    await tab.open("/");
+    await tab.submit({ User: "team", Secret: secret }, "Log in");
+    const pages = {
+      "": ["billing · 1", "Of the topics that you have a right to"],
+      topics: ["billing"],
+      "topics/billing": ["no access"],
+      groups: ["billing"],
+      "groups/billing": ["No consumer is connected, and the lag is 1 message."],
+      "messages?topic=billing": [/^x$/],
+      "dead-letters": ["No dead letters"],
+      transactions: ["You have no right to see this"],
+      definition: ["You have no right to see this"],
+      users: ["You have no right to see this"],
+    };
+    for (const [route, texts] of Object.entries(pages)) {
+      await tab.open(`/${route}`);
+      await tab.sees(...texts);
+      await tab.look(`team ${route}`);
+      assert.equal(await tab.page.getByRole("alert").count(), 0, route);
+      assert.equal(await tab.rows("foreign").count(), Number(route === "topics/billing"), route);
+    }
+    await run("user delete team --yes");
+  }, { refused: /^40[13] / });
+
   inTab("a user is created, has only its own rights, and is deleted", () => metaq, async (tab) => {
     const name = "<b>ann&\"'";
     const logInAs = async (user) => {

@@ -108,8 +108,9 @@ describe("pages", () => {
     socket.destroy();
     await tab.hasTile("Lag", "0");
     await tab.click("Reset offsets");
-    await tab.submit({ Time: inTokyo(Date.now() - 600_000) }, "Preview");
-    await tab.sees("replay 3 messages of topic Replayed", "replays 3");
+    const time = inTokyo(Date.now() - 600_000);
+    await tab.submit({ Time: time }, "Preview");
+    await tab.sees(`replay 3 messages of topic Replayed, from the time ${time.replace("T", " ")}`, "replays 3");
     assert.equal(await lagOf("replaying"), 0);
     await tab.click("Reset offsets");
     await tab.hasTile("Lag", "3");
@@ -225,7 +226,7 @@ describe("pages", () => {
     await tab.sees("No dead letters match.");
     await tab.submit({ "Body contains": "other" }, "Filter");
     await tab.hasRows(1);
-    await tab.click("Redrive");
+    await tab.click("Redrive again");
     await tab.sees("This will send 1 dead letter");
     await tab.click("Redrive");
     await tab.sees("sent 1 dead letter");
@@ -286,7 +287,7 @@ describe("pages", () => {
     assert.equal(await setting("fileReservedTime"), "99");
     for (const [verb, next, permission] of [["Drain", "Undrain", "4"], ["Undrain", "Drain", "6"]]) {
       await tab.click(verb);
-      await tab.sees(`${verb} broker-a?`);
+      await tab.sees(verb === "Drain" ? "no other broker takes them: Binary" : "Producers will send to broker-a again.");
       await tab.click(verb);
       await tab.page.getByRole("button", { name: next, exact: true }).waitFor();
       assert.equal(await setting("brokerPermission"), permission);
@@ -326,7 +327,8 @@ describe("pages", () => {
   });
 
   test("no page is wider than 400 pixels", async (tab) => {
-    const routes = ["", "topics", "topics/Shown", "groups", "groups/replaying", "messages?topic=Shown", "dead-letters/failing", "settings"];
+    const routes = ["", "topics", "topics/Shown", "groups", "groups/replaying", "messages?topic=Shown", "dead-letters/failing", "settings",
+      "messages?topic=Found&mode=By+content&contains=first"];
     for (const route of routes) {
       await tab.open(`/${route}`);
       await tab.page.locator(`nav [aria-current][href="#/${route.split(/[/?]/)[0]}"]`).waitFor();

@@ -58,8 +58,13 @@ export const master = (name, nameserver) => serve("broker", "-n", nameserver, "-
 export async function up({ data = newDirectory(), flags = [], settings = [] } = {}) {
   const sets = [SMALL_FILES, ...settings].flatMap((setting) => ["--set", setting]);
   const server = await serve("up", "--data", data, "--nameserver", ANY_PORT, "--broker", ANY_PORT, ...sets, ...flags);
-  const run = async (...args) => (await promisify(execFile)(process.env.METAQ, [...args, "-n", server.nameserver], { env })).stdout;
-  return { ...server, data, run, json: async (...args) => JSON.parse(await run(...args, "--json")) };
+  const feed = async (input, ...args) => {
+    const running = promisify(execFile)(process.env.METAQ, [...args, "-n", server.nameserver], { env });
+    running.child.stdin.end(input);
+    return (await running).stdout;
+  };
+  const run = (...args) => feed(undefined, ...args);
+  return { ...server, data, feed, run, json: async (...args) => JSON.parse(await run(...args, "--json")) };
 }
 
 /** Joins a group with a client id and tags that no client library would allow. Returns the connection.

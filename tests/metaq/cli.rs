@@ -9,15 +9,19 @@ use crate::support::{bodies, metaq, run, serve, set_flags, text, under_ulimit, P
 
 mod apache;
 mod bench;
+mod defining;
+mod explaining;
 mod group;
 mod kept;
 mod letters;
 mod looking;
+mod moving;
 mod operating;
 mod peers;
 mod popping;
 mod promoting;
 mod rolling;
+mod saving;
 mod sending;
 mod transactions;
 

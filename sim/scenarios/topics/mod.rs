@@ -6,6 +6,7 @@ mod many_groups;
 mod many_topics;
 mod model;
 mod registers;
+pub(crate) mod replace;
 mod told_again;
 
 use super::Subject;
@@ -20,6 +21,8 @@ pub const SUBJECT: Subject = Subject {
         (registers::REGISTERS, 6),
         (told_again::TOLD_AGAIN, 8),
         (deleted_topic::DELETED, 6),
+        (replace::REPLACE, 19),
+        (replace::REPLACE_FAILOVER, 12),
     ],
 };
 
@@ -27,5 +30,7 @@ pub const SUBJECT: Subject = Subject {
 pub const MARKS: &[&str] = &[
     "a broker restarted with changes in a journal",
     "offsets were compared with the model after a crash",
+    replace::MOVED,
+    "a replacement was undone",
     "two clients used one register at once",
 ];

@@ -184,7 +184,7 @@ impl Stage {
         Ok(())
     }
 
-    async fn call_master(&self, broker: usize, request: Command) -> Option<Command> {
+    pub(crate) async fn call_master(&self, broker: usize, request: Command) -> Option<Command> {
         let mut remote = Remote::new(self.world.env(self.clients.admin), self.address(self.present_master(broker)));
         remote.call(request, CALL_LIMIT).await.ok()
     }

@@ -88,6 +88,20 @@ impl Security {
     }
 }
 
+/// How a tool in a server's process connects, if that needs TLS. `folder` has the server's self-signed certificate.
+#[cfg(feature = "tokio")]
+pub(crate) fn own_client_tls(
+    env: &Env,
+    config: &SecurityConfig,
+    folder: &Path,
+) -> Option<crate::net::tls::ClientOptions> {
+    let own = match config.server_cert_path.as_str() {
+        "" => Some(self_signed::files_in(folder).certificate).filter(|file| env.disk.exists(file)),
+        path => Some(path.into()),
+    };
+    (config.client_tls || config.mode() == "enforcing").then(|| client_options(config, own))
+}
+
 /// The settings with those of `tls.config.file`, checked.
 pub(crate) fn with_tls_file(env: &Env, config: &SecurityConfig) -> Result<SecurityConfig> {
     let mut config = config.clone();

@@ -3,13 +3,18 @@
 //! A drained broker is one whose `brokerPermission` lacks the write bit. The broker saves that setting and applies it to
 //! every registration, so no NameServer has to remember anything. The slaves get the bit too, so that the next master has it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
 
 use super::target::{self, Target};
+use crate::admin::each_broker::of_broker;
+use crate::admin::failure::story;
+use crate::admin::moving::named;
 use crate::admin::text::words;
+use crate::admin::topics::Kinds;
 use crate::admin::{note, Cluster, Failure};
 use crate::config::properties;
 use crate::proto::body::permission::{is_writable, WRITE};
@@ -29,9 +34,36 @@ pub struct DrainArgs {
     routes_only: bool,
 }
 
-pub async fn drain(cluster: Cluster, args: DrainArgs) -> Result<()> {
+#[derive(Debug, Args)]
+pub struct DrainBroker {
+    #[command(flatten)]
+    args: DrainArgs,
+    /// Only name the topics that would lose their last writable queue
+    #[arg(long)]
+    dry_run: bool,
+}
+
+pub async fn drain(cluster: Cluster, DrainBroker { args, dry_run }: DrainBroker) -> Result<()> {
     let members = members(&cluster, &args.broker).await?;
     let name = &members[0].name;
+    match only_writable_at(&cluster, name).await {
+        Ok(topics) if topics.is_empty() => {}
+        Ok(topics) => {
+            note!(
+                cluster,
+                "warning: sends to these topics will fail, because no other broker takes them: {}",
+                named(topics)
+            );
+            cluster.hint("another broker gets them with", &words!("broker init NEW --from {}", name));
+        }
+        Err(error) => {
+            note!(cluster, "warning: cannot tell which topics lose their last writable queue: {}", story(&error))
+        }
+    }
+    if dry_run {
+        note!(cluster, "dry run: nothing was changed; this would stop routing sends to {name}");
+        return Ok(());
+    }
     if args.routes_only {
         cluster.admin.set_routes_writable(name, false).await?;
         note!(cluster, "the routes to {name} are read-only until it or a NameServer restarts, or its topics change");
@@ -56,7 +88,7 @@ pub async fn drain(cluster: Cluster, args: DrainArgs) -> Result<()> {
     if brokers.values().filter(|broker| Some(&broker.cluster) == own_cluster).count() == 1 {
         note!(cluster, "warning: its cluster has no other broker, so sends will fail");
     }
-    cluster.hint("consumers go on; see what they have left with", &words!("broker lag {}", name));
+    cluster.hint("consumers go on; see what is left with", &words!("broker remaining {}", name));
     cluster.hint("undo it with", &words!("broker undrain {}", name));
     Ok(())
 }
@@ -88,6 +120,35 @@ pub async fn undrain(cluster: Cluster, args: DrainArgs) -> Result<()> {
     Ok(())
 }
 
+/// The topics of applications that this broker takes sends for, and no other one does.
+async fn only_writable_at(cluster: &Cluster, name: &str) -> Result<Vec<String>> {
+    let (kinds, mut own, mut elsewhere) = (Kinds::of(cluster).await?, Vec::new(), BTreeSet::new());
+    for broker in cluster
+        .admin
+        .all_clusters()
+        .await?
+        .broker_addr_table
+        .into_values()
+        .filter(|it| it.broker_addrs.contains_key(&0))
+    {
+        let topics = of_broker(&broker.broker_name, cluster.admin.topics_on(&broker).await)?.into_values();
+        let topics = topics
+            .filter(|it| is_writable(it.perm) && it.write_queue_nums > 0 && kinds.kind(&it.topic_name) == "normal");
+        if broker.broker_name == name {
+            own.extend(topics.map(|topic| topic.topic_name));
+        } else if is_writable(permission_at(cluster, &broker.broker_addrs[&0]).await?) {
+            elsewhere.extend(topics.map(|topic| topic.topic_name));
+        }
+    }
+    own.retain(|topic| !elsewhere.contains(topic));
+    Ok(own)
+}
+
+/// Sets or clears the write bit at each member that is registered.
+pub(in crate::admin) async fn set_broker_writable(cluster: &Cluster, name: &str, writable: bool) -> Result<()> {
+    set_group_writable(cluster, &members(cluster, name).await?, writable).await.map(drop)
+}
+
 /// The registered processes of one broker name, in the order of their ids; at least one.
 async fn members(cluster: &Cluster, word: &str) -> Result<Vec<Target>> {
     let members = target::brokers(cluster, word, true).await?;
@@ -115,11 +176,15 @@ async fn set_group_writable(cluster: &Cluster, members: &[Target], writable: boo
     Ok(was_writable)
 }
 
+async fn permission_at(cluster: &Cluster, address: &str) -> Result<i32> {
+    let settings = properties::parse(&cluster.admin.broker_settings(address).await?);
+    let bits = settings.iter().find(|(key, _)| key == KEY).and_then(|(_, value)| value.parse().ok());
+    bits.with_context(|| format!("{address} does not report its {KEY}"))
+}
+
 /// Changes the write bit alone. Returns whether it was set.
 async fn set_writable(cluster: &Cluster, broker: &Target, writable: bool) -> Result<bool> {
-    let settings = properties::parse(&broker.settings(cluster).await?);
-    let before = settings.iter().find(|(key, _)| key == KEY).and_then(|(_, value)| value.parse::<i32>().ok());
-    let before = before.with_context(|| format!("{} does not report its {KEY}", broker.address))?;
+    let before = permission_at(cluster, &broker.address).await?;
     let after = if writable { before | WRITE } else { before & !WRITE };
     if after != before {
         let text = format!("{KEY}={after}\n");

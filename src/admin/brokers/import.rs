@@ -25,7 +25,7 @@ pub struct ImportArgs {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Kind {
+pub(in crate::admin) enum Kind {
     Topics,
     Groups,
 }

@@ -4,6 +4,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::target;
+use crate::admin::moving::remaining::note_scheduled;
 use crate::admin::record::known_time;
 use crate::admin::{record, Cluster};
 use crate::env::Millis;
@@ -41,6 +42,9 @@ record! {
 pub async fn lag(cluster: Cluster, args: BrokerLagArgs) -> Result<Vec<BrokerLag>> {
     let mut rows = Vec::new();
     for target in target::brokers(&cluster, &args.of.broker, false).await? {
+        if target.id == Some(0) {
+            note_scheduled(&cluster, &target.name).await;
+        }
         let progress = cluster.admin.broker_progress(&target.address, args.ordered).await?;
         for (group, topics) in progress.consume_stats_list.iter().flatten() {
             for (queue, offsets) in topics.iter().flat_map(|topic| &topic.offset_table) {

@@ -135,6 +135,7 @@ struct Survey {
 
 async fn survey(cluster: &Cluster) -> Result<Survey> {
     let table = cluster.admin.clusters().await?.broker_addr_table;
+    cluster.name_lost_brokers().await;
     // Whether the NameServers respond is known from the request for the table.
     Ok(survey_of(cluster, table, cluster.admin.controllers().await.ok().flatten()).await)
 }

@@ -50,7 +50,10 @@ pub(super) async fn brokers(cluster: &Cluster, word: &str, with_slaves: bool) ->
         (Some(broker), _) => vec![broker],
         (None, Some(member)) if with_slaves && member.id == Some(0) => vec![&table[&member.name]],
         (None, Some(member)) => return Ok(vec![member]),
-        (None, None) if word == ALL => table.values().collect(),
+        (None, None) if word == ALL => {
+            cluster.name_lost_brokers().await;
+            table.values().collect()
+        }
         (None, None) => {
             // It has the error with the nearest name, and succeeds only if the broker has just registered.
             let (name, address) = master(cluster, word).await?;

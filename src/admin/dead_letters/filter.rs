@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 
-use crate::admin::messages::bodies::in_turn;
+use crate::admin::messages::bodies::contains;
 use crate::admin::messages::refuse_blank_in;
 use crate::admin::text::When;
 use crate::admin::Cluster;
@@ -44,13 +44,6 @@ pub struct Filter {
 }
 
 impl FilterArgs {
-    /// Whether all dead letters fit.
-    pub fn is_empty(&self) -> bool {
-        self.from.is_none()
-            && self.to.is_none()
-            && [&self.topic, &self.key, &self.tag, &self.id, &self.contains].iter().all(|text| text.is_none())
-    }
-
     /// With their times known.
     pub fn resolve(&self, cluster: &Cluster) -> Result<Filter> {
         self.key.as_deref().map(refuse_blank_in).transpose()?;
@@ -74,8 +67,6 @@ impl Filter {
             && args.key.as_ref().is_none_or(|key| message.keys().any(|own| own == key))
             && args.tag.as_deref().is_none_or(|tag| message.tag() == Some(tag))
             && args.id.as_ref().is_none_or(|id| *id == message.message_id() || *id == message.offset_message_id())
-            && args.contains.as_ref().is_none_or(|text| {
-                in_turn(|| memchr::memmem::find(&message.unpacked().body, text.as_bytes()).is_some())
-            })
+            && args.contains.as_ref().is_none_or(|text| contains(message, text))
     }
 }

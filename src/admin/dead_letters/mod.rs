@@ -1,115 +1,195 @@
 //! Messages that a group gave up on.
 
+pub mod discard;
 mod filter;
+mod marks;
 pub mod redrive;
 mod scan;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use anyhow::Result;
 use clap::Args;
+use futures::stream::{self, StreamExt, TryStreamExt};
 
 use self::filter::FilterArgs;
-use super::messages::bodies::BodyArg;
+use self::marks::{DeadQueue, State};
+use self::scan::Letters;
+use super::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use super::messages::cursor::Cursor;
 use super::messages::list::MessageList;
 use super::messages::records::Message;
 use crate::admin::record::known_time;
 use crate::admin::text::words;
-use crate::admin::{record, Cluster, Failure, NoArgs};
-use crate::client::{Error, MessageQueue};
+use crate::admin::{record, Cluster, Failure};
+use crate::client::{Error, MessageQueue, IN_FLIGHT};
 use crate::env::Millis;
-use crate::proto::message::names::{dlq_topic, group_of_dlq_topic};
+use crate::proto::message::names::{dlq_topic, group_of_dlq_topic, is_dlq_topic, marks_topic};
 
-/// In this group's name offsets of dead-letter topics say what was redriven. It exists on every broker.
-const MARKS: &str = crate::proto::message::system::TOOLS_GROUP;
+/// What is listed unless a state is named.
+const KEPT: [State; 2] = [State::Open, State::Redriven];
 
+/// Which dead letters.
 #[derive(Debug, Args)]
-pub struct ShowDeadLetters {
+pub struct Selection {
     /// Consumer group
     pub group: String,
     #[command(flatten)]
     filter: FilterArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct ListedLetters {
+    #[command(flatten)]
+    pub of: Selection,
+    /// Only letters in this state (default: the open ones, then the redriven ones)
+    #[arg(long)]
+    state: Option<State>,
+}
+
+#[derive(Debug, Args)]
+pub struct ShowDeadLetters {
+    #[command(flatten)]
+    pub listed: ListedLetters,
     /// Maximum number of messages
     #[arg(long, value_name = "N", default_value_t = 100)]
     pub max: usize,
+    /// Go on behind the letter with this `cursor`
+    #[arg(long, value_name = "CURSOR")]
+    after: Option<Cursor>,
     #[command(flatten)]
     pub body: BodyArg,
 }
 
-/// A queue of dead letters.
-#[derive(Clone, Debug)]
-struct DeadQueue {
-    queue: MessageQueue,
-    min: i64,
-    max: i64,
-    /// All before this were redriven.
-    redriven: i64,
+impl Selection {
+    /// # Errors
+    /// If the group has no dead letters, or they cannot be read.
+    async fn open(&self, cluster: &Cluster) -> Result<Letters> {
+        let (group, topic) = (&self.group, dlq_topic(&self.group));
+        cluster.name_lost_brokers().await;
+        if let Err(Error::NoRoute { .. }) = cluster.admin.route(&topic).await {
+            cluster.admin.brokers().await?;
+            let failure = Failure::not_found(format!("group `{group}` has no dead letters"));
+            return Err(failure.hint(format!("{} lists groups with dead letters", cluster.command("dlq list"))).into());
+        }
+        let mut readable = cluster.admin.queues(&topic).await?;
+        if readable.is_empty() {
+            let update = cluster.command(&words!("topic update {} --perm rw", topic));
+            let failure = Failure::refused(format!("the dead-letter topic of group `{group}` is not readable"));
+            return Err(failure.hint(format!("old brokers create it write-only; {update} allows reads")).into());
+        }
+        readable.sort();
+        let mut queues = Vec::new();
+        for queue in readable {
+            let stored = cluster.admin.min_offset(&queue).await?..cluster.admin.max_offset(&queue).await?;
+            queues.push(DeadQueue::read(cluster, group, queue, stored, true).await?);
+        }
+        Ok(Letters { queues, filter: self.filter.resolve(cluster)? })
+    }
 }
 
-/// The queues of a group's dead letters.
-///
-/// # Errors
-/// If there are none, or they cannot be read.
-async fn queues(cluster: &Cluster, group: &str) -> Result<Vec<DeadQueue>> {
-    let topic = dlq_topic(group);
-    if let Err(Error::NoRoute { .. }) = cluster.admin.route(&topic).await {
-        cluster.admin.brokers().await?;
-        let failure = Failure::not_found(format!("group `{group}` has no dead letters"));
-        return Err(failure.hint(format!("{} lists groups with dead letters", cluster.command("dlq list"))).into());
+impl ListedLetters {
+    fn states(&self) -> &[State] {
+        self.state.as_ref().map_or(&KEPT[..], std::slice::from_ref)
     }
-    let readable = cluster.admin.queues(&topic).await?;
-    if readable.is_empty() {
-        let update = cluster.command(&words!("topic update {} --perm rw", topic));
-        let failure = Failure::refused(format!("the dead-letter topic of group `{group}` is not readable"));
-        return Err(failure.hint(format!("old brokers create it write-only; {update} allows reads")).into());
-    }
-    let mut queues = Vec::new();
-    for queue in readable {
-        let (min, max) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
-        let redriven = cluster.admin.committed(MARKS, &queue).await?.unwrap_or(min).clamp(min, max);
-        queues.push(DeadQueue { queue, min, max, redriven });
-    }
-    Ok(queues)
 }
 
 record! {
     /// The dead letters of one group.
+    #[derive(Default)]
     DeadLetterQueue, "no dead letters";
     group: String, "GROUP";
     messages: i64, "MESSAGES";
-    /// Those that were not redriven.
+    /// Those that were neither redriven nor discarded.
     new: i64, "NOT REDRIVEN";
+    discarded: i64, "DISCARDED";
     newest: Option<Millis>, "NEWEST";
 }
 
-pub async fn list(cluster: Cluster, _: NoArgs) -> Result<Vec<DeadLetterQueue>> {
-    // Without a broker nobody can say that there are none.
-    cluster.admin.brokers().await?;
-    let topics = cluster.admin.topics().await?;
-    let mut rows = Vec::new();
-    for group in topics.iter().filter_map(|topic| group_of_dlq_topic(topic)) {
-        let stats = match cluster.admin.topic_stats(&dlq_topic(group)).await {
-            Err(Error::NoRoute { .. }) => continue,
-            other => other?,
-        };
-        let (mut messages, mut new, mut newest) = (0, 0, 0);
-        for (queue, offsets) in &stats.offset_table {
-            let redriven = cluster.admin.committed(MARKS, queue).await?.unwrap_or(offsets.min_offset);
-            messages += offsets.max_offset - offsets.min_offset;
-            new += (offsets.max_offset - redriven.max(offsets.min_offset)).max(0);
-            newest = newest.max(offsets.last_update_timestamp);
-        }
-        rows.push(DeadLetterQueue { group: group.to_owned(), messages, new, newest: known_time(newest) });
-    }
-    Ok(rows)
+#[derive(Debug, Default, Args)]
+pub struct ListDeadLetters {
+    /// Only this consumer group
+    group: Option<String>,
 }
 
+pub async fn list(cluster: Cluster, args: ListDeadLetters) -> Result<Vec<DeadLetterQueue>> {
+    let only = args.group.as_deref().map(dlq_topic);
+    let (brokers, mut rows) = (cluster.admin.brokers().await?, BTreeMap::<String, DeadLetterQueue>::new());
+    let reports = cluster
+        .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, only.as_deref(), Some(&is_dlq_topic)))
+        .await?;
+    for (broker, topics) in &reports {
+        let names: BTreeSet<&str> = topics.rows.iter().map(|topic| topic.config.topic_name.as_str()).collect();
+        let dead = topics
+            .rows
+            .iter()
+            .filter_map(|topic| Some((group_of_dlq_topic(&topic.config.topic_name)?, topic.figures.as_ref()?)));
+        let queues =
+            dead.flat_map(|(group, figures)| (0..).zip(&figures.queues).map(move |(id, ends)| (group, id, ends)));
+        let read = queues.map(|(group, queue_id, ends)| {
+            let queue = MessageQueue { topic: dlq_topic(group), broker_name: broker.clone(), queue_id };
+            let has_marks = only.is_some() || names.contains(marks_topic(group).as_str());
+            let read = DeadQueue::read(&cluster, group, queue, ends.min_offset..ends.max_offset, has_marks);
+            async move { anyhow::Ok((group, ends, read.await?)) }
+        });
+        for (group, ends, dead) in stream::iter(read).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await? {
+            let row = rows
+                .entry(group.to_owned())
+                .or_insert_with(|| DeadLetterQueue { group: group.to_owned(), ..Default::default() });
+            row.messages += ends.max_offset - ends.min_offset;
+            row.new += dead.count(State::Open);
+            row.discarded += dead.count(State::Discarded);
+            row.newest = row.newest.max(known_time(ends.last_update_timestamp));
+        }
+    }
+    Ok(rows.into_values().collect())
+}
+
+/// One state after the other, each oldest first.
 pub async fn show(cluster: Cluster, args: ShowDeadLetters) -> Result<Vec<Message>> {
-    let queues = queues(&cluster, &args.group).await?;
-    let filter = args.filter.resolve(&cluster)?;
-    let mut found = MessageList::new(&cluster, args.body);
-    scan::scan(&cluster, &queues, &filter, async |message| {
-        found.push(message)?;
-        Ok(found.len() < args.max)
-    })
-    .await?;
+    let letters = args.listed.of.open(&cluster).await?;
+    let (names, mut found) = (letters.names(), MessageList::new(&cluster, args.body));
+    let resumed = Cursor::resume(&names, args.after)?;
+    for (pass, state) in args.listed.states().iter().enumerate().skip(resumed.pass) {
+        let after = if pass == resumed.pass { resumed.clone() } else { Cursor::start(&names, pass) };
+        let mut cursor = after.clone();
+        let take = async |letter, state: State| {
+            cursor.pass_over(&names, &letter);
+            found.push_dead(letter, state.name(), Some(cursor.to_string()))?;
+            Ok(found.len() < args.max)
+        };
+        if !letters.scan(&cluster, (std::slice::from_ref(state), Some(&after)), take).await? {
+            break;
+        }
+    }
     Ok(found.into_messages())
+}
+
+/// Gives each letter to `take`, whole and oldest first, until that wants no more.
+pub async fn export(cluster: &Cluster, args: &ListedLetters, mut take: impl FnMut(Message) -> bool) -> Result<()> {
+    let give = async |letter, state: State| {
+        let message = unpacked(cluster, letter)?;
+        warn_if_packed(cluster, &message);
+        Ok(take(Message { state: Some(state.name()), ..Message::of(Excerpt { message, is_truncated: None }) }))
+    };
+    args.of.open(cluster).await?.scan(cluster, (args.states(), None), give).await.map(drop)
+}
+
+/// The letters that a change takes, up to `max`: how many they are, and the first of them for its plan.
+async fn choose(
+    cluster: &Cluster,
+    letters: &Letters,
+    states: &[State],
+    (max, body): (usize, BodyArg),
+) -> Result<(usize, Vec<Message>)> {
+    let (mut listed, mut found) = (MessageList::new(cluster, body), 0);
+    let take = async |letter, state: State| {
+        found += 1;
+        if listed.len() < cluster.limits.plan_rows {
+            listed.push_dead(letter, state.name(), None)?;
+        }
+        Ok(found < max)
+    };
+    letters.scan(cluster, (states, None), take).await?;
+    Ok((found, listed.into_messages()))
 }

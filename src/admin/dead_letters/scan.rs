@@ -3,45 +3,75 @@
 use anyhow::Result;
 
 use super::filter::Filter;
-use super::DeadQueue;
+use super::marks::{DeadQueue, State};
+use crate::admin::messages::cursor::Cursor;
 use crate::admin::messages::merge::Merge;
 use crate::admin::messages::range::Range;
 use crate::admin::Cluster;
-use crate::client::Received;
+use crate::client::{MessageQueue, Received, Scanner};
 
-/// Gives each message that fits to `take`, until it wants no more.
-///
-/// # Errors
-/// Those of `take`, and of reading.
-pub async fn scan(
-    cluster: &Cluster,
-    queues: &[DeadQueue],
-    filter: &Filter,
-    mut take: impl AsyncFnMut(Received) -> Result<bool>,
-) -> Result<()> {
-    let part = |queue: &DeadQueue| Range { queue: queue.queue.clone(), from: queue.min, to: queue.max };
-    let mut ranges: Vec<_> = queues.iter().map(part).collect();
-    if let Some(only) =
-        place_of(cluster, filter).await.filter(|only| ranges.iter().any(|range| range.queue == only.queue))
-    {
-        ranges = vec![only];
-    }
-    let Some(DeadQueue { queue, .. }) = queues.first() else { return Ok(()) };
-    let total = ranges.iter().map(|range| range.len() as u64).sum();
-    let mut progress = cluster.progress("reading dead letters", total);
-    let mut merge = Merge::all(cluster, &queue.topic, ranges).await?;
-    let mut read = 0;
-    while let Some(message) = merge.next().await? {
-        read += 1;
-        progress(read);
-        if filter.fits(&message) && !take(message).await? {
-            break;
-        }
-    }
-    Ok(())
+/// Some of a group's dead letters.
+pub struct Letters {
+    /// Sorted.
+    pub queues: Vec<DeadQueue>,
+    pub filter: Filter,
 }
 
-/// Where the message is whose offset id the filter names. A unique id has to be searched for.
-async fn place_of(cluster: &Cluster, filter: &Filter) -> Option<Range> {
-    cluster.admin.packed_message_by_id(filter.id()?).await.ok().as_ref().map(Range::of)
+impl Letters {
+    pub fn names(&self) -> Vec<MessageQueue> {
+        self.queues.iter().map(|dead| dead.queue.clone()).collect()
+    }
+
+    /// Gives each letter that fits, is in one of `states` and lies behind `after` to `take`. `false` once that wants no more.
+    pub async fn scan(
+        &self,
+        cluster: &Cluster,
+        (states, after): (&[State], Option<&Cursor>),
+        mut take: impl AsyncFnMut(Received, State) -> Result<bool>,
+    ) -> Result<bool> {
+        let mut ranges = match self.place_of_id(cluster).await {
+            Some(only) => vec![only],
+            None => self.queues.iter().flat_map(|dead| ranges_of(dead, states)).collect(),
+        };
+        let names = self.names();
+        after.into_iter().for_each(|after| ranges.iter_mut().for_each(|range| after.narrow(&names, range)));
+        let Some(topic) = names.first().map(|queue| &queue.topic) else { return Ok(true) };
+        let mut progress =
+            cluster.progress("reading dead letters", ranges.iter().map(|range| range.len() as u64).sum());
+        let (mut merge, mut read) = (Merge::all(cluster, topic, ranges).await?, 0);
+        while let Some(letter) = merge.next().await? {
+            read += 1;
+            progress(read);
+            let state = self
+                .queues
+                .iter()
+                .find(|dead| dead.queue == *letter.queue)
+                .and_then(|dead| dead.state_of(letter.offset));
+            let Some(state) = state.filter(|state| states.contains(state) && self.filter.fits(&letter)) else {
+                continue;
+            };
+            if !take(letter, state).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Where the letter is whose offset id the filter names. A unique id has to be searched for.
+    async fn place_of_id(&self, cluster: &Cluster) -> Option<Range> {
+        let place = Range::of(&cluster.admin.packed_message_by_id(self.filter.id()?).await.ok()?);
+        self.queues.iter().any(|dead| dead.queue == place.queue).then_some(place)
+    }
+}
+
+/// A gap that one pull covers is read rather than skipped.
+fn ranges_of(dead: &DeadQueue, states: &[State]) -> Vec<Range> {
+    let mut ranges: Vec<Range> = Vec::new();
+    for offsets in dead.offsets(states) {
+        match ranges.last_mut().filter(|last| offsets.start - last.to < Scanner::BATCH) {
+            Some(last) => last.to = offsets.end,
+            None => ranges.push(Range { queue: dead.queue.clone(), from: offsets.start, to: offsets.end }),
+        }
+    }
+    ranges
 }

@@ -3,11 +3,10 @@
 use anyhow::Result;
 use clap::Args;
 
-use super::settings;
+use super::{reports, total};
 use crate::admin::record::known_time;
 use crate::admin::text::span;
 use crate::admin::{record, Cluster};
-use crate::client::GroupLag;
 use crate::env::Millis;
 
 #[derive(Debug, Args)]
@@ -33,54 +32,58 @@ record! {
     in_flight: i64, "IN FLIGHT";
     /// When the last consumed message was stored.
     last_consumed: Option<Millis>, "";
-    /// The age of that message, while others wait.
+    /// The offset of the oldest waiting message.
+    waits_at: Option<i64>, "";
+    /// The age of that message.
     behind_ms: Option<i64>, "";
     behind: Option<String>, "BEHIND";
     /// Messages that retention deleted before the group read them.
     expired: i64, "EXPIRED";
+    /// With POP: the part of the lag that has failed before.
+    retrying: i64, "RETRYING";
+    /// The member that reads the queue or, with POP, holds its oldest message.
+    client: Option<String>, "CLIENT";
 }
 
 pub struct Lag {
     pub queues: Vec<QueueLag>,
     /// Messages that the group consumes in a second.
     pub per_second: f64,
-}
-
-impl LagArgs {
-    /// Refuses a group or a topic that is not there.
-    pub async fn check(&self, cluster: &Cluster) -> Result<()> {
-        settings(cluster, &self.group).await?;
-        if let Some(topic) = &self.topic {
-            cluster.route(topic).await?;
-        }
-        Ok(())
-    }
+    pub retries_waiting: i64,
 }
 
 pub async fn lag(cluster: Cluster, args: LagArgs) -> Result<Lag> {
-    args.check(&cluster).await?;
     lag_of(&cluster, &args.group, args.topic.as_deref()).await
 }
 
-pub(super) async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<Lag> {
-    let (lag, expired) = cluster.admin.lag_and_expired(group, topic).await?;
-    let queues = lag.queues.iter().map(|(queue, offsets)| {
-        let waits = (offsets.broker_offset - offsets.consumer_offset).max(0);
-        let (expired, last_consumed) = (expired.get(queue).copied().unwrap_or(0), known_time(offsets.last_timestamp));
-        let behind_ms = last_consumed.filter(|_| waits > 0).map(|stored| cluster.now().0 - stored.0);
-        QueueLag {
-            topic: queue.topic.clone(),
-            broker: queue.broker_name.clone(),
-            queue: queue.queue_id,
-            end: offsets.broker_offset,
-            committed: offsets.consumer_offset - expired,
-            lag: waits,
-            in_flight: GroupLag::in_flight_of(offsets),
-            last_consumed,
-            behind_ms,
-            behind: behind_ms.map(span),
-            expired,
+/// Refuses a group or a topic that is not there.
+pub async fn lag_of(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<Lag> {
+    let reports = reports(cluster, group, topic).await?;
+    if let Some(topic) = topic {
+        cluster.route(topic).await?;
+    }
+    let (mut queues, mut per_second) = (Vec::new(), 0.0);
+    for (broker, report) in &reports {
+        for topic in report.topics.iter().filter(|topic| !topic.is_new) {
+            per_second += topic.per_second;
+            queues.extend(topic.queues.iter().map(|at| QueueLag {
+                topic: topic.topic.clone(),
+                broker: broker.clone(),
+                queue: at.queue,
+                end: at.end,
+                committed: at.committed,
+                lag: at.lag(),
+                in_flight: at.in_flight(),
+                last_consumed: known_time(at.last_consumed),
+                waits_at: (at.lag() > 0).then_some(at.oldest),
+                behind_ms: at.oldest_ms,
+                behind: at.oldest_ms.map(span),
+                expired: at.expired(),
+                retrying: at.retrying,
+                client: at.owner.clone(),
+            }));
         }
-    });
-    Ok(Lag { queues: queues.collect(), per_second: lag.consume_tps })
+    }
+    queues.sort_by(|one, other| (&one.topic, &one.broker, one.queue).cmp(&(&other.topic, &other.broker, other.queue)));
+    Ok(Lag { queues, per_second, retries_waiting: total(&reports, |report| report.retries_waiting).unwrap_or(0) })
 }

@@ -1,18 +1,20 @@
 //! Consumer groups: their members and settings.
 
 pub mod change;
+pub mod explain;
 pub mod lag;
 pub mod mode;
 pub mod remove;
 pub mod reset;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use clap::Args;
 
 use crate::admin::{record, Cluster};
-use crate::proto::body::{Connection, ConsumerConnection, MessageModel, SubscriptionGroupConfig};
+use crate::proto::body::reports::{GroupReport, GroupSummary, QueueProgress};
+use crate::proto::body::{Connection, MessageModel, SubscriptionGroupConfig};
 use crate::proto::message::names::retry_topic;
 use crate::proto::message::system::is_system_group;
 use crate::proto::remoting::version;
@@ -43,11 +45,34 @@ pub struct ProducersArgs {
 /// # Errors
 /// If there is no such group, with the name that was probably meant.
 pub async fn settings(cluster: &Cluster, group: &str) -> Result<Option<SubscriptionGroupConfig>> {
-    let settings = cluster.admin.groups().await?.remove(group);
-    if settings.is_none() && cluster.admin.topics_of_group(group).await?.is_empty() {
-        return Err(cluster.no_group(group).await.into());
+    let brokers = cluster.admin.brokers().await?;
+    let reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_settings(broker, group)).await?;
+    require_known(cluster, group, &reports).await?;
+    Ok(reports.into_iter().filter_map(|(_, report)| report.config).next_back())
+}
+
+fn is_known(report: &GroupReport) -> bool {
+    report.config.is_some() || !report.known_topics.is_empty()
+}
+
+async fn require_known(cluster: &Cluster, group: &str, reports: &[(String, GroupReport)]) -> Result<()> {
+    match reports.iter().any(|(_, report)| is_known(report)) {
+        true => Ok(()),
+        false => Err(cluster.no_group(group).await.into()),
     }
-    Ok(settings)
+}
+
+/// Each broker's report on a group that has to be there.
+async fn reports(cluster: &Cluster, group: &str, topic: Option<&str>) -> Result<Vec<(String, GroupReport)>> {
+    let brokers = cluster.admin.brokers().await?;
+    let reports = cluster.ask_all(&brokers, |broker| cluster.admin.group_report(broker, group, topic)).await?;
+    require_known(cluster, group, &reports).await?;
+    Ok(reports)
+}
+
+/// A count over the brokers that have it.
+fn total(reports: &[(String, GroupReport)], count: fn(&GroupReport) -> Option<i64>) -> Option<i64> {
+    reports.iter().filter_map(|(_, report)| count(report)).reduce(|sum, count| sum + count)
 }
 
 record! {
@@ -63,31 +88,40 @@ record! {
 }
 
 pub async fn list(cluster: Cluster, args: ListGroups) -> Result<Vec<Group>> {
-    let groups = cluster.admin.groups().await?;
-    let groups: Vec<_> = groups.into_keys().filter(|group| args.all || !is_system_group(group)).collect();
-    let (mut rows, mut progress) = (Vec::new(), cluster.progress("querying brokers", groups.len() as u64));
-    for (done, group) in groups.iter().enumerate() {
-        progress(done as u64);
-        let members = cluster.admin.consumers(group).await?;
-        let topics = cluster.admin.topics_of_group(group).await?;
-        let lag = cluster.admin.lag(group, None).await?;
-        rows.push(Group {
-            group: group.clone(),
-            members: members.as_ref().map_or(0, |members| members.connection_set.len()),
-            model: members.as_ref().map(model),
-            topics: topics.into_iter().collect(),
-            per_second: lag.consume_tps,
-            lag: lag.total(),
-        });
+    let (brokers, mut groups) = (cluster.admin.brokers().await?, BTreeMap::<String, Vec<GroupSummary>>::new());
+    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.group_summaries(broker)).await?;
+    cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "groups");
+    for summary in
+        answers.into_iter().flat_map(|(_, answer)| answer.rows).filter(|it| args.all || !is_system_group(&it.group))
+    {
+        groups.entry(summary.group.clone()).or_default().push(summary);
     }
-    Ok(rows)
+    let row = |(group, parts): (String, Vec<GroupSummary>)| {
+        let members = parts.iter().flat_map(|part| &part.members).collect::<BTreeSet<_>>().len();
+        Group {
+            members,
+            model: (members > 0).then(|| model(parts.iter().any(|part| part.is_broadcasting))),
+            topics: own_topics(&group, parts.iter().flat_map(|part| &part.topics)),
+            per_second: parts.iter().fold(0.0, |sum, part| sum + part.per_second),
+            lag: parts.iter().map(|part| part.lag).sum(),
+            group,
+        }
+    };
+    Ok(groups.into_iter().map(row).collect())
 }
 
-fn model(members: &ConsumerConnection) -> &'static str {
-    match members.message_model {
-        MessageModel::Broadcasting => "broadcasting",
-        MessageModel::Clustering => "clustering",
+fn model(is_broadcasting: bool) -> &'static str {
+    if is_broadcasting {
+        "broadcasting"
+    } else {
+        "clustering"
     }
+}
+
+/// Each once, without the retry topic.
+fn own_topics<'a>(group: &str, topics: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let retry = retry_topic(group);
+    topics.filter(|topic| **topic != retry).cloned().collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 record! {
@@ -116,6 +150,10 @@ record! {
     lag: i64, "lag";
     in_flight: i64, "in flight";
     per_second: f64, "per second";
+    /// Failed messages whose next delivery is still to come; null at Apache's brokers.
+    retries_waiting: Option<i64>, "retries waiting";
+    /// Failed deliveries since the masters started.
+    failures: Option<i64>, "failures";
     topics: Vec<String>, "topics";
     model: Option<&'static str>, "model";
     consume_enabled: Option<bool>, "consume enabled";
@@ -148,26 +186,36 @@ record! {
 }
 
 pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
-    let settings = settings(&cluster, &args.group).await?;
-    let members = cluster.admin.consumers(&args.group).await?;
-    let lag = cluster.admin.lag(&args.group, None).await?;
-    let topics = cluster.admin.topics_of_group(&args.group).await?;
-    let differing = differing(&cluster, &args.group).await?;
+    let reports = reports(&cluster, &args.group, None).await?;
+    let all = || reports.iter().map(|(_, report)| report);
+    let connected: Vec<_> = all().filter_map(|report| report.members.as_ref()).collect();
+    let members: BTreeMap<_, _> =
+        connected.iter().flat_map(|it| &it.connection_set).map(|it| (&it.client_id, it)).collect();
+    let topics = || all().flat_map(|report| &report.topics).filter(|topic| !topic.is_new);
+    let queues = || topics().flat_map(|topic| &topic.queues);
+    let differing: BTreeMap<_, _> = all().flat_map(|report| report.differing.clone()).collect();
+    let differing: Vec<_> =
+        differing.into_iter().map(|(id, subscriptions)| MemberSubscriptions { id, subscriptions }).collect();
     if !differing.is_empty() {
         let warning = "the members of this group have inconsistent subscriptions; some messages may never be delivered";
         cluster.closing_note(format!("warning: {warning}"));
     }
-    let subscriptions = members.iter().flat_map(|members| &members.subscription_table).map(|(topic, it)| {
-        Subscription { topic: topic.clone(), tags: it.sub_string.clone(), kind: it.expression_type.name().to_owned() }
+    let subscriptions: BTreeMap<_, _> = connected.iter().flat_map(|members| &members.subscription_table).collect();
+    let subscriptions = subscriptions.into_iter().map(|(topic, it)| Subscription {
+        topic: topic.clone(),
+        tags: it.sub_string.clone(),
+        kind: it.expression_type.name().to_owned(),
     });
-    let set = settings.as_ref();
+    let set = all().filter_map(|report| report.config.as_ref()).next_back();
     Ok(GroupDetails {
+        lag: queues().map(QueueProgress::lag).sum(),
+        in_flight: queues().map(QueueProgress::in_flight).sum(),
+        per_second: topics().fold(0.0, |sum, topic| sum + topic.per_second),
+        retries_waiting: total(&reports, |report| report.retries_waiting),
+        failures: total(&reports, |report| report.failures),
+        topics: own_topics(&args.group, all().flat_map(|report| &report.known_topics)),
         group: args.group,
-        lag: lag.total(),
-        in_flight: lag.in_flight(),
-        per_second: lag.consume_tps,
-        topics: topics.into_iter().collect(),
-        model: members.as_ref().map(model),
+        model: connected.first().map(|members| model(members.message_model == MessageModel::Broadcasting)),
         consume_enabled: set.map(|set| set.consume_enable),
         broadcast_enabled: set.map(|set| set.consume_broadcast_enable),
         from_min_enabled: set.map(|set| set.consume_from_min_enable),
@@ -177,23 +225,10 @@ pub async fn show(cluster: Cluster, args: ShowGroup) -> Result<GroupDetails> {
         read_slowly_from: set.map(|set| set.which_broker_when_consume_slowly),
         retries_max: set.map(|set| set.retry_max_times),
         retry_queues: set.map(|set| set.retry_queue_nums),
-        members: members_of(members.iter().flat_map(|members| &members.connection_set)),
+        members: members_of(members.into_values()),
         subscriptions: subscriptions.collect(),
         differing,
     })
-}
-
-/// The members and what each subscribes to, if that is not the same for all (SUB-1); else nothing.
-async fn differing(cluster: &Cluster, group: &str) -> Result<Vec<MemberSubscriptions>> {
-    let retry = retry_topic(group);
-    let members = cluster.admin.subscriptions(group).await?.into_iter().map(|(member, subscriptions)| {
-        let wanted = subscriptions.into_iter().filter(|subscription| subscription.topic != retry);
-        let wanted = wanted.map(|subscription| format!("{} {}", subscription.topic, subscription.sub_string));
-        MemberSubscriptions { id: member, subscriptions: Vec::from_iter(wanted.collect::<BTreeSet<String>>()) }
-    });
-    let members: Vec<_> = members.collect();
-    let differ = members.windows(2).any(|pair| pair[0].subscriptions != pair[1].subscriptions);
-    Ok(if differ { members } else { Vec::new() })
 }
 
 pub async fn producers(cluster: Cluster, args: ProducersArgs) -> Result<Vec<GroupMember>> {

@@ -8,7 +8,7 @@ use super::lag::{lag_of, QueueLag};
 use super::settings;
 use crate::admin::{note, Cluster, Plan};
 use crate::client::Error;
-use crate::proto::message::names::{dlq_topic, retry_topic};
+use crate::proto::message::names::{dlq_topic, marks_topic, retry_topic};
 
 #[derive(Debug, Args)]
 pub struct DeleteGroup {
@@ -22,10 +22,10 @@ pub struct DeleteGroup {
     pub with_topics: bool,
 }
 
-/// The retry topic and the dead-letter topic of a group, as far as they exist and can be deleted.
+/// The topics of a group's retries, dead letters and their marks, as far as they exist and can be deleted.
 async fn own_topics(cluster: &Cluster, group: &str) -> Result<Vec<String>> {
     let mut topics = Vec::new();
-    for topic in [retry_topic(group), dlq_topic(group)] {
+    for topic in [retry_topic(group), dlq_topic(group), marks_topic(group)] {
         match cluster.admin.all_masters_of(&topic, None).await {
             Ok(_) => topics.push(topic),
             Err(Error::NoRoute { .. }) => {}

@@ -63,8 +63,18 @@ pub(super) fn unpack(cluster: &Cluster, message: &mut Received, allowance: &mut 
     cluster.limits.check(if message.is_deferred() { usize::MAX } else { 0 })
 }
 
+/// Whether the body has this text, after decompression.
+pub fn contains(message: &Received, text: &str) -> bool {
+    let finds = |body: &[u8]| memchr::memmem::find(body, text.as_bytes()).is_some();
+    if message.is_deferred() {
+        in_turn(|| finds(&message.unpacked().body))
+    } else {
+        finds(&message.body)
+    }
+}
+
 /// Has operations take turns at work that briefly needs more than their limit: a decoder can hold 64 MiB.
-pub fn in_turn<T>(work: impl FnOnce() -> T) -> T {
+fn in_turn<T>(work: impl FnOnce() -> T) -> T {
     static TURN: Mutex<()> = Mutex::new(());
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     work()

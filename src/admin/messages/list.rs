@@ -40,6 +40,15 @@ impl MessageList {
         cluster.limits.check(self.bytes.max(self.texts * TEXT_BYTES_MIN))
     }
 
+    /// With a dead letter's state, and its place in a paged list.
+    pub fn push_dead(&mut self, letter: Received, state: &'static str, cursor: Option<String>) -> Result<()> {
+        self.push(letter)?;
+        if let Some((_, last)) = self.messages.last_mut() {
+            (last.state, last.cursor) = (Some(state), cursor);
+        }
+        Ok(())
+    }
+
     pub fn len(&self) -> usize {
         self.messages.len()
     }

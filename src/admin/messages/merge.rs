@@ -32,16 +32,25 @@ pub struct Merge {
 struct Part {
     /// What comes after `messages`.
     rest: Range,
+    /// Further ranges of the same queue.
+    later: VecDeque<Range>,
     messages: VecDeque<Arc<Received>>,
     bytes: usize,
     pulls: usize,
 }
 
 impl Merge {
-    /// The messages of these ranges that the scanner matches.
+    /// The messages of these ranges that the scanner matches. Those of one queue follow each other, in order.
     pub fn new(scanner: Scanner, ranges: impl IntoIterator<Item = Range>) -> Merge {
-        let part = |rest| Part { rest, messages: VecDeque::new(), bytes: 0, pulls: 1 };
-        let parts: Vec<_> = ranges.into_iter().filter(|range| range.len() > 0).map(part).collect();
+        let mut parts: Vec<Part> = Vec::new();
+        for rest in ranges.into_iter().filter(|range| range.len() > 0) {
+            match parts.last_mut().filter(|part| part.rest.queue == rest.queue) {
+                Some(part) => part.later.push_back(rest),
+                None => {
+                    parts.push(Part { rest, later: VecDeque::new(), messages: VecDeque::new(), bytes: 0, pulls: 1 })
+                }
+            }
+        }
         Merge { scanner, heads: BinaryHeap::new(), unsorted: (0..parts.len()).collect(), bytes: 0, parts }
     }
 
@@ -89,7 +98,11 @@ impl Merge {
     /// Pulls until a part has a message or is at its end.
     async fn fill(&mut self, index: usize) -> Result<()> {
         let (share, part) = (self.share(), &mut self.parts[index]);
-        while part.messages.is_empty() && part.rest.len() > 0 {
+        while part.messages.is_empty() {
+            if part.rest.len() == 0 {
+                let Some(next) = part.later.pop_front() else { break };
+                part.rest = next;
+            }
             let starts = (part.rest.from..part.rest.to).step_by(Scanner::BATCH as usize).take(part.pulls);
             let pull = |from| self.scanner.pull(&part.rest.queue, from..part.rest.to, share / part.pulls);
             let answers = try_join_all(starts.clone().map(pull)).await?;

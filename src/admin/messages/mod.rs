@@ -1,6 +1,7 @@
 //! Messages: finding, reading and sending them.
 
 pub mod bodies;
+pub mod cursor;
 mod delay;
 pub mod list;
 pub mod merge;
@@ -9,6 +10,8 @@ pub mod range;
 pub mod read;
 pub mod records;
 pub mod resend;
+pub mod saved;
+pub mod search;
 pub mod send;
 pub mod trace;
 
@@ -23,6 +26,9 @@ use crate::admin::{note, Cluster, Failure, Partial};
 use crate::client::{Error, Received, Search};
 use crate::env::Millis;
 use crate::proto::message::ids::parse_offset_message_id;
+
+/// Messages with one key that a broker returns.
+const FOUND_MAX: usize = 64;
 
 #[derive(Debug, Args)]
 pub struct ShowMessage {
@@ -123,6 +129,13 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     let search = Search::Key { key: &args.key, from, to, limit: args.max };
     cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
     found.sort();
+    cluster.name_lost_brokers().await;
+    if found.len() >= args.max.min(FOUND_MAX) {
+        note!(
+            cluster,
+            "note: there may be more: a broker returns its newest {FOUND_MAX} at most; choose an earlier end time"
+        );
+    }
     let failure = Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
         .hint("keys must match exactly; a new message takes a moment to be indexed");
     Ok(Partial { outcome: if found.len() > 0 { Ok(()) } else { Err(failure.into()) }, data: found.into_messages() })

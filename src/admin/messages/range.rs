@@ -1,7 +1,9 @@
 //! From where to where each queue is read.
 
 use anyhow::Result;
+use futures::future::try_join;
 
+use crate::admin::each_broker::of_broker;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Failure};
 use crate::client::{MessageQueue, Received};
@@ -44,7 +46,8 @@ pub async fn readable(cluster: &Cluster, topic: &str) -> Result<Vec<MessageQueue
 pub async fn ends(cluster: &Cluster, queues: Vec<MessageQueue>) -> Result<Vec<Range>> {
     let mut wholes = Vec::with_capacity(queues.len());
     for queue in queues {
-        let (from, to) = (cluster.admin.min_offset(&queue).await?, cluster.admin.max_offset(&queue).await?);
+        let ends = try_join(cluster.admin.min_offset(&queue), cluster.admin.max_offset(&queue)).await;
+        let (from, to) = of_broker(&queue.broker_name, ends)?;
         wholes.push(Range { queue, from: from.min(to), to });
     }
     Ok(wholes)

@@ -3,16 +3,17 @@
 use std::collections::VecDeque;
 
 use anyhow::Result;
+use clap::builder::NonEmptyStringValueParser;
 use clap::Args;
 
-use super::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use super::bodies::{contains, unpacked, warn_if_packed, BodyArg, Excerpt};
 use super::merge::{weight, Merge};
 use super::place::{From, Place};
 use super::range::{ends, named, readable, Range};
 use super::records::Message;
 use crate::admin::text::{count, words};
 use crate::admin::{note, Cluster};
-use crate::client::Scanner;
+use crate::client::{Received, Scanner};
 use crate::proto::filter::{ExpressionType, Filter, FilterError};
 
 /// Messages of a topic that are read if it is not said where to begin.
@@ -41,11 +42,21 @@ pub struct ReadMessages {
     /// module: `wasm:NAME ARGUMENT`
     #[arg(long, value_name = "EXPRESSION", conflicts_with = "tag", value_parser = expression)]
     pub sql: Option<String>,
+    /// Only messages whose body contains this text, in UTF-8 and in this case
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub contains: Option<String>,
     /// Only this queue: `BROKER/NUMBER`, or `NUMBER` for that queue on every broker
     #[arg(long, value_name = "QUEUE")]
     pub queue: Option<String>,
     #[command(flatten)]
     pub body: BodyArg,
+}
+
+impl ReadMessages {
+    /// Whether a message that the brokers have chosen is wanted.
+    pub fn wants(&self, message: &Received) -> bool {
+        self.contains.as_ref().is_none_or(|text| contains(message, text))
+    }
 }
 
 /// Checks an expression before a broker has to; what brokers are told is its text.
@@ -74,7 +85,10 @@ pub async fn read(
     waits: bool,
     mut take: impl FnMut(Excerpt, bool) -> Result<bool>,
 ) -> Result<Option<Vec<Range>>> {
-    let ranges = ranges(cluster, args).await?;
+    // With a filter the last ones that fit may be anywhere.
+    let is_filtered = args.sql.is_some() || args.tag != "*" || args.contains.is_some();
+    let tail = (!is_filtered).then_some(args.last.unwrap_or(LAST));
+    let ranges = ranges(cluster, &args.topic, args.queue.as_deref(), (args.from, args.to), tail).await?;
     let stored: i64 = ranges.iter().map(Range::len).sum();
     if stored == 0 && !waits {
         note!(cluster, "there are no messages to show");
@@ -87,11 +101,21 @@ pub async fn read(
     let mut merge = Merge::new(Scanner::new(&cluster.client, &args.topic, kind, expression).await?, ranges.clone());
     let last = args.last.or_else(|| args.from.is_none().then_some(LAST));
     let (mut newest, mut bytes, mut has_match) = (VecDeque::new(), 0, false);
+    // Only while nothing is printed, which would run into its line.
+    let mut progress = args.contains.is_some().then(|| (0, cluster.progress("searching", stored as u64)));
     while let Some(message) = merge.next().await? {
+        if let Some((read, show)) = &mut progress {
+            *read += 1;
+            show(*read);
+        }
+        if !args.wants(&message) {
+            continue;
+        }
+        progress.take_if(|_| last.is_none());
         let excerpt = args.body.excerpt(cluster, message);
         has_match = true;
         let Some(last) = last else {
-            if !take(excerpt, merge.is_ready())? {
+            if !take(excerpt, merge.is_ready() && args.contains.is_none())? {
                 return Ok(None);
             }
             continue;
@@ -103,37 +127,46 @@ pub async fn read(
         }
         cluster.limits.check(bytes)?;
     }
+    drop(progress);
     while let Some(excerpt) = newest.pop_front() {
         if !take(excerpt, !newest.is_empty())? {
             return Ok(None);
         }
     }
     if !has_match && !waits {
-        let lack = if args.sql.is_some() { "matches the expression" } else { "matches the tag" };
+        let lack = match (&args.contains, &args.sql) {
+            (Some(_), _) => "matches and contains the text",
+            (None, Some(_)) => "matches the expression",
+            (None, None) => "matches the tag",
+        };
         note!(cluster, "none of the {} in this range {lack}", count(stored, "message"));
     }
     Ok(Some(ranges))
 }
 
-/// What to read of each queue.
-async fn ranges(cluster: &Cluster, args: &ReadMessages) -> Result<Vec<Range>> {
-    let mut queues = readable(cluster, &args.topic).await?;
-    if let Some(wanted) = &args.queue {
-        queues = named(cluster, &args.topic, queues, wanted)?;
+/// What to read of each queue. Without a start, that is its last `tail` messages, or else all.
+pub(super) async fn ranges(
+    cluster: &Cluster,
+    topic: &str,
+    only: Option<&str>,
+    (from, to): (Option<From>, Option<From>),
+    tail: Option<u64>,
+) -> Result<Vec<Range>> {
+    let mut queues = readable(cluster, topic).await?;
+    cluster.name_lost_brokers().await;
+    if let Some(wanted) = only {
+        queues = named(cluster, topic, queues, wanted)?;
     }
     let wholes = ends(cluster, queues).await?;
-    let start = args.from.map(|from| from.start(cluster, &wholes)).transpose()?;
-    let stop = args.to.map(|to| to.stop(cluster, &wholes)).transpose()?;
+    let start = from.map(|from| from.start(cluster, &wholes)).transpose()?;
+    let stop = to.map(|to| to.stop(cluster, &wholes)).transpose()?;
     let mut ranges = Vec::new();
     for whole in wholes {
         let to = stop.unwrap_or(Place::End).offset_in(cluster, &whole).await?;
-        let from = match start {
-            Some(place) => place.offset_in(cluster, &whole).await?,
-            // With a filter the last ones that fit may be anywhere.
-            None if args.sql.is_none() && args.tag == "*" => {
-                to - i64::try_from(args.last.unwrap_or(LAST)).unwrap_or(i64::MAX)
-            }
-            None => whole.from,
+        let from = match (start, tail) {
+            (Some(place), _) => place.offset_in(cluster, &whole).await?,
+            (None, Some(tail)) => to - i64::try_from(tail).unwrap_or(i64::MAX),
+            (None, None) => whole.from,
         };
         ranges.push(Range { from: from.max(whole.from), to, queue: whole.queue });
     }

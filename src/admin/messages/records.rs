@@ -35,6 +35,12 @@ record! {
     /// Only with `bodyMax`.
     #[serde(skip_serializing_if = "Option::is_none")]
     body_truncated: Option<bool>, "";
+    /// Only of a dead letter: `open`, `redriven` or `discarded`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state: Option<&'static str>, "";
+    /// Only in a list of dead letters: the value of `after` for the next page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cursor: Option<String>, "";
 }
 
 impl Message {
@@ -61,6 +67,8 @@ impl Message {
                 message.all_properties().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             ),
             body_truncated: is_truncated,
+            state: None,
+            cursor: None,
         }
     }
 }

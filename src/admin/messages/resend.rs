@@ -62,7 +62,7 @@ pub fn copy_of(message: &Received, topic: &str) -> Message {
 }
 
 /// Properties that say what happened to one message, so that no other has them.
-fn is_brokers(name: &str) -> bool {
+pub(super) fn is_brokers(name: &str) -> bool {
     use crate::proto::message::properties as p;
     const OF_ONE_MESSAGE: [&str; 22] = [
         p::UNIQ_KEY,
@@ -88,7 +88,10 @@ fn is_brokers(name: &str) -> bool {
         p::INNER_MULTI_DISPATCH,
         p::INNER_MULTI_QUEUE_OFFSET,
     ];
-    OF_ONE_MESSAGE.contains(&name)
+    // A copy is not delayed or checked again, and recalls nothing.
+    const OF_ITS_WAY: [&str; 4] =
+        ["TIMER_", "__STARTDELIVERTIME", "TRANSACTION_CHECK_TIMES", "TRAN_PREPARED_QUEUE_OFFSET"];
+    OF_ONE_MESSAGE.contains(&name) || OF_ITS_WAY.iter().any(|prefix| name.starts_with(prefix))
 }
 
 record! {

@@ -8,6 +8,7 @@ use clap::Args;
 
 use super::delay;
 use super::range::named;
+use super::saved::Content;
 use crate::admin::text::{duration_of, words, When};
 use crate::admin::{note, record, Cluster, Failure};
 use crate::client::{CompressionType, Durability, Message, MessageQueue, Producer, SendError};
@@ -79,14 +80,22 @@ record! {
     durability: &'static str, "";
 }
 
-/// Sends the bodies of `args`, one after the other.
-pub async fn send(cluster: &Cluster, args: &SendMessages, on_sent: impl FnMut(SentMessage)) -> Result<()> {
+/// Sends these in place of the bodies of `args`, one after the other.
+pub async fn send(
+    cluster: &Cluster,
+    args: &SendMessages,
+    all: Vec<Content>,
+    mut on_sent: impl FnMut(SentMessage),
+) -> Result<()> {
     let options = SendOptions { timeout: TIMEOUT, compression: Some(CompressionType::Zlib), bodies_have_keys: false };
     let sender = Sender::start(cluster, args, options).await?;
-    match sender.send_bodies(on_sent).await {
-        Ok(()) => Ok(()),
-        Err(error) => Err(sender.explained(error).await),
+    for content in all {
+        match sender.send(content).await {
+            Ok(sent) => on_sent(sent),
+            Err(error) => return Err(sender.explained(error).await),
+        }
     }
+    Ok(())
 }
 
 pub struct SendOptions {
@@ -143,19 +152,17 @@ impl<'a> Sender<'a> {
 
     pub async fn send_bodies(&self, mut on_sent: impl FnMut(SentMessage)) -> Result<()> {
         for body in &self.args.bodies {
-            on_sent(self.send(body.clone().into_bytes(), None).await?);
+            on_sent(self.send(Content::of_body(body.clone().into_bytes())).await?);
         }
         Ok(())
     }
 
-    /// `key` is added to those of all messages, and orders this one.
-    pub async fn send(&self, body: Vec<u8>, key: Option<String>) -> Result<SentMessage> {
-        let mut message = self.template.clone().with_body(body);
-        if let Some(key) = &key {
-            self.warn_of_spaces(key);
-            message = message.key(key);
-        }
-        let sent = match (&self.queue, key.as_ref().or(self.args.keys.first())) {
+    /// The content's first key orders it.
+    pub async fn send(&self, content: Content) -> Result<SentMessage> {
+        content.keys.iter().for_each(|key| self.warn_of_spaces(key));
+        let key = content.keys.first().or(self.args.keys.first()).cloned();
+        let message = content.fill(&self.template);
+        let sent = match (&self.queue, &key) {
             (Some(queue), _) => self.producer.send_to(message, queue).await?,
             (None, Some(key)) if self.args.ordered => self.producer.send_ordered(message, key).await?,
             _ => self.producer.send(message).await?,

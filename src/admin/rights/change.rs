@@ -101,7 +101,7 @@ pub(super) async fn policy_at(cluster: &Cluster, broker: &BrokerData, user: &str
     Policy::of(entries.into_iter().map(|(_, entry)| entry).collect()).map_err(|reason| anyhow!(reason))
 }
 
-async fn save(
+pub(in crate::admin) async fn save(
     cluster: &Cluster,
     (broker, master): (&BrokerData, &str),
     user: &str,

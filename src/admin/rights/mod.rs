@@ -1,6 +1,6 @@
 //! What users may do.
 
-mod change;
+pub(super) mod change;
 pub mod check;
 
 use anyhow::{anyhow, Result};
@@ -12,6 +12,7 @@ use crate::access::{subject_user, Actions, Entry, PolicyType, Resource};
 use crate::admin::failure::UsageError;
 use crate::admin::{record, Cluster, Plan};
 use crate::proto::addresses::Addresses;
+use crate::proto::body::access::AclInfo;
 use crate::proto::body::BrokerData;
 
 #[derive(Debug, Args)]
@@ -119,9 +120,12 @@ pub async fn delete(cluster: Cluster, DeleteEntries { name, resources }: DeleteE
 
 /// A broker's entries with their users; with `only`, that user's.
 async fn entries(cluster: &Cluster, broker: &BrokerData, only: Option<&str>) -> Result<Vec<(String, Entry)>> {
-    let (mut all, unreadable) =
-        (Vec::new(), |reason| anyhow!("{} has a policy that cannot be read: {reason}", broker.broker_name));
-    for acl in cluster.admin.acls(broker).await? {
+    entries_in(&broker.broker_name, cluster.admin.acls(broker).await?, only)
+}
+
+pub(super) fn entries_in(broker: &str, acls: Vec<AclInfo>, only: Option<&str>) -> Result<Vec<(String, Entry)>> {
+    let (mut all, unreadable) = (Vec::new(), |reason| anyhow!("{broker} has a policy that cannot be read: {reason}"));
+    for acl in acls {
         let user = subject_user(acl.subject.as_deref().unwrap_or_default()).map_err(unreadable)?;
         if only.is_none_or(|only| only == user) {
             all.extend(
@@ -135,8 +139,9 @@ async fn entries(cluster: &Cluster, broker: &BrokerData, only: Option<&str>) -> 
 /// With `resources`, only their entries.
 async fn merged_entries(cluster: &Cluster, only: Option<&str>, resources: &[Resource]) -> Result<Vec<AclEntry>> {
     let mut rows = Vec::new();
-    for broker in cluster.admin.brokers().await? {
-        for (user, entry) in entries(cluster, &broker, only).await? {
+    let brokers = cluster.admin.brokers().await?;
+    for (broker, acls) in cluster.ask_each(&brokers, |broker| cluster.admin.acls(broker)).await? {
+        for (user, entry) in entries_in(&broker, acls, only)? {
             if resources.is_empty() || resources.contains(&entry.resource) {
                 let info = entry.info();
                 rows.push(AclEntry {
@@ -146,7 +151,7 @@ async fn merged_entries(cluster: &Cluster, only: Option<&str>, resources: &[Reso
                     actions: info.actions,
                     from: entry.from.texts(),
                     policy: format!("{:?}", entry.policy),
-                    brokers: vec![broker.broker_name.clone()],
+                    brokers: vec![broker.clone()],
                 });
             }
         }

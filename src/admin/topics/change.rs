@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
+use serde::{Deserialize, Serialize};
 
 use super::groups_of;
 use super::order::{fix, repin};
@@ -80,10 +81,12 @@ pub struct DeleteTopic {
 }
 
 /// What clients may do with a topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Permission {
     /// Read and write
     #[value(alias = "6")]
+    #[default]
     Rw,
     /// Read only
     #[value(alias = "4")]
@@ -130,6 +133,16 @@ fn attribute(text: &str) -> Result<(String, String), String> {
 }
 
 impl Permission {
+    pub fn of(bits: i32) -> Permission {
+        let all = [Permission::Rw, Permission::R, Permission::W];
+        all.into_iter().find(|it| bits & it.bits() == it.bits()).unwrap_or(Permission::None)
+    }
+
+    /// `bits` with these in place of its own for reads and writes.
+    pub fn applied_to(self, bits: i32) -> i32 {
+        bits & !Permission::Rw.bits() | self.bits()
+    }
+
     fn bits(self) -> i32 {
         match self {
             Permission::Rw => permission::READ | permission::WRITE,
@@ -192,15 +205,15 @@ pub async fn update(cluster: Cluster, args: UpdateTopic) -> Result<()> {
             .hint("pass an option such as `--queues N` or `--perm rw`")
             .into());
     }
-    cluster.route(&args.topic).await?;
-    let mut configs: Vec<_> = cluster.admin.topic_configs(&args.topic).await?.into_iter().collect();
+    let reports = super::reports(&cluster, &args.topic, false).await?;
+    let mut configs: Vec<_> = reports.into_iter().map(|(broker, report)| (broker, report.config)).collect();
     let kept = set_queues(&cluster, &args, &mut configs).await?;
     let mut changed = 0;
     let mut resized = BTreeMap::new();
     for (broker, mut config) in configs {
         let Some(master) = cluster.admin.master_if_any(&broker).await? else { continue };
         if let Some(perm) = args.perm {
-            config.perm = config.perm & !(permission::READ | permission::WRITE) | perm.bits();
+            config.perm = perm.applied_to(config.perm);
         }
         config.attributes.extend(args.attributes.iter().cloned());
         config.attributes.extend(args.message_type.map(MessageType::attribute));

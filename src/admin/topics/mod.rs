@@ -2,21 +2,21 @@
 
 pub mod change;
 pub mod order;
+pub(super) mod routes;
 pub(super) mod shrink;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use clap::Args;
-use futures::future::try_join;
-use futures::StreamExt;
 
-use crate::admin::record::known_time;
-use crate::admin::{note, record, Cluster};
-use crate::client::Error;
+use crate::admin::record::{known_time, Pairs};
+use crate::admin::{record, Cluster};
 use crate::env::Millis;
+use crate::proto::body::reports::{TopicFigures, TopicReport};
+use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
 use crate::proto::body::{permission, TopicConfig};
-use crate::proto::message::names::{is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
+use crate::proto::message::names::{group_of_marks_topic, is_dlq_topic, is_retry_topic, REPLY_SUFFIX};
 use crate::proto::message::system::{is_system_group, is_system_topic};
 
 #[derive(Debug, Args)]
@@ -46,6 +46,7 @@ record! {
 
 pub async fn brokers(cluster: Cluster, args: OneTopic) -> Result<Vec<TopicBroker>> {
     let brokers = cluster.route(&args.topic).await?.broker_datas;
+    cluster.name_lost_brokers().await;
     let names: BTreeSet<_> = brokers.into_iter().map(|broker| (broker.cluster, broker.broker_name)).collect();
     Ok(names.into_iter().map(|(cluster, broker)| TopicBroker { cluster, broker }).collect())
 }
@@ -56,6 +57,8 @@ record! {
     topic: String, "TOPIC";
     /// `normal`, `retry`, `dlq` or `system`.
     kind: &'static str, "KIND";
+    /// The kind of its messages, such as `fifo`, if one is set.
+    r#type: Option<String>, "TYPE";
     brokers: usize, "BROKERS";
     queues: i32, "QUEUES";
     /// `rw`, `r`, `w` or `none`; several, separated by `,`, if brokers differ.
@@ -64,14 +67,11 @@ record! {
 
 pub async fn list(cluster: Cluster, args: ListTopics) -> Result<Vec<Topic>> {
     let mut topics: BTreeMap<String, Vec<TopicConfig>> = BTreeMap::new();
-    for (broker, configs) in answered(&cluster, cluster.admin.all_topic_configs().await?)? {
-        let Some(configs) = configs else {
-            note!(cluster, "note: topics that only {broker} has are missing here");
-            continue;
-        };
-        for (topic, config) in configs {
-            topics.entry(topic).or_default().push(config);
-        }
+    let brokers = cluster.admin.brokers().await?;
+    let answers = cluster.ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, None)).await?;
+    cluster.hint_if_partial(answers.iter().any(|(_, answer)| answer.is_partial), "topics");
+    for TopicReport { config, .. } in answers.into_iter().flat_map(|(_, answer)| answer.rows) {
+        topics.entry(config.topic_name.clone()).or_default().push(config);
     }
     let kinds = Kinds::of(&cluster).await?;
     let row = |(topic, configs): (String, Vec<TopicConfig>)| {
@@ -79,6 +79,7 @@ pub async fn list(cluster: Cluster, args: ListTopics) -> Result<Vec<Topic>> {
         Topic {
             kind: kinds.kind(&topic),
             topic,
+            r#type: configs.iter().find_map(message_type),
             brokers: configs.len(),
             queues: configs.iter().map(|config| config.read_queue_nums.max(config.write_queue_nums)).sum(),
             perm: Vec::from_iter(perms).join(","),
@@ -87,44 +88,43 @@ pub async fn list(cluster: Cluster, args: ListTopics) -> Result<Vec<Topic>> {
     Ok(topics.into_iter().map(row).filter(|topic| args.all || topic.kind == "normal").collect())
 }
 
-/// What brokers said; of those that said nothing, a warning. If none did, the error of one.
-fn answered<T>(cluster: &Cluster, answers: BTreeMap<String, Result<T, Error>>) -> Result<Vec<(String, Option<T>)>> {
-    let mut all = Vec::with_capacity(answers.len());
-    let mut last = None;
-    for (broker, answer) in answers {
-        match answer {
-            Ok(answer) => all.push((broker, Some(answer))),
-            Err(error) => {
-                note!(cluster, "warning: {broker}: {error}");
-                all.push((broker, None));
-                last = Some(error);
-            }
-        }
-    }
-    match last {
-        Some(error) if all.iter().all(|(_, answer)| answer.is_none()) => Err(error.into()),
-        _ => Ok(all),
-    }
+pub(super) fn message_type(config: &TopicConfig) -> Option<String> {
+    config.attributes.get(ATTRIBUTE_MESSAGE_TYPE).map(|kind| kind.to_lowercase())
+}
+
+/// Each broker's report on a topic that has to be there. Their figures are missing unless they are wanted.
+async fn reports(cluster: &Cluster, topic: &str, with_figures: bool) -> Result<Vec<(String, TopicReport)>> {
+    let brokers = cluster.route(topic).await?.broker_datas;
+    let wanted: Option<&dyn Fn(&str) -> bool> = if with_figures { Some(&|_| true) } else { None };
+    let answers = cluster.ask_all(&brokers, |broker| cluster.admin.topic_reports(broker, Some(topic), wanted)).await?;
+    let mut reports: Vec<_> =
+        answers.into_iter().filter_map(|(broker, mut answer)| Some((broker, answer.rows.pop()?))).collect();
+    reports.sort_by(|(one, _), (other, _)| one.cmp(other));
+    Ok(reports)
 }
 
 /// Tells topics of applications from others.
-struct Kinds {
+pub(super) struct Kinds {
     /// Topics that brokers make for themselves have their names and those of their clusters.
     own: BTreeSet<String>,
 }
 
 impl Kinds {
-    async fn of(cluster: &Cluster) -> Result<Kinds> {
-        let info = cluster.admin.clusters().await?;
+    pub(super) async fn of(cluster: &Cluster) -> Result<Kinds> {
+        let info = cluster.admin.all_clusters().await?;
         Ok(Kinds { own: info.broker_addr_table.into_keys().chain(info.cluster_addr_table.into_keys()).collect() })
     }
 
-    fn kind(&self, topic: &str) -> &'static str {
+    pub(super) fn kind(&self, topic: &str) -> &'static str {
         if is_retry_topic(topic) {
             "retry"
         } else if is_dlq_topic(topic) {
             "dlq"
-        } else if is_system_topic(topic) || topic.ends_with(REPLY_SUFFIX) || self.own.contains(topic) {
+        } else if is_system_topic(topic)
+            || topic.ends_with(REPLY_SUFFIX)
+            || self.own.contains(topic)
+            || group_of_marks_topic(topic).is_some()
+        {
             "system"
         } else {
             "normal"
@@ -132,7 +132,7 @@ impl Kinds {
     }
 }
 
-fn perm_text(perm: i32) -> &'static str {
+pub(super) fn perm_text(perm: i32) -> &'static str {
     match (permission::is_readable(perm), permission::is_writable(perm)) {
         (true, true) => "rw",
         (true, false) => "r",
@@ -145,6 +145,11 @@ record! {
     TopicDetails, "";
     topic: String, "topic";
     kind: &'static str, "kind";
+    /// The kind of its messages, such as `fifo`, if one is set.
+    r#type: Option<String>, "type";
+    ordered: bool, "ordered";
+    /// Those of its first broker. `brokers` has each one's.
+    attributes: Pairs, "attributes";
     messages: i64, "messages";
     groups: Vec<String>, "groups";
     brokers: Vec<TopicOnBroker>, "queues on each broker";
@@ -158,6 +163,7 @@ record! {
     read: i32, "READ";
     write: i32, "WRITE";
     perm: &'static str, "PERM";
+    attributes: Pairs, "";
 }
 
 record! {
@@ -171,29 +177,39 @@ record! {
     newest: Option<Millis>, "NEWEST";
 }
 
-pub async fn show(cluster: Cluster, args: OneTopic) -> Result<TopicDetails> {
-    cluster.route(&args.topic).await?;
-    let configs = cluster.admin.topic_configs(&args.topic).await?;
-    let stats = cluster.admin.topic_stats(&args.topic).await?;
-    let groups = groups_of(&cluster, &args.topic).await?;
-    let kinds = Kinds::of(&cluster).await?;
-    let brokers = configs.into_iter().map(|(broker, config)| TopicOnBroker {
-        broker,
-        read: config.read_queue_nums,
-        write: config.write_queue_nums,
-        perm: perm_text(config.perm),
-    });
-    let queues = stats.offset_table.into_iter().map(|(queue, offsets)| Queue {
-        broker: queue.broker_name,
-        queue: queue.queue_id,
-        begin: offsets.min_offset,
-        end: offsets.max_offset,
-        messages: offsets.max_offset - offsets.min_offset,
-        newest: known_time(offsets.last_update_timestamp),
-    });
-    let (brokers, queues): (_, Vec<Queue>) = (brokers.collect(), queues.collect());
-    let (kind, messages) = (kinds.kind(&args.topic), queues.iter().map(|queue| queue.messages).sum());
-    Ok(TopicDetails { topic: args.topic, kind, messages, groups, brokers, queues })
+pub async fn show(cluster: Cluster, OneTopic { topic }: OneTopic) -> Result<TopicDetails> {
+    let (reports, kinds) = (reports(&cluster, &topic, true).await?, Kinds::of(&cluster).await?);
+    let (mut brokers, mut queues, mut groups) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (broker, TopicReport { config, figures }) in &reports {
+        let (read, write, attributes) =
+            (config.read_queue_nums, config.write_queue_nums, Pairs(config.attributes.clone().into_iter().collect()));
+        brokers.push(TopicOnBroker { broker: broker.clone(), read, write, perm: perm_text(config.perm), attributes });
+        groups.extend(
+            figures.iter().flat_map(|figures| &figures.groups).filter(|group| !is_system_group(group)).cloned(),
+        );
+        queues.extend((0..).zip(figures.iter().flat_map(|figures| &figures.queues)).map(|(queue, offsets)| Queue {
+            broker: broker.clone(),
+            queue,
+            begin: offsets.min_offset,
+            end: offsets.max_offset,
+            messages: offsets.max_offset - offsets.min_offset,
+            newest: known_time(offsets.last_update_timestamp),
+        }));
+    }
+    if reports.iter().any(|(_, report)| report.figures.is_none()) {
+        cluster.closing_note("note: its messages and groups are not shown, for lack of a right".to_owned());
+    }
+    Ok(TopicDetails {
+        kind: kinds.kind(&topic),
+        topic,
+        r#type: reports.iter().find_map(|(_, report)| message_type(&report.config)),
+        ordered: reports.iter().any(|(_, report)| report.config.order),
+        attributes: brokers.first().map_or(Pairs(Vec::new()), |first| first.attributes.clone()),
+        messages: queues.iter().map(|queue| queue.messages).sum(),
+        groups: groups.into_iter().collect(),
+        brokers,
+        queues,
+    })
 }
 
 /// The groups of applications that consume a topic.
@@ -203,55 +219,47 @@ async fn groups_of(cluster: &Cluster, topic: &str) -> Result<Vec<String>> {
 }
 
 record! {
+    #[derive(Default)]
     TopicStats, "no topics";
     topic: String, "TOPIC";
     messages: i64, "MESSAGES";
     in_per_second: f64, "IN/S";
     out_per_second: f64, "OUT/S";
-    /// In the last 24 hours.
+    /// In the last 24 hours, as far as the present masters have run.
     in_today: i64, "IN 24H";
     out_today: i64, "OUT 24H";
     newest: Option<Millis>, "NEWEST";
 }
 
 pub async fn stats(cluster: Cluster, args: StatsTopic) -> Result<Vec<TopicStats>> {
-    /// Topics that are asked about at one time.
-    const STATS_AT_ONCE: usize = 16;
-    let topics: Vec<String> = match &args.topic {
-        Some(topic) => {
-            cluster.route(topic).await?;
-            vec![topic.clone()]
-        }
+    let reports: Vec<TopicReport> = match &args.topic {
+        Some(topic) => reports(&cluster, topic, true).await?.into_iter().map(|(_, report)| report).collect(),
         None => {
-            // Without a broker nobody can say that there are no topics.
-            cluster.admin.brokers().await?;
-            let kinds = Kinds::of(&cluster).await?;
-            cluster.admin.topics().await?.into_iter().filter(|topic| kinds.kind(topic) == "normal").collect()
+            let (brokers, kinds) = (cluster.admin.brokers().await?, Kinds::of(&cluster).await?);
+            let is_normal = |topic: &str| kinds.kind(topic) == "normal";
+            let answers = cluster
+                .ask_each(&brokers, |broker| cluster.admin.topic_reports(broker, None, Some(&is_normal)))
+                .await?;
+            answers
+                .into_iter()
+                .flat_map(|(_, answer)| answer.rows)
+                .filter(|it| is_normal(&it.config.topic_name))
+                .collect()
         }
     };
-    let (mut rows, mut progress) = (Vec::new(), cluster.progress("querying brokers", topics.len() as u64));
-    let admin = &cluster.admin;
-    let asked =
-        futures::stream::iter(&topics).map(|topic| try_join(admin.topic_stats(topic), admin.topic_traffic(topic)));
-    let mut answers = asked.buffered(STATS_AT_ONCE).zip(futures::stream::iter(topics.iter().enumerate()));
-    while let Some((answer, (done, topic))) = answers.next().await {
-        progress(done as u64);
-        let (table, traffic) = match answer {
-            // It was deleted meanwhile.
-            Err(Error::NoRoute { .. }) => continue,
-            answer => answer?,
+    let mut rows = BTreeMap::<String, TopicStats>::new();
+    for TopicReport { config: TopicConfig { topic_name: topic, .. }, figures } in reports {
+        let Some(TopicFigures { messages, newest, in_per_second, out_per_second, in_day, out_day, .. }) = figures
+        else {
+            continue;
         };
-        let newest = table.offset_table.values().map(|offsets| offsets.last_update_timestamp).max().unwrap_or(0);
-        let messages = table.offset_table.values().map(|offsets| offsets.max_offset - offsets.min_offset).sum();
-        rows.push(TopicStats {
-            topic: topic.clone(),
-            messages,
-            in_per_second: traffic.in_per_second,
-            out_per_second: traffic.out_per_second,
-            in_today: traffic.in_day,
-            out_today: traffic.out_day,
-            newest: known_time(newest),
-        });
+        let row = rows.entry(topic.clone()).or_insert_with(|| TopicStats { topic, ..TopicStats::default() });
+        row.messages += messages;
+        row.in_per_second += in_per_second;
+        row.out_per_second += out_per_second;
+        row.in_today += in_day;
+        row.out_today += out_day;
+        row.newest = row.newest.max(known_time(newest));
     }
-    Ok(rows)
+    Ok(rows.into_values().collect())
 }

@@ -57,7 +57,7 @@ pub async fn order(cluster: Cluster, args: OrderTopic) -> Result<Option<Vec<Pinn
 }
 
 /// Fixes a topic's queues, and says if the NameServers keep that to themselves.
-pub(super) async fn fix(cluster: &Cluster, topic: &str, queues: &BTreeMap<String, i32>) -> Result<()> {
+pub async fn fix(cluster: &Cluster, topic: &str, queues: &BTreeMap<String, i32>) -> Result<()> {
     cluster.admin.fix_queues(topic, queues).await?;
     let seen = cluster.until(ROUTE_LIMIT, async || {
         cluster.admin.route(topic).await.is_ok_and(|route| route.order_topic_conf.is_some())

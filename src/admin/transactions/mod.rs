@@ -8,7 +8,7 @@ use clap::Args;
 
 pub use self::end::{commit, rollback};
 pub use self::scan::State;
-use self::scan::{scan, Open};
+pub(super) use self::scan::{scan, Open};
 use super::messages::merge::Merge;
 use super::messages::range::Range;
 use super::messages::records::MessageDetails;

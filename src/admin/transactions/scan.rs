@@ -47,6 +47,7 @@ impl fmt::Display for State {
 pub async fn scan(cluster: &Cluster, wanted: impl Fn(&Received) -> bool) -> Result<Vec<Open>> {
     // Without a broker nobody can say that all are decided.
     cluster.admin.brokers().await?;
+    cluster.name_lost_brokers().await;
     let open = undecided(cluster, &wanted).await?;
     let ids: BTreeSet<_> = open.iter().filter_map(|message| transaction_of(&message.properties)).collect();
     let (mut given_up, mut bytes) = (Vec::new(), 0);

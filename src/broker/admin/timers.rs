@@ -10,6 +10,8 @@ use crate::proto::body::DataVersion;
 use crate::proto::message::system;
 use crate::proto::QueueOffset;
 
+/// A key of the runtime information, only at metaq: when the last timed message is due.
+pub(crate) const TIMER_LAST_DUE: &str = "timerLastDueTimestamp";
 /// Bytes of a checkpoint: seven numbers, big-endian.
 const CHECKPOINT_SIZE: usize = 56;
 

@@ -337,6 +337,12 @@ impl ConsumerGroups {
 }
 
 impl Member {
+    /// `TOPIC EXPRESSION` for each topic that its application has chosen.
+    pub(crate) fn subscribes_to(&self) -> Vec<String> {
+        let own = self.subscriptions.iter().filter(|(topic, _)| !names::is_retry_topic(topic));
+        own.map(|(topic, subscribed)| format!("{topic} {}", subscribed.data.sub_string)).collect()
+    }
+
     /// Replaces the subscriptions with those of a full heartbeat. The latest heartbeat on a connection counts whatever its
     /// versions are, because they come from the client's clock. True if anything changed.
     fn subscribe(&mut self, data: &ConsumerData) -> bool {

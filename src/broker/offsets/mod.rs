@@ -4,6 +4,7 @@
 //! Written to `consumerOffset.json` every few seconds when dirty; what a crash loses of it is consumed again.
 
 mod follow;
+mod pace;
 mod position;
 mod reset;
 mod snapshot;
@@ -23,6 +24,7 @@ use super::{BrokerError, Effect, QueueKey, Report};
 
 use follow::Following;
 pub use follow::Teller;
+pub(crate) use pace::{Activity, Pace, PACE_WINDOW_MS};
 use position::Position;
 pub use position::{Commit, Who, RESET_GUARD_MS};
 pub use reset::{reset_target, ResetRequest};
@@ -238,6 +240,10 @@ impl OffsetTable {
     /// The committed offset of a queue.
     pub fn committed_offset(&self, group: &str, topic: &str, queue_id: i32) -> Option<i64> {
         self.get(group, (topic, queue_id))?.committed()
+    }
+
+    pub(crate) fn activity(&self, group: &str, topic: &str, queue_id: i32) -> Option<&Activity> {
+        self.get(group, (topic, queue_id))?.activity()
     }
 
     /// Where the group last began a pull.

@@ -12,6 +12,7 @@
 
 use std::sync::Arc;
 
+use super::Activity;
 use crate::env::Millis;
 
 /// How long after its first answer a reset defends itself, and as long again after the group took it up. Old Java
@@ -72,6 +73,8 @@ pub(super) struct Position {
     kept_until: Option<Millis>,
     /// On a slave: it stood above the end of the queue while the master was away.
     beyond_log: bool,
+    /// Since a member has pulled or committed.
+    activity: Option<Box<Activity>>,
 }
 
 #[derive(Debug)]
@@ -138,6 +141,9 @@ impl Position {
             }
         }
         self.committed = Some(offset);
+        if let Who::Member(member) = by {
+            self.active(member, now).on_commit(member, offset, now);
+        }
         Commit::Stored
     }
 
@@ -152,12 +158,25 @@ impl Position {
             }
         }
         self.pulled = Some(from);
+        if let Who::Member(member) = by {
+            self.active(member, now).on_pull(member, now);
+        }
         // Who has not said who it is may be a former owner on a new connection.
         let is_doubtful = by == Who::Other && self.reset.is_some();
         if !is_doubtful && !self.last_puller.as_ref().is_some_and(|last| by.is(last)) {
             self.last_puller = by.client();
         }
         None
+    }
+
+    pub(super) fn activity(&self) -> Option<&Activity> {
+        self.activity.as_deref()
+    }
+
+    #[inline]
+    fn active(&mut self, member: &Arc<str>, now: Millis) -> &mut Activity {
+        let done = self.committed().or(self.pulled).unwrap_or(0);
+        self.activity.get_or_insert_with(|| Box::new(Activity::new(member, done, now)))
     }
 
     pub(super) fn reset(&mut self, target: i64) {

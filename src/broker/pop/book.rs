@@ -122,7 +122,10 @@ impl Book {
         self.with(number, |ledger| {
             let next = ledger.next();
             for (offset, deadline) in messages.into_iter().filter(|(offset, _)| *offset < next) {
-                ledger.put(offset, Open { attempts: 1, token: Token::default(), deadline, stand: Stand::Leased });
+                ledger.put(
+                    offset,
+                    Open { attempts: 1, token: Token::default(), deadline, stand: Stand::Leased, is_returned: false },
+                );
             }
         });
     }

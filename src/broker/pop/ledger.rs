@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::journal::{Hidden, Listed, Op};
 use super::{Holder, BATCH_MAX, INVISIBLE_MS_MAX, SPAN_MAX};
+use crate::broker::offsets::Pace;
 use crate::broker::QueueKey;
 use crate::env::Millis;
 
@@ -72,6 +73,8 @@ pub(super) struct Open {
     pub token: Token,
     pub deadline: Millis,
     pub stand: Stand,
+    /// Its holder has handed it back. Only reports use this, and a new State of the ledger forgets it.
+    pub is_returned: bool,
 }
 
 impl Open {
@@ -90,6 +93,19 @@ impl Open {
     pub(super) fn is_due(&self, now: Millis) -> bool {
         self.is_leased() && self.deadline <= now
     }
+
+    fn has_failed(&self, now: Millis) -> bool {
+        self.is_leased() && (self.attempts > 1 || self.is_returned || self.deadline <= now)
+    }
+}
+
+/// The last delivery of an open message, for reports.
+#[derive(Clone, Copy)]
+pub(crate) struct Delivery {
+    /// By the wall clock.
+    pub at: Millis,
+    pub holder: Option<Holder>,
+    pub is_retried: bool,
 }
 
 /// What a ledger could give to a receive.
@@ -122,6 +138,8 @@ pub(crate) struct Ledger {
     batches: BTreeMap<u64, Batch>,
     /// Open messages of a response that its consumer could not read. Any of them may be the cause, so each goes alone.
     suspects: BTreeSet<u64>,
+    /// Since its first change in this process.
+    pace: Option<Pace>,
 }
 
 /// What one receive got from one queue.
@@ -136,7 +154,7 @@ pub(crate) struct Batch {
 impl Ledger {
     pub(super) fn new(number: Number, group: Arc<str>, queue: QueueKey, next: u64, is_ordered: bool) -> Ledger {
         let (open, deadlines, batches, suspects) = Default::default();
-        Ledger { number, group, queue, next, is_ordered, open, deadlines, batches, suspects }
+        Ledger { number, group, queue, next, is_ordered, open, deadlines, batches, suspects, pace: None }
     }
 
     /// The first offset that was never given out.
@@ -154,7 +172,21 @@ impl Ledger {
         self.open.first_key_value().map_or(self.next, |(offset, _)| *offset)
     }
 
-    pub(super) fn is_ordered(&self) -> bool {
+    /// The open messages that have failed, or have outlasted their lease.
+    pub(crate) fn retrying(&self, now: Millis) -> usize {
+        self.open.values().filter(|open| open.has_failed(now)).count()
+    }
+
+    pub(crate) fn oldest_delivery(&self, now: Millis) -> Option<Delivery> {
+        let (_, open) = self.open.first_key_value()?;
+        Some(Delivery { at: Millis(open.token.pop_time), holder: open.holder(), is_retried: open.has_failed(now) })
+    }
+
+    pub(crate) fn pace(&self) -> Option<&Pace> {
+        self.pace.as_ref()
+    }
+
+    pub(crate) fn is_ordered(&self) -> bool {
         self.is_ordered
     }
 
@@ -274,8 +306,10 @@ impl Ledger {
             }
             Op::Ack { offset, .. } | Op::Bury { offset, .. } => self.ack(offset),
             Op::Change { offset, hidden_ms, .. } => {
-                if let Some(&Open { attempts, token, .. }) = self.get(offset) {
+                if let Some(&Open { attempts, token, stand, is_returned, .. }) = self.get(offset) {
                     self.lease(&Listed { offset, attempts, token, hidden: Hidden::For(hidden_ms) }, moment);
+                    let is_returned = is_returned || matches!(stand, Stand::Renewable(_) | Stand::Held(_));
+                    self.open.entry(offset).and_modify(|open| open.is_returned = is_returned);
                 }
             }
             Op::Expire { below, .. } => {
@@ -283,6 +317,12 @@ impl Ledger {
                 self.next = self.next.max(below);
             }
             Op::State { .. } | Op::Drop { .. } => {}
+        }
+        let (Moment::Live { now, .. } | Moment::Replayed { now, .. }) = moment;
+        let done = self.next.saturating_sub(self.open.len() as u64) as i64;
+        match (&mut self.pace, moment) {
+            (Some(pace), Moment::Live { .. }) => pace.note(done, now),
+            (pace, _) => *pace = Some(Pace::new(done, now)),
         }
     }
 
@@ -298,7 +338,16 @@ impl Ledger {
                 (now, ms.saturating_sub(age_ms).max(at_least), Stand::Leased)
             }
         };
-        self.put(offset, Open { attempts, token, deadline: now.plus(hidden_ms.min(INVISIBLE_MS_MAX) as i64), stand });
+        self.put(
+            offset,
+            Open {
+                attempts,
+                token,
+                deadline: now.plus(hidden_ms.min(INVISIBLE_MS_MAX) as i64),
+                stand,
+                is_returned: false,
+            },
+        );
     }
 
     /// In a FIFO ledger, acks count as a prefix.

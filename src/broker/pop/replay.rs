@@ -77,7 +77,8 @@ impl Replay {
         if gap.end - gap.start > GAP_MAX {
             return false;
         }
-        let open = Open { attempts: 0, token: Token::default(), deadline: self.now, stand: Stand::Leased };
+        let open =
+            Open { attempts: 0, token: Token::default(), deadline: self.now, stand: Stand::Leased, is_returned: false };
         self.book.with(number, |ledger| gap.for_each(|offset| ledger.put(offset, open)));
         true
     }

@@ -169,6 +169,11 @@ impl<L: UnitLog> Timer<L> {
         self.wheel.slots.keys().next().copied()
     }
 
+    /// The last second that somebody waits for.
+    pub(crate) fn last(&self) -> Option<i64> {
+        self.wheel.slots.keys().next_back().copied()
+    }
+
     /// Messages that are being delivered.
     pub fn under_way(&self) -> u64 {
         self.draining.values().map(Drain::under_way).sum()

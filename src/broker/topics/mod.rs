@@ -235,7 +235,7 @@ impl TopicTable {
             return Ok(topic.clone());
         }
         names::validate_topic(send.topic)?;
-        if names::is_retry_topic(send.topic) {
+        if names::is_retry_topic(send.topic) || names::group_of_marks_topic(send.topic).is_some() {
             return self.ensure(send.topic, 1, false, send.sys_flag, wall, out);
         }
         // The setting is about the one template every client names; an operator may have made others.

@@ -1,16 +1,28 @@
 //! The subcommands of `metaq broker`.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::Result;
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 
 use crate::admin::brokers::clean::{self, CleanArgs};
-use crate::admin::brokers::drain::{self, DrainArgs};
+use crate::admin::brokers::drain::{self, DrainArgs, DrainBroker};
 use crate::admin::brokers::inspect::{self, BrokerLagArgs, InspectArgs};
 use crate::admin::brokers::orders::{self, GroupArgs, MemberArgs};
 use crate::admin::brokers::promote::{self, PromoteArgs};
+use crate::admin::definition::Secrets;
+use crate::admin::moving::init::{init, InitArgs};
+use crate::admin::moving::remaining::{remaining, RemainingArgs};
+use crate::admin::moving::replace::{replace, ReplaceWithFile};
+use crate::admin::text::span;
+use crate::admin::{Cluster, Failure};
 use crate::cli::support::command::{Change, Confirm, List};
+use crate::cli::support::output::tell;
+use crate::cli::support::show::ListArgs;
+
+/// Between two rounds of `remaining --wait`, at most.
+const ROUND_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Subcommand)]
 pub enum BrokerCommand {
@@ -34,15 +46,42 @@ pub enum BrokerCommand {
     ///
     /// This clears the write bit of brokerPermission at the master and its slaves. They save it, so it lasts across
     /// restarts and elections, until `metaq broker undrain`.
-    Drain(Change<DrainArgs>),
+    Drain(Change<DrainBroker>),
     /// Route sends to a drained broker again
     Undrain(Change<DrainArgs>),
+    /// Give a new master the topics, groups and users of another broker
+    ///
+    /// Groups get the first offsets of the new queues before those take sends, so none skips a message.
+    Init(Confirm<InitWithSecrets>),
+    /// Move the traffic of a broker, also of one of Apache's, to another one, and wait until it is empty
+    ///
+    /// Clients stay as they are. No message is copied, and nothing is deleted. After an interruption the same line resumes.
+    Replace(Confirm<ReplaceWithFile>),
+    /// Show what a drained broker still has to deliver; exit code 0 only if it can be switched off
+    Remaining(List<AwaitedRemaining>),
     /// Show the lag of all groups on a broker
     Lag(List<BrokerLagArgs>),
     /// List the producers that are connected to a broker
     Producers(List<InspectArgs>),
     /// Delete expired or unused files now
     Clean(Confirm<CleanArgs>),
+}
+
+#[derive(Debug, Args)]
+pub struct InitWithSecrets {
+    #[command(flatten)]
+    args: InitArgs,
+    #[command(flatten)]
+    secrets: Secrets,
+}
+
+#[derive(Debug, Args)]
+pub struct AwaitedRemaining {
+    #[command(flatten)]
+    args: RemainingArgs,
+    /// Go on until nothing is left
+    #[arg(long)]
+    wait: bool,
 }
 
 pub fn run(command: BrokerCommand) -> Result<ExitCode> {
@@ -52,8 +91,47 @@ pub fn run(command: BrokerCommand) -> Result<ExitCode> {
         BrokerCommand::Manual(it) => it.run(orders::manual),
         BrokerCommand::Drain(it) => it.run(drain::drain),
         BrokerCommand::Undrain(it) => it.run(drain::undrain),
+        BrokerCommand::Init(it) => it.run_with(async |cluster, InitWithSecrets { args, secrets }, confirm| {
+            confirm.apply_and_list(init(cluster, args, secrets).await?).await
+        }),
+        BrokerCommand::Replace(it) => it.run(replace),
+        BrokerCommand::Remaining(it) => it.run_with(await_empty),
         BrokerCommand::Lag(it) => it.run(inspect::lag),
         BrokerCommand::Producers(it) => it.run(inspect::producers),
         BrokerCommand::Clean(it) => it.run(clean::clean),
+    }
+}
+
+async fn await_empty(
+    cluster: Cluster,
+    AwaitedRemaining { mut args, wait }: AwaitedRemaining,
+    list: ListArgs,
+) -> Result<()> {
+    let (settle, mut told) = (args.patience.settle, String::new());
+    loop {
+        let found = remaining(&cluster, &args).await?;
+        if found.is_done || !wait && found.left.iter().any(|left| left.blocks) {
+            list.print(found.left)?;
+            if !found.is_done {
+                return Err(Failure::refused(format!("{} cannot be switched off yet", args.broker))
+                    .hint("`--wait` goes on until it can")
+                    .into());
+            }
+            tell!("{} can be switched off", args.broker);
+            return Ok(());
+        }
+        let line = match found.since {
+            Some(_) => format!("nothing is left now; checking again in {}", span(settle.as_millis() as i64)),
+            None => format!("waiting for {}", found.awaited(&args.patience)),
+        };
+        if std::mem::replace(&mut told, line) != told {
+            tell!("{told}");
+        }
+        args.since = found.since.and_then(|since| since.parse().ok());
+        cluster
+            .env
+            .clock
+            .sleep(if args.since.is_some() { settle } else { settle.clamp(ROUND_PAUSE / 50, ROUND_PAUSE) })
+            .await;
     }
 }

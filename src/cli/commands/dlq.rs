@@ -5,15 +5,16 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, Subcommand};
 
+use crate::admin::dead_letters::discard::{discard, DiscardArgs};
 use crate::admin::dead_letters::redrive::{redrive, RedriveArgs};
-use crate::admin::dead_letters::{self, ShowDeadLetters};
+use crate::admin::dead_letters::{self, ListDeadLetters, ListedLetters, ShowDeadLetters};
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Listing;
 use crate::admin::text::words;
-use crate::admin::{Cluster, NoArgs, Partial};
-use crate::cli::support::command::{Confirm, List};
-use crate::cli::support::show::{message_table, ListArgs};
+use crate::admin::{Cluster, Partial};
+use crate::cli::support::command::{Change, Confirm, List};
+use crate::cli::support::show::{message_table, print_json, ListArgs};
 
 #[derive(Debug, Args)]
 pub struct DlqArgs {
@@ -24,16 +25,18 @@ pub struct DlqArgs {
 #[derive(Debug, Subcommand)]
 enum DlqCommand {
     /// List groups that have dead letters
-    List(List<NoArgs>),
+    List(List<ListDeadLetters>),
     /// Show a group's dead letters
     Show(List<ShowDeadLetters>),
+    /// Print a group's dead letters whole, as lines of JSON that `metaq send --input json` reads
+    Export(Change<ListedLetters>),
+    /// Mark dead letters as discarded, so that they are neither listed nor redriven
+    Discard(Confirm<DiscardArgs>),
     /// Redeliver a group's dead letters
     ///
     /// The messages go to the group's retry topic with their retry count reset, so no
-    /// other group receives them. A redrive saves its position, and the next one
-    /// resumes there. With a filter or `--again` the position is neither used nor
-    /// saved, so running the command twice sends twice. Dead letters stay in the DLQ
-    /// until retention deletes them.
+    /// other group receives them. Each is marked as redriven, and is sent again only
+    /// with `--again`. Dead letters stay in the DLQ until retention deletes them.
     ///
     /// While a group consumes in order, brokers move messages sent to its retry topic
     /// back to the DLQ. Stop its consumers first, or use `--to-topic`.
@@ -55,6 +58,15 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
             list.print(queues)
         }),
         DlqCommand::Show(it) => it.run_with(show),
+        DlqCommand::Export(it) => {
+            it.run(async |cluster, args| dead_letters::export(&cluster, &args, |letter| print_json(&letter)).await)
+        }
+        DlqCommand::Discard(it) => it.run_with(async |cluster, args, confirm| {
+            let (body, list) = (args.body, &confirm.list);
+            let done = confirm.apply(discard(cluster, args).await?, |letters| table(letters, body, list)).await?;
+            done.filter(|_| list.json.json).into_iter().for_each(|done| list.json.print(done, &[]));
+            Ok(())
+        }),
         DlqCommand::Redrive(it) => it.run_with(async |cluster, args, confirm| {
             let (body, list) = (args.body, &confirm.list);
             let done = confirm.apply(redrive(cluster, args).await?, |letters| table(letters, body, list)).await?;
@@ -68,11 +80,12 @@ pub fn run(args: DlqArgs) -> Result<ExitCode> {
 }
 
 async fn show(cluster: Cluster, args: ShowDeadLetters, list: ListArgs) -> Result<()> {
-    let (group, max, body) = (args.group.clone(), args.max, args.body);
+    let (group, max, body) = (args.listed.of.group.clone(), args.max, args.body);
     let letters = dead_letters::show(cluster.clone(), args).await?;
     if list.is_table() && !letters.is_empty() {
-        if letters.len() == max {
-            cluster.closing_note("note: there may be more; `--max N` shows them".to_owned());
+        if let Some(cursor) = letters.get(max.saturating_sub(1)).and_then(|last| last.cursor.as_ref()) {
+            cluster
+                .closing_note(format!("note: there may be more; `--after {cursor}` goes on, and `--max N` shows more"));
         }
         cluster.closing_hint("redeliver them to the group with", &words!("dlq redrive {} --dry-run", group));
     }
@@ -81,5 +94,7 @@ async fn show(cluster: Cluster, args: ShowDeadLetters, list: ListArgs) -> Result
 
 /// Where they failed is what tells them apart.
 fn table(letters: Vec<Message>, body: BodyArg, list: &ListArgs) -> Listing {
-    Listing { empty: "no matching dead letters", ..message_table(letters, body, list).titled("topic", "TOPIC") }
+    let has_marked = letters.iter().any(|letter| letter.state != Some("open"));
+    let table = message_table(letters, body, list).titled("topic", "TOPIC");
+    Listing { empty: "no matching dead letters", ..if has_marked { table.titled("state", "STATE") } else { table } }
 }

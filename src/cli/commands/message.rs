@@ -7,8 +7,10 @@ use clap::{Args, Subcommand};
 
 use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::resend::{recall, resend, RecallMessage, Recalled, ResendMessage};
+use crate::admin::messages::search::{search, SearchMessages, SearchPage};
 use crate::admin::messages::trace::{trace, TraceMessage};
 use crate::admin::messages::{self, FindMessages, ShowMessage};
+use crate::admin::record::Listing;
 use crate::admin::text::words;
 use crate::admin::{Cluster, Partial};
 use crate::cli::support::command::{Confirm, List, Show};
@@ -27,6 +29,8 @@ enum MessageCommand {
     Show(Show<ShowMessage>),
     /// Find messages by key
     Find(List<FindMessages>),
+    /// Search the bodies of a topic for a text, one page at a time; `metaq tail --contains` reads to the end
+    Search(List<SearchMessages>),
     /// Show the message trace: which clients sent and consumed a message
     ///
     /// Clients must have tracing enabled (Java: `enableMsgTrace`), and brokers need
@@ -51,6 +55,15 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
     match args.command {
         MessageCommand::Show(it) => it.run(messages::show),
         MessageCommand::Find(it) => it.run_with(find),
+        MessageCommand::Search(it) => it.run_with(async |cluster, args, list| {
+            let body = args.body;
+            let SearchPage { messages, read, left, next } = search(cluster.clone(), args).await?;
+            if let Some(next) = next {
+                cluster
+                    .closing_note(format!("note: read {read} messages, and {left} are left; `--after {next}` goes on"));
+            }
+            list.print(Listing { empty: "no match in this page", ..message_table(messages, body, &list) })
+        }),
         MessageCommand::Trace(it) => it.run(trace),
         MessageCommand::Resend(it) => it.run_with(async |cluster, args, confirm| {
             let table = |messages| message_table(messages, BodyArg::default(), &confirm.list);

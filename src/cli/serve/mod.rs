@@ -1,6 +1,7 @@
 //! `metaq up`, `nameserver`, `broker` and `console`: servers that run until they are asked to stop.
 
 pub mod addresses;
+pub mod apply;
 pub mod args;
 pub mod console;
 mod enforced;
@@ -19,8 +20,9 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{anyhow, Context, Result};
-use futures::future::LocalBoxFuture;
+use futures::future::{select, select_all, Either, LocalBoxFuture};
 
+use self::apply::ApplyAtStart;
 use self::args::{BrokerArgs, NameserverArgs, UpArgs};
 use self::grpc::GrpcArgs;
 use self::own_name::Waited;
@@ -51,6 +53,7 @@ pub fn up(
     args: Given<UpArgs>,
     peers: &PeersArgs,
     secure: &SecureArgs,
+    apply: &ApplyAtStart,
     grpc: GrpcArgs,
     http: HttpArgs,
 ) -> Result<ExitCode> {
@@ -67,7 +70,7 @@ pub fn up(
         // From here on: one that comes while the store is opened must end it in order, too.
         let mut stop = pin!(signals::stop_requested());
         let env = real::env();
-        let broker_address = resolve(&args.broker)?;
+        let (broker_address, definition) = (resolve(&args.broker)?, apply.read(&env)?);
         let nameserver_address = up_nameserver_address(&args, broker_address)?;
         let master = master_member(&env, &args)?;
         let secrets = Secrets::of(&env, &args.data, secure)?;
@@ -99,6 +102,9 @@ pub fn up(
         }
         if let Some(secrets) = &secrets {
             secrets.remember(&env).await?;
+            if let Err(error) = env.disk.create_private_dir(&args.data) {
+                tell!("warning: other local users may read the messages in {}: {error}", args.data.display());
+            }
         }
         let host = Host::of_broker(&configs[0], broker_address)?;
         let http = Http::start(&env, http, broker_address.port() != 0, host, write_talk).await?;
@@ -144,12 +150,23 @@ pub fn up(
             None if has_peers => words!(" -n {}", nameservers),
             None => named(reachable(nameserver.address())),
         };
-        say!("ready       try: metaq send Orders 'a book'{flags}");
-        let code = serve_until_stopped(&members, stop).await?;
+        let applying = Box::pin(apply.run(&env, definition, broker, &nameservers));
+        let code = match select(applying, &mut stop).await {
+            Either::Left((applied, _)) => Some(applied),
+            Either::Right(_) => None,
+        };
+        let code = match code {
+            Some(Ok(())) => {
+                say!("ready       try: metaq send Orders 'a book'{flags}");
+                serve_until_stopped(&members, stop).await
+            }
+            Some(Err(error)) => Err(error.context("the file was not applied")),
+            None => Ok(ExitCode::SUCCESS),
+        };
         // A master hands over through the controllers, and so does their leader, whatever became of the store.
         let stopped = stop_members(members).await;
         nameserver.stop().await;
-        stopped.map(|()| code)
+        stopped.and(code)
     })
 }
 
@@ -389,7 +406,6 @@ pub fn broker(args: BrokerArgs, failover: bool, grpc: GrpcArgs, http: HttpArgs) 
 
 /// Waits until the process is asked to stop, or a broker can go on no longer.
 async fn serve_until_stopped(members: &[BrokerHandle], stop: impl Future<Output = io::Result<()>>) -> Result<ExitCode> {
-    use futures::future::{select, select_all, Either};
     let failed = select_all(members.iter().map(|member| Box::pin(member.failed())));
     match select(Box::pin(stop), failed).await {
         Either::Left((signal, _)) => {

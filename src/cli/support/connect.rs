@@ -59,7 +59,7 @@ impl ClusterArgs {
     }
 }
 
-struct StandardError;
+pub struct StandardError;
 
 impl Caller for StandardError {
     fn note(&self, text: &str) {

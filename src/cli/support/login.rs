@@ -15,7 +15,6 @@ use crate::env::real;
 
 /// Where the NameServer is if nothing says otherwise.
 pub const DEFAULT_NAMESERVER: &str = "127.0.0.1:9876";
-const SECRET_FILE_BYTES_MAX: usize = 4096;
 const HEADING: &str = "Connection";
 
 /// All that a context can hold. It has no secret, only the path of one.
@@ -189,14 +188,7 @@ impl Login {
 
 /// The first line of a file or pipe.
 pub fn read_secret(path: &Path) -> Result<String> {
-    let unreadable = || format!("cannot read the secret in {}", path.display());
-    let bytes = real::env().disk.read_to_end(path, SECRET_FILE_BYTES_MAX).with_context(unreadable)?;
-    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let line = text
-        .as_deref()
-        .and_then(|text| text.trim_start_matches('\u{feff}').split(['\r', '\n']).next())
-        .filter(|line| !line.is_empty());
-    Ok(line.context("its first line is empty or not UTF-8").with_context(unreadable)?.to_owned())
+    crate::admin::users::read_secret(&*real::env().disk, path)
 }
 
 /// Asks at the terminal, without echo.

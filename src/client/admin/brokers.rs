@@ -17,6 +17,8 @@ pub(crate) struct MissedMasters {
     pub read_from_slave: BTreeSet<String>,
     /// A change was not made there.
     pub unchanged: BTreeSet<String>,
+    /// The addresses of NameServers that lack a change which others have.
+    pub nameservers: BTreeSet<String>,
 }
 
 impl Admin {

@@ -58,7 +58,7 @@ impl Admin {
     pub async fn group_configs(&self, group: &str) -> Result<BTreeMap<String, SubscriptionGroupConfig>, Error> {
         let mut configs = BTreeMap::new();
         for broker in self.brokers().await? {
-            let config = self.groups_on(&broker).await?.remove(group);
+            let config = self.group_settings(&broker, group).await?.config;
             configs.extend(config.map(|config| (broker.broker_name, config)));
         }
         Ok(configs)

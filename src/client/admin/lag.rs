@@ -32,13 +32,10 @@ impl GroupLag {
         self.queues.values().map(GroupLag::in_flight_of).sum()
     }
 
-    pub(crate) fn in_flight_of(queue: &OffsetWrapper) -> i64 {
+    fn in_flight_of(queue: &OffsetWrapper) -> i64 {
         (queue.pull_offset.min(queue.broker_offset) - queue.consumer_offset).max(0)
     }
 }
-
-/// By queue, the messages that retention deleted before a group consumed them.
-pub(crate) type Expired = BTreeMap<MessageQueue, i64>;
 
 impl Admin {
     /// A group's lag in one topic, or in all topics that it consumes, including its retry topic.
@@ -46,13 +43,9 @@ impl Admin {
     /// # Errors
     /// As [`Admin::groups`].
     pub async fn lag(&self, group: &str, topic: Option<&str>) -> Result<GroupLag, Error> {
-        Ok(self.lag_and_expired(group, topic).await?.0)
-    }
-
-    pub(crate) async fn lag_and_expired(&self, group: &str, topic: Option<&str>) -> Result<(GroupLag, Expired), Error> {
         let header = GetConsumeStats { consumer_group: group.into(), topic: topic.map(Into::into), topic_list: None };
         let command = Command::request(request::GET_CONSUME_STATS).with_ext(&header);
-        let (mut lag, mut expired) = (GroupLag::default(), Expired::new());
+        let mut lag = GroupLag::default();
         for broker in self.brokers().await? {
             let mut stats: ConsumeStats = read_body(&self.read(&broker, &command).await?)?;
             // The response does not say where queues begin.
@@ -68,7 +61,6 @@ impl Admin {
                     let Some(at) = stats.offset_table.get_mut(&queue) else { continue };
                     let first = ends.min_offset.min(at.broker_offset);
                     if first > at.consumer_offset.max(0) {
-                        expired.insert(queue, first - at.consumer_offset.max(0));
                         (at.consumer_offset, at.pull_offset) = (first, at.pull_offset.max(first));
                     }
                 }
@@ -76,6 +68,6 @@ impl Admin {
             lag.queues.extend(stats.offset_table);
             lag.consume_tps += stats.consume_tps;
         }
-        Ok((lag, expired))
+        Ok(lag)
     }
 }

@@ -1,5 +1,7 @@
 //! Masters and slaves, and brokers that are missing from the routes.
 
+use std::collections::BTreeSet;
+
 use futures::future::join_all;
 
 use super::Admin;
@@ -53,6 +55,22 @@ impl Admin {
         brokers.sort_by(|a, b| (&a.address, b.lost).cmp(&(&b.address, a.lost)));
         brokers.dedup_by(|a, b| a.address == b.address);
         brokers
+    }
+
+    /// The broker names of which no member is left in the routes, as far as one NameServer knows.
+    pub(crate) async fn lost_brokers(&self) -> BTreeSet<String> {
+        let answer = self.client.ask_nameservers(Command::request(own_request::GET_UNROUTED_BROKERS)).await;
+        let unrouted: Vec<UnroutedBroker> = answer.and_then(|answer| read_body(&answer)).unwrap_or_default();
+        let is_meant = |it: &UnroutedBroker| {
+            let (broker_name, cluster) = (it.broker_name.clone(), it.cluster.clone());
+            it.lost && self.client.scope.holds(&BrokerData { broker_name, cluster, ..BrokerData::default() })
+        };
+        let mut lost: BTreeSet<_> = unrouted.into_iter().filter(is_meant).map(|broker| broker.broker_name).collect();
+        if !lost.is_empty() {
+            let registered = self.clusters().await.unwrap_or_default().broker_addr_table;
+            lost.retain(|name| !registered.contains_key(name));
+        }
+        lost
     }
 
     /// Has every NameServer forget the lost broker at `address`. Returns how many of them remembered it.

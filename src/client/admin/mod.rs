@@ -10,8 +10,10 @@ mod modes;
 mod nameservers;
 mod offsets;
 mod order;
+mod reports;
 mod servers;
 mod statistics;
+mod tables;
 mod topics;
 mod transactions;
 mod users;
@@ -28,11 +30,11 @@ use crate::proto::body::{ClusterInfo, TopicRouteData};
 use crate::proto::pages::{Paged, Pages, PAGE_BYTES};
 use crate::proto::remoting::Command;
 pub(crate) use controllers::Controllers;
-pub(crate) use lag::Expired;
 pub use lag::GroupLag;
-#[cfg(feature = "tokio")]
+#[cfg(feature = "operations")]
 pub(crate) use messages::Search;
 pub use offsets::ResetTo;
+pub(crate) use reports::IN_FLIGHT;
 pub use statistics::TopicTraffic;
 
 /// How long a server may take to change something. One of Apache's brokers writes a file and tells all NameServers first, one
@@ -106,8 +108,12 @@ impl Admin {
 
     /// A whole table of a broker, in pages if it knows of pages.
     async fn pages<T: Paged>(&self, address: &str, code: i32) -> Result<T, Error> {
+        self.pages_of(address, &Command::request(code)).await
+    }
+
+    async fn pages_of<T: Paged>(&self, address: &str, request: &Command) -> Result<T, Error> {
         let malformed = |what: String| Error::Malformed { address: address.to_owned(), what };
-        let mut pages = Pages::new(code, PAGE_BYTES);
+        let mut pages = Pages::of(request.clone(), PAGE_BYTES);
         let mut next = Some(pages.first());
         while let Some(command) = next {
             next = pages.take(&self.ask(address, command).await?).map_err(|error| malformed(error.to_string()))?;

@@ -78,11 +78,31 @@ impl Admin {
         self.tell_nameservers(Command::request(request::DELETE_KV_CONFIG).with_ext(&header)).await
     }
 
+    /// Tells all NameServers, also after one has failed.
     pub(super) async fn tell_nameservers(&self, command: Command) -> Result<(), Error> {
-        for address in self.client.nameservers.addresses() {
-            self.tell(address, command.clone()).await?;
+        self.tell_responding_nameservers(command).await?.map_or(Ok(()), Err)
+    }
+
+    /// Succeeds if any has made the change and none has refused it, with the error of one that did not respond.
+    pub(super) async fn tell_responding_nameservers(&self, command: Command) -> Result<Option<Error>, Error> {
+        let (addresses, mut silent) = (self.client.nameservers.addresses(), BTreeMap::new());
+        for address in addresses {
+            match self.tell(address, command.clone()).await {
+                Err(refusal @ Error::Refused { .. }) => return Err(refusal),
+                told => silent.extend(told.err().map(|error| (address.clone(), error))),
+            }
         }
-        Ok(())
+        let is_changed = addresses.iter().any(|address| !silent.contains_key(address));
+        self.missed_masters().nameservers.extend(silent.keys().filter(|_| is_changed).cloned());
+        match silent.into_values().next() {
+            Some(error) if !is_changed => Err(error),
+            error => Ok(error),
+        }
+    }
+
+    /// The fixed queues of all topics, also at brokers outside the client's scope.
+    pub(crate) async fn every_fixed_queues(&self) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Error> {
+        Ok(self.kv_pairs(NAMESPACE).await?.into_iter().map(|(topic, queues)| (topic, parse(&queues))).collect())
     }
 }
 

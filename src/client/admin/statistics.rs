@@ -1,6 +1,6 @@
 //! Brokers, looked into.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Admin;
 use crate::client::error::Error;
@@ -58,14 +58,28 @@ impl Admin {
         let groups = self.groups_of_topic(topic).await?;
         let mut traffic = TopicTraffic::default();
         for broker in self.brokers_of(topic).await? {
-            let stored = self.counted(&broker, "TOPIC_PUT_NUMS", topic).await?;
-            traffic.in_per_second += stored.stats_minute.tps;
-            traffic.in_day += stored.stats_day.sum;
-            for group in &groups {
-                let given = self.counted(&broker, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
-                traffic.out_per_second += given.stats_minute.tps;
-                traffic.out_day += given.stats_day.sum;
-            }
+            let of_broker = self.traffic_on(&broker, topic, &groups).await?;
+            traffic.in_per_second += of_broker.in_per_second;
+            traffic.in_day += of_broker.in_day;
+            traffic.out_per_second += of_broker.out_per_second;
+            traffic.out_day += of_broker.out_day;
+        }
+        Ok(traffic)
+    }
+
+    pub(super) async fn traffic_on(
+        &self,
+        broker: &BrokerData,
+        topic: &str,
+        groups: &BTreeSet<String>,
+    ) -> Result<TopicTraffic, Error> {
+        let stored = self.counted(broker, "TOPIC_PUT_NUMS", topic).await?;
+        let mut traffic =
+            TopicTraffic { in_per_second: stored.stats_minute.tps, in_day: stored.stats_day.sum, ..Default::default() };
+        for group in groups {
+            let given = self.counted(broker, "GROUP_GET_NUMS", &format!("{topic}@{group}")).await?;
+            traffic.out_per_second += given.stats_minute.tps;
+            traffic.out_day += given.stats_day.sum;
         }
         Ok(traffic)
     }

@@ -95,7 +95,10 @@ impl Admin {
     pub async fn delete_topic(&self, topic: &str) -> Result<(), Error> {
         self.delete_topic_and_routes(topic).await?;
         // A topic of that name that is made later begins without them.
-        self.unfix_queues(topic).await
+        match self.fixed_queues(topic).await? {
+            Some(_) => self.unfix_queues(topic).await,
+            None => Ok(()),
+        }
     }
 
     /// [`Admin::delete_topic`], but its fixed queues stay, as after RocketMQ's `deleteTopic`.
@@ -113,10 +116,8 @@ impl Admin {
         let header =
             DeleteTopicInNamesrv { topic: topic.into(), cluster_name: scope.cluster.as_deref().map(Into::into) };
         let command = Command::request(request::DELETE_TOPIC_IN_NAMESRV).with_ext(&header);
-        for address in self.client.nameservers.addresses() {
-            self.tell(address, command.clone()).await?;
-        }
-        Ok(())
+        // A NameServer that is down has no routes, and gets them from the brokers at its start.
+        self.tell_responding_nameservers(command).await.map(drop)
     }
 
     /// The first and next offset of each queue, and the store time of its newest message.
@@ -133,7 +134,7 @@ impl Admin {
         Ok(all)
     }
 
-    pub(super) async fn topic_stats_on(&self, broker: &BrokerData, topic: &str) -> Result<TopicStatsTable, Error> {
+    pub(crate) async fn topic_stats_on(&self, broker: &BrokerData, topic: &str) -> Result<TopicStatsTable, Error> {
         let header = GetTopicStatsInfo { topic: topic.into() };
         read_body(&self.read(broker, &Command::request(request::GET_TOPIC_STATS_INFO).with_ext(&header)).await?)
     }

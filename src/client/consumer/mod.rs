@@ -26,7 +26,7 @@ mod poll;
 mod pull;
 mod push;
 mod rebalance;
-#[cfg(feature = "tokio")]
+#[cfg(feature = "operations")]
 mod scanner;
 mod scheduled;
 mod seek;
@@ -38,7 +38,7 @@ pub use listener::{Action, OrderlyAction};
 pub use poll::{PullConsumer, PullConsumerBuilder};
 pub(super) use pull::wants;
 pub use push::{PushConsumer, PushConsumerBuilder};
-#[cfg(feature = "tokio")]
+#[cfg(feature = "operations")]
 pub(crate) use scanner::Scanner;
 pub use scheduled::{NextPull, ScheduledConsumer};
 pub use seek::Position;

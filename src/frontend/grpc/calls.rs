@@ -87,8 +87,9 @@ impl Call {
 
     /// Logs a refusal, and returns its status.
     pub(super) fn refuse(&self, denied: &Denied) -> Status {
-        if let Some(Ticket { caller, code, .. }) = &self.ticket {
+        if let Some(Ticket { caller, code, needs, .. }) = &self.ticket {
             self.node().access.audit.refused(caller.peer, caller.name(), *code, denied);
+            self.node().access.audit.refused_consumer(caller.peer, needs, denied);
         }
         Status::refusal(code::UNAUTHORIZED, denied.to_string())
     }

@@ -22,6 +22,9 @@ const IN_FLIGHT: Name =
     ("rocketmq_consumer_inflight_messages", "Messages delivered and not committed or acknowledged.");
 const READY: Name = ("rocketmq_consumer_ready_messages", "Messages not pulled yet.");
 const READY_AGE: Name = ("rocketmq_consumer_queueing_latency", "Age of the oldest message not pulled yet, in ms.");
+const FAILURES: Name =
+    ("metaq_consumer_failures_total", "Messages that the group sent back, or that POP delivered again.");
+const RETRIES: Name = ("metaq_consumer_retry_waiting_messages", "Failed messages that wait for their next delivery.");
 const PRODUCERS: Name = ("rocketmq_producer_connections", "Producer connections, once for each of their groups.");
 const CONSUMERS: Name = ("rocketmq_consumer_connections", "Connections of the group's members.");
 
@@ -62,13 +65,17 @@ fn traffic(report: &mut Report, Backend { node, tables, .. }: &Backend) {
             }
         }
         report.counter(DEAD_LETTERS, &labels, totals.dead_letters as f64);
+        report.counter(FAILURES, &labels, totals.failures as f64);
     }
 }
 
 /// Only masters report lag, so that a sum over brokers counts it once.
-fn lag(report: &mut Report, Backend { node, log, tables, .. }: &Backend) {
+fn lag(report: &mut Report, Backend { node, log, tables, retries, .. }: &Backend) {
     if node.role.is_slave() {
         return;
+    }
+    for (group, waiting) in retries.count(node, log, tables, None) {
+        report.gauge(RETRIES, &[("consumer_group", &group)], waiting as f64);
     }
     let groups: Vec<Arc<str>> = tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
     for group in groups {

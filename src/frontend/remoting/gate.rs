@@ -115,7 +115,8 @@ pub(super) fn check<'a>(
     let caller = rules.authenticate(source, code, name, is_by).map_err(refused)?;
     let needs = needs(code, &head.ext, body).map_err(|unfit| unfit.response(code))?;
     for need in needs.iter().filter(|need| !matches!(need, Need::Message { .. })) {
-        rules.permit(&caller, code, need).map_err(refused)?;
+        let permitted = rules.permit(&caller, code, need);
+        permitted.inspect_err(|denied| access.audit.refused_consumer(peer, &needs, denied)).map_err(refused)?;
     }
     if let Some(what) = describe_change(code, &needs) {
         access.audit.permitted(source, caller.name(), code, &what);
@@ -126,6 +127,7 @@ pub(super) fn check<'a>(
 /// Logs the refusal of a request that was admitted, and returns its response.
 pub(super) fn refuse(access: &AccessControl, ticket: &Ticket, denied: &Denied) -> Response {
     access.audit.refused(ticket.caller.source(), ticket.caller.name(), ticket.code, denied);
+    access.audit.refused_consumer(ticket.caller.peer, &ticket.needs, denied);
     denial(denied)
 }
 

@@ -1,7 +1,8 @@
-// A message's body as text, JSON or hex.
+// A message's body as text in UTF-8 or GBK, as JSON, or as hex.
 
 import { button, fill, h, switcher } from "./dom.js";
 import { bytes, cut } from "./format.js";
+import { t } from "./language.js";
 
 /** @typedef {string | {base64: string}} Body Bytes that are not UTF-8 come as base64. */
 
@@ -17,9 +18,22 @@ const INDENT_MAX = 32;
 const bytesOf = (body) =>
   typeof body === "string" ? new TextEncoder().encode(body) : Uint8Array.from(atob(body.base64), (c) => c.charCodeAt(0));
 
+/** The text of bytes that are valid GBK without control characters.
+ * @param {Uint8Array} data @param {boolean} isTruncated */
+function gbkText(data, isTruncated) {
+  try {
+    const text = new TextDecoder("gbk", { fatal: true }).decode(data, { stream: isTruncated });
+    return /[^\P{Cc}\t\r\n]/u.test(text) ? null : text;
+  } catch {
+    return null;
+  }
+}
+
 /** @param {{body: Body, bodyTruncated: boolean}} message */
-export const preview = ({ body, bodyTruncated }) =>
-  typeof body === "string" ? cut(body, PREVIEW_MAX) : `binary, ${bodyTruncated ? "more than " : ""}${bytes(atob(body.base64).length)}`;
+export function preview({ body, bodyTruncated }) {
+  const text = typeof body === "string" ? body : gbkText(bytesOf(body), bodyTruncated);
+  return text === null ? t(bodyTruncated ? "binary, more than {0}" : "binary, {0}", bytes(bytesOf(body).length)) : cut(text, PREVIEW_MAX);
+}
 
 /** @param {string} text */
 function isJson(text) {
@@ -61,10 +75,10 @@ function hex(data) {
   return lines.join("\n");
 }
 
-/** @param {Uint8Array<ArrayBuffer>} data @param {string} name */
-function download(data, name) {
-  const href = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
-  h("a", { href, download: `${name}.bin` }).click();
+/** @param {BlobPart[]} parts @param {string} name */
+export function download(parts, name) {
+  const href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
+  h("a", { href, download: name }).click();
   URL.revokeObjectURL(href);
 }
 
@@ -74,12 +88,13 @@ export function bodyViewer(body, name) {
   const text = typeof body === "string" ? body : new TextDecoder().decode(data);
   const hasJson = text.length <= TEXT_MAX && isJson(text);
   const [output, size] = [h("pre", { tabIndex: 0 }), h("span", "muted grow")];
-  const first = hasJson ? "JSON" : typeof body === "string" ? "Text" : "Hex";
-  const forms = switcher(hasJson ? ["Text", "JSON", "Hex"] : ["Text", "Hex"], first, (form) => {
-    const isCut = form === "Hex" ? data.length > HEX_MAX : text.length > TEXT_MAX;
+  const first = hasJson ? "JSON" : typeof body === "string" ? "Text" : gbkText(data, false) === null ? "Hex" : "GBK";
+  const forms = switcher(["Text", ...(hasJson ? ["JSON"] : []), "GBK", "Hex"], first, (form) => {
+    const shown = form === "GBK" ? new TextDecoder("gbk").decode(data) : text;
+    const isCut = form === "Hex" ? data.length > HEX_MAX : shown.length > TEXT_MAX;
     output.className = form.toLowerCase();
-    size.textContent = bytes(data.length) + (isCut ? "; only the beginning is shown" : "");
-    fill(output, form === "JSON" ? indented(text) : form === "Hex" ? hex(data.subarray(0, HEX_MAX)) : text.slice(0, TEXT_MAX));
+    size.textContent = isCut ? t("{0}; only the beginning is shown", bytes(data.length)) : bytes(data.length);
+    fill(output, form === "JSON" ? indented(text) : form === "Hex" ? hex(data.subarray(0, HEX_MAX)) : shown.slice(0, TEXT_MAX));
   });
-  return h("div", "", h("div", "toolbar", forms, size, button("Download", () => download(data, name))), output);
+  return h("div", "", h("div", "toolbar", forms, size, button("Download", () => download([data], `${name}.bin`))), output);
 }

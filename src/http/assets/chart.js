@@ -2,6 +2,7 @@
 
 import { fill, h } from "./dom.js";
 import { number, short, time } from "./format.js";
+import { t } from "./language.js";
 
 const [WIDTH, HEIGHT] = [600, 100];
 const [SPAN_MIN_MS, SPAN_MAX_MS] = [30_000, 600_000];
@@ -33,8 +34,8 @@ export class Chart {
 
   /** @param {string[]} names one for each line, at most two */
   constructor(...names) {
-    this.#names = names;
-    this.#plot.ariaLabel = `${names.join(" and ")} over time`;
+    this.#names = names.map((name) => t(name));
+    this.#plot.ariaLabel = t("{0} over time", this.#names.join(t(" and ")));
     this.#plot.onpointermove = this.#plot.onpointerleave = (event) => {
       const { left, width } = this.#plot.getBoundingClientRect();
       this.#pointer = event.type === "pointermove" ? (event.clientX - left) / width : null;

@@ -1,10 +1,11 @@
 // Dead letters: the groups that have some, and those of one group.
 
-import { path } from "./api.js";
-import { LISTED_BYTES, preview } from "./body.js";
-import { ask, confirmPlan } from "./dialog.js";
-import { action, badge, card, field, h, input, link, mono } from "./dom.js";
+import { ApiError, call, path } from "./api.js";
+import { download, LISTED_BYTES, preview } from "./body.js";
+import { ask, confirmPlan, toast } from "./dialog.js";
+import { action, badge, button, card, field, h, input, link, mono, select } from "./dom.js";
 import { number } from "./format.js";
+import { t } from "./language.js";
 import { messageColumns } from "./message.js";
 import { Table } from "./table.js";
 import { heading, SLOW_POLL_MS } from "./view.js";
@@ -12,44 +13,79 @@ import { heading, SLOW_POLL_MS } from "./view.js";
 /** @import {Params} from "./api.js" */
 /** @import {Message} from "./message.js" */
 /** @import {View} from "./view.js" */
+/** @typedef {Message & {state: string, cursor: string}} Letter */
 
-/** The most dead letters that are redriven at once: a plan lists them all. */
+/** The most dead letters that are redriven or discarded at once: a plan lists them all. */
 const LETTERS_MAX = 1000;
 const LISTED = 100;
+const EXPORT_BYTES_MAX = 256 << 20;
+/** @type {[string, string][]} */
+const STATES = [["", "All but discarded"], ["open", "not redriven"], ["redriven", "redriven"], ["discarded", "discarded"]];
 
-/** @param {string} group @param {Params} params @param {() => void} done */
-const redrive = (group, params, done) =>
-  confirmPlan("Redrive", ["POST", path`/dead-letters/${group}/redrive`, { ...params, bodyMax: LISTED_BYTES }], [
+/** @param {"Redrive" | "Discard"} verb @param {string} group @param {Params} params @param {() => void} done */
+const settle = (verb, group, params, done) =>
+  confirmPlan(verb, ["POST", path`/dead-letters/${group}/${verb.toLowerCase()}`, { ...params, bodyMax: LISTED_BYTES }], [
     { title: "Stored", key: "stored", kind: "time wide" },
     { title: "Topic", key: "topic" },
     { title: "Body", kind: "clip", cell: ({ body, bodyTruncated }) => mono(preview({ body, bodyTruncated })) },
   ], done);
 
+const limit = () => input({ type: "number", min: "1", max: String(LETTERS_MAX), required: true, value: String(LISTED) });
+
 /** @param {string} group @param {Params} filter @param {() => void} done */
-function redriveMany(group, filter, done) {
-  const toTopic = input({ placeholder: "The group's retry topic" });
-  const max = input({ type: "number", min: "1", max: String(LETTERS_MAX), required: true, value: String(LISTED) });
-  const again = input({ type: "checkbox" });
-  const choice = Object.values(filter).some(Boolean)
-    ? h("p", "", "Redrives the dead letters that match the filter, including those redriven before.")
+function redriveMany(group, { state, ...filter }, done) {
+  const [max, toTopic, again] = [limit(), input({ placeholder: t("The group's retry topic") }), input({ type: "checkbox" })];
+  const discarded = state === "discarded";
+  const choice = discarded
+    ? h("p", "", t("Redrives the discarded letters that match the filter."))
     : field("Include those redriven before", again);
-  ask(`Redrive for ${group}`, [field("At most", max), field("Send to topic", toTopic), choice], "Preview", async () => {
-    await redrive(group, { ...filter, max: max.valueAsNumber, toTopic: toTopic.value, again: again.checked }, done);
+  ask(t("Redrive for {0}", group), [field("At most", max), field("Send to topic", toTopic), choice], "Preview", async () => {
+    await settle("Redrive", group, { ...filter, max: max.valueAsNumber, toTopic: toTopic.value, again: again.checked, discarded }, done);
     return false;
   });
 }
 
+/** @param {string} group @param {Params} filter @param {() => void} done */
+function discardMany(group, filter, done) {
+  const max = limit();
+  const effect = h("p", "", t("Letters that match the filter are hidden and not redriven. They stay until retention deletes them."));
+  ask(t("Discard for {0}", group), [effect, field("At most", max)], "Preview", async () => {
+    await settle("Discard", group, { ...filter, max: max.valueAsNumber }, done);
+    return false;
+  });
+}
+
+/** Downloads the letters whole, as lines that `metaq send --input json` reads.
+ * @param {View} view @param {string} group @param {Params} filter */
+async function exportAll(view, group, filter) {
+  let [lines, size, max, after] = [/** @type {string[]} */ ([]), 0, LETTERS_MAX, ""];
+  while (size <= EXPORT_BYTES_MAX) {
+    try {
+      const { data } = await call("GET", path`/dead-letters/${group}`, { ...filter, max, after }, view.signal);
+      if (!data.length) return download(lines, `${group}.jsonl`);
+      const text = data.map((/** @type {Letter} */ letter) => `${JSON.stringify({ ...letter, cursor: undefined })}\n`).join("");
+      [lines, size, after] = [[...lines, text], size + text.length, data.at(-1).cursor];
+    } catch (error) {
+      // The letters are too large for one response.
+      if (!(error instanceof ApiError && error.status === 400 && max > 1)) throw error;
+      max = Math.ceil(max / 10);
+    }
+  }
+  throw new Error(t("These are more than 256 MiB. Use `metaq dlq export`."));
+}
+
 /** @param {View} view */
 export function deadLettersPage(view) {
-  /** @type {Table<{group: string, messages: number, new: number, newest: number | null}>} */
+  /** @type {Table<{group: string, messages: number, new: number, discarded: number, newest: number | null}>} */
   const table = new Table([
     { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/dead-letters/${group}`, group) },
     { title: "Messages", key: "messages", kind: "number" },
     { title: "Not redriven", key: "new", kind: "number", cell: (row) => badge(number(row.new), row.new ? "warn" : "") },
+    { title: "Discarded", key: "discarded", kind: "number wide" },
     { title: "Newest", key: "newest", kind: "time wide" },
   ], { empty: "No dead letters. A message lands here when a group has failed all its retries.", search: "Search groups" });
   return [
-    heading("Dead letters"),
+    heading(t("Dead letters")),
     card("", view.panel([table.element], async (get) => table.show(await get("/dead-letters")), SLOW_POLL_MS)),
   ];
 }
@@ -57,31 +93,56 @@ export function deadLettersPage(view) {
 /** @param {View} view @param {URLSearchParams} _ @param {string} group */
 export function groupDeadLettersPage(view, _, group) {
   const [topic, key, tag, contains] = [input(), input(), input(), input({ type: "search" })];
+  const state = select(STATES);
   /** @type {Params} */
   let filter = {};
+  /** The cursor before each page that has led to this one. @type {string[]} */
+  let trail = [];
+  let last = "";
   const form = h("form", "search", h("div", "row", field("Body contains", contains), field("Topic", topic), field("Key", key),
-    field("Tag", tag), h("button", "", "Filter")));
+    field("Tag", tag), field("State", state), h("button", "", t("Filter"))));
   form.onsubmit = (event) => {
     event.preventDefault();
-    filter = { topic: topic.value, key: key.value, tag: tag.value, contains: contains.value };
+    [filter, trail] = [{ topic: topic.value, key: key.value, tag: tag.value, contains: contains.value, state: state.value }, []];
+    discard.hidden = state.value === "discarded";
     view.refresh();
   };
-  const [stored, , , ...rest] = messageColumns(`%DLQ%${group}`);
-  /** @type {Table<Message>} */
+  /** @param {Letter} letter */
+  const buttons = ({ offsetId: id, state }) => h("div", "",
+    action(state === "redriven" ? "Redrive again" : "Redrive", () =>
+      settle("Redrive", group, { id, again: state === "redriven", discarded: state === "discarded" }, view.refresh)),
+    state !== "discarded" && action("Discard", () => settle("Discard", group, { id }, view.refresh), "danger wide"));
+  const [stored, , , ...rest] = /** @type {import("./table.js").Column<Letter>[]} */ (messageColumns(`%DLQ%${group}`));
+  /** @type {Table<Letter>} */
   const table = new Table([
     stored,
+    { title: "State", key: "state", kind: "wide", cell: ({ state }) => (state === "open" ? badge("not redriven", "warn") : badge(state)) },
     { title: "Topic", key: "topic", kind: "wide" },
     ...rest,
-    { title: "", kind: "buttons", cell: ({ offsetId }) => action("Redrive", () => redrive(group, { id: offsetId }, view.refresh)) },
-  ], { empty: "No dead letters match." });
-  const more = h("p", "muted foot", `These are the oldest ${LISTED}. Filter to see others.`);
+    { title: "", kind: "buttons", cell: buttons },
+  ], { empty: "No dead letters match.", pageRows: LISTED });
+  /** @param {string[]} cursors */
+  const turn = (cursors) => {
+    trail = cursors;
+    view.refresh();
+  };
+  const [previous, next] = [button("Previous", () => turn(trail.slice(0, -1))), button("Next", () => turn([...trail, last]))];
+  const range = h("span");
+  const pager = h("div", "pager", range, previous, next);
+  const discard = action("Discard…", () => discardMany(group, filter, view.refresh), "danger");
   return [
-    heading(group, ["/dead-letters", "Dead letters"], action("Redrive…", () => redriveMany(group, filter, view.refresh), "primary")),
+    heading(group, ["/dead-letters", t("Dead letters")],
+      button("Export", () => exportAll(view, group, filter).catch((error) => view.signal.aborted || toast(error.message, true))),
+      discard, action("Redrive…", () => redriveMany(group, filter, view.refresh), "primary")),
     card("", form),
-    card("", view.panel([table.element, more], async (get) => {
-      const letters = await get(path`/dead-letters/${group}`, { ...filter, max: LISTED, bodyMax: LISTED_BYTES });
-      more.hidden = letters.length < LISTED;
-      table.show(letters);
+    card("", view.panel([table.element, pager], async (get) => {
+      const wanted = { ...filter, max: LISTED + 1, after: trail.at(-1), bodyMax: LISTED_BYTES };
+      const found = /** @type {Letter[]} */ (await get(path`/dead-letters/${group}`, wanted));
+      last = found[LISTED - 1]?.cursor;
+      [previous.disabled, next.disabled] = [!trail.length, found.length <= LISTED];
+      pager.hidden = previous.disabled && next.disabled;
+      range.textContent = t("Page {0}", trail.length + 1);
+      table.show(found.slice(0, LISTED));
     })),
   ];
 }

@@ -2,6 +2,8 @@
 
 import { call, warnings } from "./api.js";
 import { button, byId, failure, fill, h, prose, warning } from "./dom.js";
+import { inOwnZone } from "./format.js";
+import { sentence, t } from "./language.js";
 import { Table } from "./table.js";
 
 /** @import {Params} from "./api.js" */
@@ -12,8 +14,8 @@ const TOAST_MS = 6000;
 const TOASTS_MAX = 3;
 const DRY_RUN = "dry run: nothing was changed; this would ";
 
-/** @param {string} ariaLabel @param {() => void} onclick @returns {HTMLElement} */
-const cross = (ariaLabel, onclick) => Object.assign(button("×", onclick, "plain"), { ariaLabel });
+/** @param {string} label @param {() => void} onclick @returns {HTMLElement} */
+const cross = (label, onclick) => Object.assign(button("×", onclick, "plain"), { ariaLabel: t(label) });
 
 /** Reports a result. A warning stays until it is dismissed.
  * @param {string} text */
@@ -31,7 +33,7 @@ export async function change(method, route, params) {
   const { data, notes } = await call(method, route, params);
   const warned = warnings(notes);
   const results = notes.filter((note) => !note.startsWith("hint:") && !warned.includes(note));
-  if (results.length) toast(results.join("\n"));
+  if (results.length) toast(results.map(inOwnZone).join("\n"));
   if (warned.length) toast(warned.join("\n"), true);
   return data;
 }
@@ -73,7 +75,7 @@ export function form(content, buttons, submit) {
  * @param {string} title @param {Child[]} content @param {string} verb @param {() => Promise<unknown>} submit */
 export function ask(title, content, verb, submit, isDestructive = false) {
   const cancel = button("Cancel", () => dialog.close());
-  const confirm = h("button", isDestructive ? "primary danger" : "primary", verb);
+  const confirm = h("button", isDestructive ? "primary danger" : "primary", t(verb));
   const element = form(content, [cancel, confirm], async () => {
     if ((await submit()) !== false) dialog.close();
   });
@@ -93,16 +95,17 @@ export async function confirmPlan(verb, [method, route, params], columns, done) 
     if (location.hash !== page) return;
     const what = notes.find((note) => note.startsWith(DRY_RUN))?.slice(DRY_RUN.length);
     if (!what && !data?.length) {
-      modal(verb, h("p", "", notes[0] ?? "There is nothing to change."));
+      modal(t(verb), h("p", "", ...prose(notes[0] ?? t("There is nothing to change."))));
       return;
     }
     const plan = data?.length > 0 && h("div", "card", new Table(columns, { empty: "" }).show(data));
-    ask(`${verb}?`, [what && h("p", "", `This will ${what}.`), ...warnings(notes).map(warning), plan], verb, async () => {
+    const effect = what && h("p", "", t("This will {0}.", sentence(inOwnZone(what))));
+    ask(t("{0}?", t(verb)), [effect, ...warnings(notes).map(warning), plan], verb, async () => {
       await change(method, route, params);
       closeDialogs();
       done();
     }, true);
   } catch (error) {
-    modal(verb, failure(error));
+    modal(t(verb), failure(error));
   }
 }

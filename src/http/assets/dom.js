@@ -1,6 +1,8 @@
 // Elements. Strings only ever become text nodes, so no value from a broker is parsed as markup.
+// The titles, labels and help texts that these functions take are translated; their children are not.
 
 import { ApiError, session } from "./api.js";
+import { sentence, t } from "./language.js";
 
 /** @typedef {Node | string | null | undefined | false} Child */
 
@@ -35,42 +37,51 @@ export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(
 export const link = (route, text) => h("a", { href: `#${route}` }, text);
 
 /** @param {string} text @param {() => unknown} onclick */
-export const button = (text, onclick, className = "") => h("button", { type: "button", className, onclick }, text);
+export const button = (text, onclick, className = "") => h("button", { type: "button", className, onclick }, t(text));
+
+/** A user's text that opens something.
+ * @param {string} text @param {() => unknown} onclick */
+export const opener = (text, onclick) => h("button", { type: "button", className: "open", onclick }, text);
 
 /** A button that changes the cluster; it is disabled in a read-only session.
  * @param {string} text @param {() => unknown} onclick */
 export function action(text, onclick, className = "") {
-  const title = session.mayChange ? "" : "The console is read-only from this host";
+  const title = session.mayChange ? "" : t("The console is read-only from this host");
   return Object.assign(button(text, onclick, className), { disabled: !session.mayChange, title });
 }
 
 /** @param {string} text @param {"" | "good" | "warn" | "bad"} tone */
-export const badge = (text, tone = "") => h("span", `badge ${tone}`, text);
+export const badge = (text, tone = "") => h("span", `badge ${tone}`, t(text));
 
 /** @param {string | null} text */
 export const mono = (text) => text && h("code", "", text);
 
 /** @param {string} title @param {Child[]} children */
-export const card = (title, ...children) => h("section", "card", title && h("h2", "", title), ...children);
+export const card = (title, ...children) => h("section", "card", title && h("h2", "", t(title)), ...children);
 
 /** @param {string} title @param {Child} value @param {Child} [detail] */
 export const tile = (title, value, detail) =>
-  h("div", "tile", h("span", "", title), h("strong", "", value), h("small", "", detail));
+  h("div", "tile", h("span", "", t(title)), h("strong", "", value), h("small", "", detail));
 
 /** @param {[string, Child][]} pairs */
-export const facts = (pairs) =>
-  h("dl", "", ...pairs.flatMap(([name, value]) => [h("dt", "", name), h("dd", "", value || "–")]));
+export const facts = (pairs, label = t) =>
+  h("dl", "", ...pairs.flatMap(([name, value]) => [h("dt", "", label(name)), h("dd", "", value || "–")]));
 
 /** A server's sentence, with what it quotes in backticks as code.
  * @param {string} text */
-export const prose = (text) => text.split(/`([^`]+)`/).map((part, at) => (at % 2 ? mono(part) : part));
+export const prose = (text) =>
+  text.split("\n").map(sentence).join("\n").split(/`([^`]+)`/).map((part, at) => (at % 2 ? mono(part) : part));
 
 /** @param {string} text */
 export const warning = (text) => h("div", "notice warn", h("p", "", ...prose(text)));
 
-/** @param {unknown} error @param {() => unknown} [retry] */
+/** With `retry` it is a page's read that has failed, which for a lack of rights is no alert.
+ * @param {unknown} error @param {() => unknown} [retry] */
 export function failure(error, retry) {
   const hints = error instanceof ApiError ? error.hints : [];
+  if (error instanceof ApiError && error.status === 403 && retry) {
+    return h("div", "notice calm", h("div", "", h("strong", "", t("You have no right to see this")), h("p", "", ...prose(error.message))));
+  }
   const message = h("strong", "", ...prose(error instanceof Error ? error.message : String(error)));
   const text = h("div", "", message, ...hints.map((hint) => h("p", "", ...prose(hint))));
   return h("div", { className: "notice bad", role: "alert" }, text, retry && button("Retry", retry));
@@ -78,24 +89,24 @@ export function failure(error, retry) {
 
 /** @param {string} label @param {HTMLElement} control @param {string} [help] */
 export function field(label, control, help) {
-  control.ariaLabel = label;
+  control.ariaLabel = t(label);
   const isBox = control instanceof HTMLInputElement && control.type === "checkbox";
-  return h("label", isBox ? "check" : "field", h("span", "", label), control, help && h("small", "", help));
+  return h("label", isBox ? "check" : "field", h("span", "", t(label)), control, help && h("small", "", t(help)));
 }
 
 /** @param {Partial<HTMLInputElement>} props */
 export const input = (props = {}) => h("input", { autocomplete: "off", spellcheck: false, ...props });
 
 /** @param {[value: string, text: string][]} options @param {string | null} [chosen] */
-export const select = (options, chosen) =>
-  h("select", "", ...options.map(([value, text]) => h("option", { value, selected: value === chosen }, text)));
+export const select = (options, chosen, label = t) =>
+  h("select", "", ...options.map(([value, text]) => h("option", { value, selected: value === chosen }, label(text))));
 
 /** Buttons of which one is pressed. Calls `choose` at once with the first choice.
  * @param {string[]} names @param {string} first @param {(name: string) => void} choose */
 export function switcher(names, first, choose) {
   /** @param {string} name */
   const press = (name) => {
-    for (const each of buttons) each.ariaPressed = String(each.textContent === name);
+    buttons.forEach((each, at) => (each.ariaPressed = String(names[at] === name)));
     choose(name);
   };
   const buttons = names.map((name) => button(name, () => press(name)));

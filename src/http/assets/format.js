@@ -30,6 +30,11 @@ export const time = (millis) => (millis ? localTime(millis).replace("T", " ") : 
  * @param {string | null} local */
 export const instant = (local) => (local ? `@${new Date(local).getTime()}ms` : "");
 
+/** A server's sentence with its times in the browser's zone.
+ * @param {string} text */
+export const inOwnZone = (text) =>
+  text.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d\.\d{3}) ([+-]\d\d:\d\d)/g, (_, day, at, zone) => time(Date.parse(`${day}T${at}${zone}`)));
+
 /** `5.3.3` for RocketMQ's `V5_3_3`.
  * @param {string | null | undefined} name */
 export const version = (name) => name?.replace(/^V(\d+)_(\d+)_(\d+)/, "$1.$2.$3");

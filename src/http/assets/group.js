@@ -4,18 +4,21 @@ import { path } from "./api.js";
 import { Chart } from "./chart.js";
 import { ask, change, confirmPlan } from "./dialog.js";
 import { action, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
+import { explanationPanel, messageAt } from "./explanation.js";
 import { instant, localTime, number, sum, version } from "./format.js";
+import { sentence, t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading, POLL_MS } from "./view.js";
 
 /** @import {Column} from "./table.js" */
 /** @import {View} from "./view.js" */
-/** @typedef {{topic: string, broker: string, queue: number, end: number, committed: number, lag: number,
- *   inFlight: number, behindMs: number | null, behind: string | null, expired: number}} QueueLag */
+/** @typedef {{topic: string, broker: string, queue: number, end: number, committed: number, lag: number, inFlight: number,
+ *   behindMs: number | null, behind: string | null, expired: number, waitsAt: number | null, client: string | null}} QueueLag */
 /** @typedef {{id: string, address: string, language: string, version: string}} Member */
 /** @typedef {{topic: string, tags: string, kind: string}} Subscription */
 /** @typedef {{perSecond: number, topics: string[], model: string | null, consumeEnabled: boolean | null,
  *   retriesMax: number | null, retryQueues: number | null, members: Member[], subscriptions: Subscription[],
+ *   orderly: boolean | null, retriesWaiting: number | null, failures: number | null,
  *   differing: {id: string, subscriptions: string[]}[]}} Details */
 
 const HOUR_MS = 3_600_000;
@@ -23,20 +26,24 @@ const HOUR_MS = 3_600_000;
 /** @type {Column<any>} */
 const QUEUE = { title: "Queue", cell: ({ broker, queue }) => `${broker}/${queue}` };
 
-/** @param {number} retriesNow @param {boolean} consumeNow */
-export function groupFields(retriesNow, consumeNow) {
-  const retries = input({ type: "number", min: "0", required: true, value: String(retriesNow) });
-  const consume = input({ type: "checkbox", checked: consumeNow });
+/** @param {Details | null} now */
+export function groupFields(now) {
+  const retries = input({ type: "number", min: "0", required: true, value: String(now?.retriesMax ?? 16) });
+  const [consume, orderly] = [now?.consumeEnabled ?? true, now?.orderly ?? false].map((checked) => input({ type: "checkbox", checked }));
   return {
-    fields: [field("Retries", retries, "Redeliveries before a message becomes a dead letter."), field("May consume", consume)],
-    values: () => ({ retries: retries.valueAsNumber, consume: String(consume.checked) }),
+    fields: [
+      field("Retries", retries, "Redeliveries before a message becomes a dead letter."),
+      field("May consume", consume),
+      field("Consumes in order (gRPC)", orderly),
+    ],
+    values: () => ({ retries: retries.valueAsNumber, consume: String(consume.checked), orderly: String(orderly.checked) }),
   };
 }
 
 /** @param {string} group @param {Details} now @param {() => void} done */
 function edit(group, now, done) {
-  const { fields, values } = groupFields(now.retriesMax ?? 16, now.consumeEnabled ?? true);
-  ask(`Change ${group}`, fields, "Save", () => change("PATCH", path`/groups/${group}`, values()).then(done));
+  const { fields, values } = groupFields(now);
+  ask(t("Change {0}", group), fields, "Save", () => change("PATCH", path`/groups/${group}`, values()).then(done));
 }
 
 /** @param {string} group @param {string[]} topics @param {() => void} done */
@@ -47,10 +54,10 @@ function reset(group, topics, done) {
   const place = select([["time", "A time"], ["begin", "The oldest message"], ["end", "The end (skip all)"], ["offset", "An offset"]]);
   const at = input({ type: "datetime-local", step: "1", required: true, value: localTime(Date.now() - HOUR_MS) });
   const offset = input({ type: "number", min: "0", required: true });
-  const [queue, rewindOnly] = [input({ placeholder: "All queues" }), input({ type: "checkbox" })];
+  const [queue, rewindOnly] = [input({ placeholder: t("All queues") }), input({ type: "checkbox" })];
   const argument = h("div", "status", field("Time", at));
   place.onchange = () => fill(argument, place.value === "time" && field("Time", at), place.value === "offset" && field("Offset", offset));
-  ask(`Reset ${group}`, [
+  ask(t("Reset {0}", group), [
     field("Topic", topic), known, field("Reset to", place), argument,
     field("Queue", queue, "BROKER/NUMBER, or NUMBER on every broker"), field("Never skip messages", rewindOnly),
   ], "Preview", async () => {
@@ -61,7 +68,7 @@ function reset(group, topics, done) {
       { title: "End", key: "end", kind: "number wide" },
       { title: "Current", key: "now", kind: "number" },
       { title: "New", key: "then", kind: "number" },
-      { title: "Effect", cell: ({ again }) => again !== 0 && `${again > 0 ? "replays" : "skips"} ${number(Math.abs(again))}` },
+      { title: "Effect", cell: ({ again }) => again !== 0 && t(again > 0 ? "replays {0}" : "skips {0}", number(Math.abs(again))) },
     ], done);
     return false;
   });
@@ -84,10 +91,12 @@ export function groupPage(view, _, group) {
   const queues = new Table([
     { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic }) => link(path`/topics/${topic}`, topic) },
     QUEUE,
+    { title: "Client", key: "client", kind: "wrap wide", cell: ({ client }) => mono(client) },
     { title: "Committed", key: "committed", kind: "number wide" },
     { title: "End", key: "end", kind: "number wide" },
     { title: "Expired", key: "expired", kind: "number wide" },
-    { title: "Behind", key: "behindMs", kind: "number wide", cell: (row) => row.behind },
+    { title: "Behind", key: "behindMs", kind: "number wide", cell: ({ topic, broker, queue, waitsAt, behind }) =>
+      behind && waitsAt !== null && link(messageAt(topic, `${broker}/${queue}`, waitsAt), sentence(behind)) },
     { title: "In flight", key: "inFlight", kind: "number wide" },
     { title: "Lag", key: "lag", kind: "number" },
   ], { empty: "The group has consumed nothing yet." });
@@ -106,21 +115,26 @@ export function groupPage(view, _, group) {
     action("Reset offsets", () => reset(group, details.topics, view.refresh), "primary"));
   const columns = h("div", "columns", card("Lag over time", chart.element), card("Settings", settings));
   return [
-    heading(group, ["/groups", "Groups"], actions),
+    heading(group, ["/groups", t("Groups")], actions),
+    explanationPanel(view, group),
     view.panel([tiles, columns, card("Members", members.element), card("Lag per queue", queues.element)], async (get) => {
       details = await get(path`/groups/${group}`);
       const lags = /** @type {QueueLag[]} */ (await get(path`/groups/${group}/lag`));
+      const [dead] = /** @type {{new: number}[]} */ (await get("/dead-letters", { group }));
       const lag = sum(lags, (row) => row.lag);
       const [slowest] = lags.toSorted((a, b) => (b.behindMs ?? 0) - (a.behindMs ?? 0));
       actions.hidden = false;
       fill(tiles, tile("Lag", number(lag)), tile("In flight", number(sum(lags, (row) => row.inFlight))),
-        tile("Behind", slowest?.behind ?? "–"), tile("Messages per second", number(details.perSecond)),
-        tile("Members", number(details.members.length)));
+        tile("Behind", sentence(slowest?.behind ?? "–")), tile("Messages per second", number(details.perSecond)),
+        tile("Members", number(details.members.length)), tile("Waiting for a retry", number(details.retriesWaiting)),
+        tile("Dead letters", dead ? link(path`/dead-letters/${group}`, number(dead.new)) : "0"));
       fill(settings, facts([
-        ["Model", details.model],
-        ["May consume", details.consumeEnabled !== null && (details.consumeEnabled ? "yes" : "no")],
+        ["Model", details.model && t(details.model)],
+        ["May consume", details.consumeEnabled !== null && t(details.consumeEnabled ? "yes" : "no")],
+        ["Consumes in order (gRPC)", details.orderly !== null && t(details.orderly ? "yes" : "no")],
         ["Retries", number(details.retriesMax)],
         ["Retry queues", number(details.retryQueues)],
+        ["Failed deliveries", number(details.failures)],
       ]));
       chart.add(lag);
       members.show(details.members);

@@ -4,6 +4,7 @@ import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, input, link } from "./dom.js";
 import { groupFields } from "./group.js";
+import { t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading, SLOW_POLL_MS } from "./view.js";
 
@@ -12,8 +13,8 @@ import { go, heading, SLOW_POLL_MS } from "./view.js";
 
 function create() {
   const name = input({ required: true });
-  const { fields, values } = groupFields(16, true);
-  ask("Create group", [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
+  const { fields, values } = groupFields(null);
+  ask(t("Create group"), [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
     await change("POST", "/groups", { group: name.value, ...values() });
     go(path`/groups/${name.value}`);
   });
@@ -37,7 +38,7 @@ export function groupsPage(view) {
     tools: [field("System groups", all)],
   });
   return [
-    heading("Groups", null, action("Create group", create, "primary")),
+    heading(t("Groups"), null, action("Create group", create, "primary")),
     card("", view.panel([table.element], async (get) => table.show(await get("/groups", { all: all.checked })), SLOW_POLL_MS)),
   ];
 }

@@ -2,10 +2,12 @@
 
 import { ApiError, call, session } from "./api.js";
 import { deadLettersPage, groupDeadLettersPage } from "./dead-letters.js";
+import { definitionPage } from "./definition.js";
 import { closeDialogs, toast } from "./dialog.js";
 import { byId, failure, fill, h } from "./dom.js";
 import { groupPage } from "./group.js";
 import { groupsPage } from "./groups.js";
+import { isChinese, switchLanguage, t } from "./language.js";
 import { loginPage } from "./login.js";
 import { messagePage } from "./message.js";
 import { messagesPage } from "./messages.js";
@@ -30,6 +32,7 @@ const PAGES = {
   "dead-letters": [deadLettersPage, groupDeadLettersPage],
   transactions: [transactionsPage],
   settings: [settingsPage],
+  definition: [definitionPage],
   users: [usersPage, userPage],
 };
 
@@ -40,7 +43,7 @@ let view = new View();
 let watch = new View();
 
 /** @type {Page} */
-const missingPage = () => [heading("Page not found", ["/", "Overview"])];
+const missingPage = () => [heading(t("Page not found"), ["/", t("Overview")])];
 
 /** @param {string} text */
 function decoded(text) {
@@ -57,7 +60,7 @@ function render() {
   closeDialogs();
   const isLoggedOut = session.loginRequired && !session.user;
   document.body.classList.toggle("logged-out", isLoggedOut);
-  byId("who").textContent = isLoggedOut ? "" : (session.user ?? (session.mayChange ? "" : "Read-only"));
+  byId("who").textContent = isLoggedOut ? "" : (session.user ?? (session.mayChange ? "" : t("Read-only")));
   byId("logout").hidden = !session.user;
   const [, section = "", name = "", params] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
   for (const item of document.querySelectorAll("nav a")) {
@@ -95,12 +98,20 @@ async function start() {
 function setTheme(chosen) {
   const isDark = chosen ? chosen === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
   document.documentElement.dataset.theme = chosen ?? "";
-  byId("theme").textContent = isDark ? "Light" : "Dark";
-  byId("theme").ariaLabel = isDark ? "Light theme" : "Dark theme";
+  byId("theme").textContent = t(isDark ? "Light" : "Dark");
+  byId("theme").ariaLabel = t(isDark ? "Light theme" : "Dark theme");
   byId("theme").onclick = () => {
     localStorage.setItem("theme", isDark ? "light" : "dark");
     setTheme(localStorage.getItem("theme"));
   };
+}
+
+function translateFrame() {
+  document.documentElement.lang = isChinese ? "zh-CN" : "en";
+  for (const { lastChild } of document.querySelectorAll("nav a, #skip, #logout")) {
+    if (lastChild) lastChild.textContent = t(lastChild.textContent ?? "");
+  }
+  Object.assign(byId("language"), { textContent: isChinese ? "English" : "中文", lang: isChinese ? "en" : "zh-CN", onclick: switchLanguage });
 }
 
 byId("skip").onclick = () => main.focus();
@@ -113,5 +124,6 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   search.focus();
 });
+translateFrame();
 setTheme(localStorage.getItem("theme"));
 start();

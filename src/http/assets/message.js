@@ -3,8 +3,9 @@
 import { ApiError, path } from "./api.js";
 import { bodyViewer, preview } from "./body.js";
 import { modal } from "./dialog.js";
-import { badge, button, card, facts, fill, h, link, mono } from "./dom.js";
+import { badge, card, facts, fill, h, link, mono, opener } from "./dom.js";
 import { cut, number, time } from "./format.js";
+import { t } from "./language.js";
 import { Table } from "./table.js";
 import { offsetsOf } from "./topic.js";
 import { heading, View } from "./view.js";
@@ -26,7 +27,7 @@ function consumersPanel(view, message) {
       return problem ?? (row && row.committed > message.offset ? badge("consumed", "good") : badge("not consumed yet", "warn"));
     } },
   ], { empty: "No group consumes this topic." });
-  const note = h("p", "muted foot", "By committed offsets: a group also passes messages that it filters out, skips or retries.");
+  const note = h("p", "muted foot", t("By committed offsets: a group also passes messages that it filters out, skips or retries."));
   return view.panel([table.element, note], async (get) => {
     const { groups } = await get(path`/topics/${message.storedIn}`);
     note.hidden = !groups.length;
@@ -51,8 +52,9 @@ function tracePanel(view, id) {
       fill(place, table.show(await get(path`/messages/${id}/trace`)));
     } catch (error) {
       // Most messages have no trace, which the API reports as a refusal.
-      if (!(error instanceof ApiError) || ![404, 409].includes(error.status)) throw error;
-      fill(place, h("p", "empty", "No trace. Traces need traceTopicEnable=true on a broker, and clients with tracing enabled."));
+      if (!(error instanceof ApiError) || ![403, 404, 409].includes(error.status)) throw error;
+      const none = "No trace. Traces need traceTopicEnable=true on a broker, and clients with tracing enabled.";
+      fill(place, h("p", "empty", t(error.status === 403 ? "You have no right to see this" : none)));
     }
   });
 }
@@ -63,16 +65,16 @@ export const contentCards = (message) => [
   card("Body", bodyViewer(message.body, message.id)),
   card("Details", facts([
     ["Topic", link(path`/topics/${message.topic}`, message.topic)],
-    ["Stored in", `${message.storedIn}, queue ${message.queue}, offset ${message.offset}`],
+    ["Stored in", t("{0}, queue {1}, offset {2}", message.storedIn, message.queue, message.offset)],
     ["Id", mono(message.id)],
     ["Offset id", link(path`/messages/${message.offsetId}?topic=${message.storedIn}`, mono(message.offsetId))],
     ["Tag", message.tag],
     ["Keys", message.keys.join(" ")],
-    ["Sent", `${time(message.born)} from ${message.producer}`],
+    ["Sent", t("{0} from {1}", time(message.born), message.producer)],
     ["Stored", time(message.stored)],
     ["Retries", number(message.retries)],
   ])),
-  card("Properties", facts(message.properties.map(({ name, value }) => [name, mono(value)]))),
+  card("Properties", facts(message.properties.map(({ name, value }) => [name, mono(value)]), String)),
 ];
 
 /** @param {View} view @param {string} id @param {string | null} topic */
@@ -87,7 +89,7 @@ function messagePanel(view, id, topic) {
 /** @param {string} title @param {(view: View) => HTMLElement} content */
 export function drawer(title, content) {
   const view = new View();
-  const dialog = modal(title, content(view), "drawer");
+  const dialog = modal(t(title), content(view), "drawer");
   dialog.addEventListener("close", () => view.close());
   dialog.onmousedown = (event) => {
     if (event.clientX < dialog.getBoundingClientRect().left) dialog.close();
@@ -100,12 +102,12 @@ export const messageColumns = (topic) => [
   { title: "Stored", key: "stored", kind: "time" },
   { title: "Queue", kind: "wide", cell: ({ broker, queue }) => `${broker}/${queue}` },
   { title: "Offset", key: "offset", kind: "number wide" },
-  { title: "Tag", key: "tag", kind: "wide", cell: ({ tag }) => tag && badge(cut(tag, 16)) },
+  { title: "Tag", key: "tag", kind: "wide", cell: ({ tag }) => tag && h("span", "badge", cut(tag, 16)) },
   { title: "Keys", key: "keys", kind: "wide", cell: ({ keys }) => cut(keys.join(" "), 24) },
   { title: "Body", key: "body", kind: "clip", cell: (row) =>
-    button(preview(row).trim() || "(blank)", () => drawer("Message", (view) => messagePanel(view, row.offsetId, topic)), "open") },
+    opener(preview(row).trim() || t("(blank)"), () => drawer("Message", (view) => messagePanel(view, row.offsetId, topic))) },
 ];
 
 /** @param {View} view @param {URLSearchParams} params @param {string} id */
 export const messagePage = (view, params, id) =>
-  [heading("Message", ["/messages", "Messages"]), messagePanel(view, id, params.get("topic"))];
+  [heading(t("Message"), ["/messages", t("Messages")]), messagePanel(view, id, params.get("topic"))];

@@ -4,7 +4,9 @@ import { call, path, query } from "./api.js";
 import { LISTED_BYTES } from "./body.js";
 import { action, card, field, fill, h, input, select, switcher } from "./dom.js";
 import { instant } from "./format.js";
+import { t } from "./language.js";
 import { messageColumns } from "./message.js";
+import { contentSearch } from "./search.js";
 import { Table } from "./table.js";
 import { send } from "./topic.js";
 import { go, heading, POLL_MS } from "./view.js";
@@ -40,34 +42,38 @@ function searchForm(params) {
   const text = (name, props) => input({ name, value: params.get(name) ?? "", ...props });
   const [topic, id] = [text("topic", { type: "search" }), text("id", { required: true })];
   const times = ["From", "To"].map((name) => field(name, text(name.toLowerCase(), { type: "datetime-local", step: "1" })));
-  const start = Object.assign(select([["", "Newest"], ["begin", "Oldest"]], params.get("start")), { name: "start" });
+  const offset = params.get("start")?.match(/^offset:(\d+)$/);
+  const starts = [["", t("Newest")], ["begin", t("Oldest")], ...(offset ? [[offset[0], t("Offset {0}", offset[1])]] : [])];
+  const start = Object.assign(select(/** @type {[string, string][]} */ (starts), params.get("start"), String), { name: "start" });
   const max = Object.assign(select(COUNTS.map((count) => [count, count]), params.get("max")), { name: "max" });
   const filters = [
     field("Tags", text("tag", { placeholder: "paid || shipped" })),
     field("SQL filter", text("sql", { placeholder: "price > 10" })),
-    field("Queue", text("queue", { placeholder: "All" })),
+    field("Queue", text("queue", { placeholder: t("All") })),
     field("Limit", max),
   ];
   /** @type {Record<string, HTMLElement[]>} */
   const fields = {
-    Browse: [field("Start", start), ...filters],
+    Browse: [field("Begin with", start), ...filters],
     Follow: filters,
     "By time": [...times, h("div", "break"), ...filters],
+    "By content": [field("Body contains", text("contains", { required: true })), h("div", "break"), ...times, filters[2]],
     "By key": [field("Key", text("key", { required: true })), ...times],
     "By id": [field("Message id", id)],
   };
   const [row, mode] = [h("div", "row"), input({ type: "hidden", name: "mode" })];
-  const [topicField, submit] = [field("Topic", topic), h("button", "primary", "Search")];
+  const [topicField, submit] = [field("Topic", topic), h("button", "primary")];
   const modes = switcher(Object.keys(fields), Object.keys(fields).find((name) => name === params.get("mode")) ?? "Browse", (name) => {
     mode.value = name;
     topic.required = name !== "By id";
-    submit.textContent = name === "Follow" ? "Start" : "Search";
+    submit.textContent = t(name === "Follow" ? "Start" : "Search");
     fill(row, topicField, ...fields[name], submit);
   });
   const form = h("form", "stack search", modes, row, mode, suggestions(topic));
   form.onsubmit = (event) => {
     event.preventDefault();
-    const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]));
+    const given = [...new FormData(form)];
+    const values = Object.fromEntries(given.map(([name, value]) => [name, name === "contains" ? `${value}` : `${value}`.trim()]));
     go(mode.value === "By id" ? path`/messages/${values.id}` + query({ topic: values.topic }) : `/messages${query(values)}`);
   };
   return form;
@@ -87,18 +93,20 @@ async function search(get, topic, params) {
 export function messagesPage(view, params) {
   const topic = params.get("topic");
   const form = card("", searchForm(params));
-  if (!topic) return [heading("Messages"), form, card("", h("p", "empty", "Choose a topic to see its messages."))];
+  if (!topic) return [heading(t("Messages")), form, card("", h("p", "empty", t("Choose a topic to see its messages.")))];
   const follows = params.get("mode") === "Follow";
   const stopped = query({ ...Object.fromEntries(params), mode: "" });
-  const live = follows && h("span", "live", "Following ", h("a", { href: `#/messages${stopped}` }, "Stop"));
+  const live = follows && h("span", "live", t("Following "), h("a", { href: `#/messages${stopped}` }, t("Stop")));
   const table = new Table(messageColumns(topic), {
     empty: follows ? "Waiting for messages…" : "No messages found.",
     search: "Filter these messages",
     tools: [live],
   });
   return [
-    heading("Messages", [path`/topics/${topic}`, topic], action("Send message", () => send(topic, view.refresh))),
+    heading(t("Messages"), [path`/topics/${topic}`, topic], action("Send message", () => send(topic, view.refresh))),
     form,
-    card("", view.panel([table.element], async (get) => table.show(await search(get, topic, params)), follows ? POLL_MS : 0)),
+    card("", params.get("contains")
+      ? contentSearch(view, topic, params)
+      : view.panel([table.element], async (get) => table.show(await search(get, topic, params)), follows ? POLL_MS : 0)),
   ];
 }

@@ -5,6 +5,7 @@ import { Chart } from "./chart.js";
 import { confirmPlan } from "./dialog.js";
 import { action, badge, card, fill, h, link, mono, prose, tile } from "./dom.js";
 import { bytes, number, sum, version } from "./format.js";
+import { sentence, t } from "./language.js";
 import { isDenied, isOutage } from "./outage.js";
 import { Table } from "./table.js";
 import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
@@ -38,9 +39,14 @@ function rate(now, before, seconds, way) {
 function ratesPanel(view) {
   const chart = new Chart("In", "Out");
   let before = { at: 0, stats: /** @type {Stats[]} */ ([]) };
-  return view.panel([chart.element], async (get) => {
+  const note = h("p", "muted foot", t("Of the topics that you have a right to, over the last minute."));
+  return view.panel([chart.element, note], async (get) => {
     const [stats, at] = [/** @type {Stats[]} */ (await get("/stats")), performance.now()];
-    if (stats.every((each) => each.inToday === null)) throw new Error("no broker reports its rates; see Health below");
+    note.hidden = stats.some((each) => each.inToday !== null);
+    if (!note.hidden) {
+      const own = /** @type {{inPerSecond: number, outPerSecond: number}[]} */ (await get("/stats/topics"));
+      return chart.add(sum(own, (topic) => topic.inPerSecond), sum(own, (topic) => topic.outPerSecond));
+    }
     const seconds = (at - before.at) / 1000;
     chart.add(rate(stats, before.stats, seconds, "in"), rate(stats, before.stats, seconds, "out"));
     before = { at, stats };
@@ -60,13 +66,13 @@ function lagPanel(view) {
 
 /** @param {number | null | undefined} ratio */
 const disk = (ratio) => typeof ratio === "number" &&
-  h("span", "", h("meter", { value: ratio, high: 0.85, optimum: 0, ariaLabel: "Disk used" }), ` ${Math.round(ratio * 100)}%`);
+  h("span", "", h("meter", { value: ratio, high: 0.85, optimum: 0, ariaLabel: t("Disk used") }), ` ${Math.round(ratio * 100)}%`);
 
 /** The master has id 0 in the routes, and keeps its member id.
  * @param {BrokerRow} row */
 function role({ role, id, memberId, epoch }) {
-  if (!memberId) return role && badge(id ? `${role} ${id}` : role);
-  return h("span", { title: `Epoch ${epoch}` }, badge(`${role ?? "member"} ${memberId}`));
+  if (!memberId) return role && h("span", "badge", id ? `${t(role)} ${id}` : t(role));
+  return h("span", { title: t("Epoch {0}", epoch) }, h("span", "badge", `${t(role ?? "member")} ${memberId}`));
 }
 
 /** The button that a member of a group with failover has, if any.
@@ -91,8 +97,9 @@ function brokersTable(refresh) {
     { title: "State", key: "state", cell: (row) => badge(row.state, TONES.get(row.state) ?? "bad") },
     { title: "Cluster", key: "cluster", kind: "wide" },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
-    { title: "In sync", kind: "wide", cell: (row) => row.slaves !== 0 && [row.inSync, row.lag].filter(Boolean).join(", lag ") },
-    { title: "Uptime", kind: "wide", cell: (row) => row.state === "up" && row.up },
+    { title: "In sync", kind: "wide", cell: (row) =>
+      row.slaves !== 0 && [row.inSync, row.lag].flatMap((text) => (text ? sentence(text) : [])).join(t(", lag ")) },
+    { title: "Uptime", kind: "wide", cell: (row) => row.state === "up" && sentence(row.up ?? "") },
     { title: "Protocol", key: "version", kind: "wide", cell: (row) => version(row.version) },
     { title: "Disk", key: "diskRatio", kind: "number wide", cell: (row) => disk(row.diskRatio) },
     { title: "", kind: "buttons", cell: (row) => memberAction(row, refresh) },
@@ -112,9 +119,9 @@ function healthPanel(view, verdict, report) {
   /** @type {Table<Check>} */
   const table = new Table([
     { title: "State", key: "state", cell: (row) => (isDenied(row) ? badge(NO_ACCESS) : badge(row.state.toLowerCase(), tone(row.state))) },
-    { title: "Server", key: "name", cell: (row) => row.name ?? row.kind },
+    { title: "Server", key: "name", cell: (row) => row.name ?? t(row.kind) },
     { title: "Address", key: "address", kind: "wide", cell: (row) => mono(row.address) },
-    { title: "Details", key: "what", kind: "wrap", cell: (row) => h("span", "", ...prose(row.what)) },
+    { title: "Details", key: "what", kind: "wrap", cell: (row) => !isDenied(row) && h("span", "", ...prose(row.what)) },
   ], { empty: "" });
   return view.panel([table.element], async (get) => {
     const checks = /** @type {Check[]} */ (await get("/health").catch((error) => {
@@ -146,7 +153,7 @@ function summary(rows) {
   const isCounted = rows.length > 0 && rows.every(({ state }) => state !== NO_ACCESS);
   const known = (/** @type {string} */ text) => (up.length ? text : "–");
   return [
-    tile("Brokers up", isCounted ? `${up.length} of ${rows.length}` : "–"),
+    tile("Brokers up", isCounted ? t("{0} of {1}", up.length, rows.length) : "–"),
     tile("Messages in today", known(number(sum(masters, (row) => row.inToday ?? 0)))),
     tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0)))),
     tile("Commit logs", known(bytes(sum(masters, (row) => row.logBytes ?? 0)))),
@@ -177,7 +184,7 @@ export function overviewPage(view) {
     if (!brokers.length) throw new Error("no broker is registered");
   }, SLOW_POLL_MS);
   return [
-    heading("Overview", null, verdict),
+    heading(t("Overview"), null, verdict),
     tiles,
     h("div", "columns", card("Messages per second", ratesPanel(view)), card("Consumer lag", lagPanel(view))),
     card("Brokers", brokersPanel),

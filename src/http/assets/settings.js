@@ -1,8 +1,9 @@
 // A broker's settings, and draining it.
 
 import { path } from "./api.js";
-import { ask, change } from "./dialog.js";
+import { ask, change, confirmPlan } from "./dialog.js";
 import { action, card, facts, field, fill, h, input, mono, select } from "./dom.js";
+import { t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading } from "./view.js";
 
@@ -14,22 +15,21 @@ import { go, heading } from "./view.js";
 const WRITABLE = 2;
 
 /** @param {Broker} broker */
-const label = ({ broker, role, address }) => `${broker} (${role}, ${address})`;
+const label = ({ broker, role, address }) => `${broker} (${t(role ?? "member")}, ${address})`;
 
 /** @param {Broker} broker @param {Setting} setting @param {() => void} done */
 function edit(broker, { key, value }, done) {
   const next = input({ value });
-  ask(`Change ${key}`, [facts([["Broker", label(broker)], ["Current value", mono(value)]]), field("New value", next)], "Save",
+  ask(t("Change {0}", key), [facts([["Broker", label(broker)], ["Current value", mono(value)]]), field("New value", next)], "Save",
     () => change("PATCH", path`/brokers/${broker.address}/settings`, { settings: [`${key}=${next.value}`] }).then(done));
 }
 
 /** @param {Broker} broker @param {boolean} isDrained @param {() => void} done */
 function drainButton({ broker }, isDrained, done) {
-  const [verb, effect] = isDrained
-    ? ["Undrain", `Producers will send to ${broker} again.`]
-    : ["Drain", `Producers will stop sending to ${broker}; consumers keep reading. Sends fail for topics that no other broker has.`];
-  const run = () => change("POST", path`/brokers/${broker}/${verb.toLowerCase()}`).then(done);
-  return action(verb, () => ask(`${verb} ${broker}?`, [h("p", "", effect)], verb, run, !isDrained), isDrained ? "" : "danger");
+  if (!isDrained) return action("Drain", () => confirmPlan("Drain", ["POST", path`/brokers/${broker}/drain`], [], done), "danger");
+  const run = () => change("POST", path`/brokers/${broker}/undrain`).then(done);
+  const effect = h("p", "", t("Producers will send to {0} again.", broker));
+  return action("Undrain", () => ask(t("{0}?", t("Undrain")), [effect], "Undrain", run));
 }
 
 /** @param {View} view @param {URLSearchParams} params */
@@ -42,15 +42,15 @@ export function settingsPage(view, params) {
     { title: "Key", key: "key", kind: "wrap half" },
     { title: "Value", key: "value", kind: "wrap", cell: ({ value }) => mono(value) },
     { title: "", kind: "buttons", cell: (row) =>
-      Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: `Change ${row.key}` }) },
+      Object.assign(action("Change", () => edit(broker, row, view.refresh)), { ariaLabel: t("Change {0}", row.key) }) },
   ], { empty: "The broker reports no settings.", search: "Search settings" });
-  return [heading("Settings", null, chooser, drain), card("", view.panel([table.element], async (get) => {
+  return [heading(t("Settings"), null, chooser, drain), card("", view.panel([table.element], async (get) => {
     const brokers = /** @type {Broker[]} */ (await get("/brokers"));
     if (!brokers.length) throw new Error("no broker is registered");
     const address = params.get("broker") ?? brokers[0].address;
-    const choice = select(brokers.map((each) => [each.address, label(each)]));
+    const choice = select(brokers.map((each) => [each.address, label(each)]), null, String);
     choice.onchange = () => go(path`/settings?broker=${choice.value}`);
-    fill(chooser, Object.assign(choice, { value: address, ariaLabel: "Broker" }));
+    fill(chooser, Object.assign(choice, { value: address, ariaLabel: t("Broker") }));
     const found = brokers.find((each) => each.address === address);
     if (!found) throw new Error(`no broker is registered at ${address}`);
     broker = found;

@@ -2,6 +2,7 @@
 
 import { button, fill, h, input } from "./dom.js";
 import { number, time } from "./format.js";
+import { t } from "./language.js";
 
 /** @import {Child} from "./dom.js" */
 /**
@@ -21,7 +22,7 @@ function cell({ key, cell: custom, kind = "" }, row) {
   if (custom) return custom(row);
   const value = key && row[key];
   if (typeof value === "number") return kind.includes("time") ? time(value) : number(value);
-  if (typeof value === "boolean") return value ? "yes" : "no";
+  if (typeof value === "boolean") return t(value ? "yes" : "no");
   return Array.isArray(value) ? value.join(", ") : String(value ?? "");
 }
 
@@ -40,6 +41,7 @@ export class Table {
   #shownData = "";
   #columns;
   #empty;
+  #pageRows;
   #search = input({ type: "search", oninput: () => this.#turn(0) });
   #body = h("tbody");
   #nothing = h("p", "empty");
@@ -49,11 +51,12 @@ export class Table {
   #pager = h("div", "pager", this.#range, this.#previous, this.#next);
   #table;
 
-  /** @param {Column<T>[]} columns @param {{empty: string, search?: string, tools?: Child[]}} options */
-  constructor(columns, { empty, search, tools = [] }) {
+  /** @param {Column<T>[]} columns @param {{empty: string, search?: string, tools?: Child[], pageRows?: number}} options */
+  constructor(columns, { empty, search, tools = [], pageRows = PAGE_ROWS }) {
+    this.#pageRows = pageRows;
     this.#columns = columns;
-    this.#empty = empty;
-    this.#search.placeholder = this.#search.ariaLabel = search ?? "";
+    this.#empty = t(empty);
+    this.#search.placeholder = this.#search.ariaLabel = t(search ?? "");
     const head = h("thead", "", h("tr", "", ...columns.map((column) => this.#head(column))));
     this.#table = h("div", "scroll", h("table", "", head, this.#body));
     const bar = search && h("div", "toolbar", this.#search, ...tools);
@@ -78,7 +81,7 @@ export class Table {
       head.ariaSort = this.#direction > 0 ? "ascending" : "descending";
       this.show(this.#rows);
     };
-    const head = h("th", { className: kind, scope: "col" }, key ? button(title, sort) : title);
+    const head = h("th", { className: kind, scope: "col" }, key ? button(title, sort) : t(title));
     return head;
   }
 
@@ -89,9 +92,9 @@ export class Table {
     const matches = (row) => this.#columns.some(({ key, kind = "" }) =>
       key && !/number|time/.test(kind) && String(row[key] ?? "").toLowerCase().includes(wanted));
     const found = wanted ? this.#rows.filter(matches) : this.#rows;
-    this.#page = Math.max(0, Math.min(page, Math.ceil(found.length / PAGE_ROWS) - 1));
-    const first = this.#page * PAGE_ROWS;
-    const shown = found.slice(first, first + PAGE_ROWS);
+    this.#page = Math.max(0, Math.min(page, Math.ceil(found.length / this.#pageRows) - 1));
+    const first = this.#page * this.#pageRows;
+    const shown = found.slice(first, first + this.#pageRows);
     const rows = shown.map((row) =>
       h("tr", "", ...this.#columns.map((column) => h("td", column.kind, cell(column, row) || (column.title && "–")))));
     // A poll that changes nothing keeps the reader's selection. Rows that look alike can stand for different things.
@@ -100,10 +103,10 @@ export class Table {
     this.#shownData = data;
     this.#table.hidden = !found.length;
     this.#nothing.hidden = found.length > 0;
-    this.#nothing.textContent = this.#rows.length ? "Nothing matches the search." : this.#empty;
-    this.#pager.hidden = found.length <= PAGE_ROWS;
-    this.#range.textContent = `${number(first + 1)}–${number(first + rows.length)} of ${number(found.length)}`;
+    this.#nothing.textContent = this.#rows.length ? t("Nothing matches the search.") : this.#empty;
+    this.#pager.hidden = found.length <= this.#pageRows;
+    this.#range.textContent = t("{0}–{1} of {2}", number(first + 1), number(first + rows.length), number(found.length));
     this.#previous.disabled = first === 0;
-    this.#next.disabled = first + PAGE_ROWS >= found.length;
+    this.#next.disabled = first + this.#pageRows >= found.length;
   }
 }

@@ -2,50 +2,62 @@
 
 import { path } from "./api.js";
 import { ask, change, confirmPlan, toast } from "./dialog.js";
-import { action, button, card, field, fill, h, input, link, select, tile } from "./dom.js";
+import { action, button, card, facts, field, fill, h, input, link, mono, select, tile } from "./dom.js";
 import { number, sum, time } from "./format.js";
+import { sentence, t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading, SLOW_POLL_MS } from "./view.js";
 
+/** @import {ApiError} from "./api.js" */
 /** @import {QueueLag} from "./group.js" */
 /** @import {Get, View} from "./view.js" */
 /** @typedef {{broker: string, queue: number, begin: number, end: number, messages: number, newest: number | null}} Queue */
 /** @typedef {{broker: string, read: number, write: number, perm: string}} Share */
-/** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[]}} Details */
+/** @typedef {{messages: number, groups: string[], brokers: Share[], queues: Queue[], type: string | null, ordered: boolean,
+ *   attributes: Record<string, string>}} Details */
 
 /** @type {[string, string][]} */
 const PERMISSIONS = [["rw", "Read and write"], ["r", "Read only"], ["w", "Write only"], ["none", "None"]];
+/** @type {[string, string][]} */
+const TYPES = [["", "Any"], ["normal", "Normal"], ["fifo", "FIFO"], ["delay", "Delayed"], ["transaction", "Transactional"],
+  ["priority", "With priorities"], ["mixed", "Mixed"]];
 /** Each group's offsets cost a request; further groups are listed without them. */
 const GROUPS_MAX = 25;
 
 /** @param {string} perm */
-export const permission = (perm) => PERMISSIONS.find(([value]) => value === perm)?.[1] ?? perm;
+export const permission = (perm) => t(PERMISSIONS.find(([value]) => value === perm)?.[1] ?? "Differs between brokers");
+
+/** @param {string | null} type */
+export const typeName = (type) => t(TYPES.find(([value]) => value === type)?.[1] ?? "Any");
 
 /** @param {HTMLTextAreaElement} area */
 const lines = (area) => area.value.split("\n").filter((line) => line.trim());
 
-/** @param {number} queuesNow @param {string} permNow */
-export function topicFields(queuesNow, permNow) {
-  const queues = input({ type: "number", min: "1", required: true, value: String(queuesNow) });
-  const [perm, attributes] = [select(PERMISSIONS, permNow), h("textarea", { rows: 2 })];
+/** @param {Pick<Share, "write" | "perm">} now @param {string | null} typeNow */
+export function topicFields(now, typeNow) {
+  const queues = input({ type: "number", min: "1", required: true, value: String(now.write) });
+  const [perm, attributes] = [select(PERMISSIONS, now.perm), h("textarea", { rows: 2 })];
+  // This form cannot take a type away.
+  const type = select(TYPES.filter(([value]) => value || !typeNow || typeNow === "unspecified"), typeNow);
   return {
     fields: [
       field("Queues per broker", queues, "One member of a group reads a queue at a time."),
-      field("Permission", perm),
+      h("div", "row", field("Type", type), field("Permission", perm)),
       field("Attributes", attributes, "One key=value a line, such as deduplication.window=600000"),
     ],
-    values: () => ({ queues: queues.valueAsNumber, perm: perm.value, attribute: lines(attributes) }),
+    values: () => ({ queues: queues.valueAsNumber, perm: perm.value, type: type.value, attribute: lines(attributes) }),
   };
 }
 
-/** @param {string} topic @param {Share} now @param {() => void} done */
-function edit(topic, now, done) {
-  const { fields, values } = topicFields(now.write, now.perm);
-  const note = h("p", "muted", "A removed queue stays readable while it holds unconsumed messages.");
-  ask(`Change ${topic}`, [...fields, note], "Save", async () => {
+/** @param {string} topic @param {Details} details @param {() => void} done */
+function edit(topic, { brokers: [now], type: typeNow }, done) {
+  const { fields, values } = topicFields(now, typeNow);
+  const note = h("p", "muted", t("A removed queue stays readable while it holds unconsumed messages."));
+  ask(t("Change {0}", topic), [...fields, note], "Save", async () => {
     // Brokers may differ; a value that was left alone stays as it is on each.
-    const { queues, perm, attribute } = values();
-    await change("PATCH", path`/topics/${topic}`, { queues: queues !== now.write && queues, perm: perm !== now.perm && perm, attribute });
+    const { queues, perm, type, attribute } = values();
+    const changed = { queues: queues !== now.write && queues, perm: perm !== now.perm && perm, type: type !== typeNow && type };
+    await change("PATCH", path`/topics/${topic}`, { ...changed, attribute });
     done();
   });
 }
@@ -54,7 +66,7 @@ function edit(topic, now, done) {
 export function send(topic, done) {
   const [body, properties] = [h("textarea", { rows: 6, required: true, spellcheck: false }), h("textarea", { rows: 2 })];
   const [tag, keys, delay] = [input(), input(), input({ placeholder: "10s, 5m, 2h" })];
-  ask(`Send to ${topic}`, [
+  ask(t("Send to {0}", topic), [
     field("Body", body),
     h("div", "row", field("Tag", tag), field("Keys", keys, "Separated by spaces"), field("Delay", delay)),
     field("Properties", properties, "One name=value a line"),
@@ -62,7 +74,7 @@ export function send(topic, done) {
     const key = keys.value.split(" ").filter(Boolean);
     const message = { body: body.value, tag: tag.value, key, property: lines(properties), delay: delay.value };
     const [sent] = await change("POST", path`/topics/${topic}/messages`, message);
-    toast(`sent ${sent.id} to ${sent.broker}/${sent.queue}`);
+    toast(t("sent {0} to {1}", sent.id, `${sent.broker}/${sent.queue}`));
     done();
   });
 }
@@ -81,19 +93,21 @@ export async function offsetsOf(get, topic, groups) {
   const all = [];
   for (const group of groups.slice(0, GROUPS_MAX)) {
     const known = (/** @type {QueueLag[]} */ queues) => ({ group, queues });
-    all.push(await get(path`/groups/${group}/lag`, { topic }).then(known, (error) => ({ group, problem: error.message })));
+    /** @param {ApiError} error */
+    const unknown = (error) => ({ group, problem: error.status === 403 ? t("no access") : sentence(error.message) });
+    all.push(await get(path`/groups/${group}/lag`, { topic }).then(known, unknown));
   }
-  return all.concat(groups.slice(GROUPS_MAX).map((group) => ({ group, problem: "see the group's page" })));
+  return all.concat(groups.slice(GROUPS_MAX).map((group) => ({ group, problem: t("see the group's page") })));
 }
 
 /** @param {View} view @param {URLSearchParams} _ @param {string} topic */
 export function topicPage(view, _, topic) {
-  /** @type {Share} */
-  let share;
-  const tiles = h("div", "tiles");
+  /** @type {Details} */
+  let details;
+  const [tiles, settings] = [h("div", "tiles"), h("div")];
   const actions = h("div", { className: "actions", hidden: true },
     button("Browse", () => go(path`/messages?topic=${topic}`)),
-    action("Change", () => edit(topic, share, view.refresh)),
+    action("Change", () => edit(topic, details, view.refresh)),
     action("Delete", () => remove(topic), "danger"),
     action("Send message", () => send(topic, view.refresh), "primary"));
   /** @type {Table<Queue>} */
@@ -118,15 +132,20 @@ export function topicPage(view, _, topic) {
     { title: "Group", key: "group", kind: "wrap", cell: ({ group }) => link(path`/groups/${group}`, group) },
     { title: "Lag", key: "lag", kind: "number wrap", cell: (row) => row.problem ?? number(row.lag) },
   ], { empty: "No group consumes this topic." });
-  const columns = h("div", "columns", card("Consumers", consumers.element), card("Queues per broker", brokers.element));
+  const columns = h("div", "columns", card("Consumers", consumers.element), card("Settings", settings, brokers.element));
   return [
-    heading(topic, ["/topics", "Topics"], actions),
+    heading(topic, ["/topics", t("Topics")], actions),
     view.panel([tiles, columns, card("Queues", queues.element)], async (get) => {
-      const details = /** @type {Details} */ (await get(path`/topics/${topic}`));
+      details = await get(path`/topics/${topic}`);
       const offsets = await offsetsOf(get, topic, details.groups);
       const newest = time(details.queues.reduce((most, queue) => Math.max(most, queue.newest ?? 0), 0)).split(" ");
-      [share] = details.brokers;
-      actions.hidden = !share;
+      const attributes = Object.entries(details.attributes).map(([key, value]) => `${key}=${value}`).join(", ");
+      actions.hidden = !details.brokers.length;
+      fill(settings, facts([
+        ["Type", typeName(details.type)],
+        ["Ordered", t(details.ordered ? "yes" : "no")],
+        ["Attributes", mono(attributes)],
+      ]));
       fill(tiles, tile("Messages", number(details.messages)), tile("Queues", number(details.queues.length)),
         tile("Groups", number(details.groups.length)), tile("Newest message", newest.at(-1), newest.at(-2)));
       queues.show(details.queues);

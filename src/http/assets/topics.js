@@ -3,21 +3,19 @@
 import { path } from "./api.js";
 import { ask, change } from "./dialog.js";
 import { action, badge, card, field, h, input, link } from "./dom.js";
+import { t } from "./language.js";
 import { Table } from "./table.js";
-import { permission, topicFields } from "./topic.js";
+import { permission, topicFields, typeName } from "./topic.js";
 import { go, heading } from "./view.js";
 
 /** @import {View} from "./view.js" */
-/** @typedef {{topic: string, kind: string, brokers: number, queues: number, perm: string}} Topic */
+/** @typedef {{topic: string, kind: string, type: string | null, brokers: number, queues: number, perm: string}} Topic */
 /** @typedef {{topic: string, messages: number, inPerSecond: number, newest: number | null}} Traffic */
-
-/** Counting messages costs requests for each topic, so the list has no counts beyond this many topics. */
-const COUNTED_MAX = 200;
 
 function create() {
   const name = input({ required: true });
-  const { fields, values } = topicFields(8, "rw");
-  ask("Create topic", [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
+  const { fields, values } = topicFields({ write: 8, perm: "rw" }, null);
+  ask(t("Create topic"), [field("Name", name, "Letters, digits, _, -, % and |"), ...fields], "Create", async () => {
     await change("POST", "/topics", { topic: name.value, ...values() });
     go(path`/topics/${name.value}`);
   });
@@ -30,6 +28,7 @@ export function topicsPage(view) {
   const table = new Table([
     { title: "Topic", key: "topic", kind: "wrap", cell: ({ topic, kind }) =>
       h("span", "", link(path`/topics/${topic}`, topic), " ", kind !== "normal" && badge(kind)) },
+    { title: "Type", key: "type", kind: "wide", cell: ({ type }) => type && typeName(type) },
     { title: "Permission", kind: "wide", cell: ({ perm }) => permission(perm) },
     { title: "Brokers", key: "brokers", kind: "number wide" },
     { title: "Queues", key: "queues", kind: "number" },
@@ -37,11 +36,10 @@ export function topicsPage(view) {
     { title: "In/s", key: "inPerSecond", kind: "number wide counted" },
     { title: "Newest", key: "newest", kind: "time wide counted" },
   ], { empty: "No topics yet. Create one to send messages to it.", search: "Search topics", tools: [field("System topics", all)] });
-  return [heading("Topics", null, action("Create topic", create, "primary")), card("", view.panel([table.element], async (get) => {
+  return [heading(t("Topics"), null, action("Create topic", create, "primary")), card("", view.panel([table.element], async (get) => {
     const topics = /** @type {Topic[]} */ (await get("/topics", { all: all.checked }));
-    const isCounted = topics.filter(({ kind }) => kind === "normal").length <= COUNTED_MAX;
     // The list is of use without counts, as when the user may not read every topic or one broker is down.
-    const traffic = /** @type {Traffic[] | null} */ (isCounted ? await get("/stats/topics").catch(() => null) : null);
+    const traffic = /** @type {Traffic[] | null} */ (await get("/stats/topics").catch(() => null));
     const byName = new Map(traffic?.map((row) => [row.topic, row]));
     table.element.classList.toggle("uncounted", !traffic);
     table.show(topics.map((row) => ({ ...row, ...byName.get(row.topic) })));

@@ -2,7 +2,8 @@
 
 import { path } from "./api.js";
 import { confirmPlan } from "./dialog.js";
-import { action, badge, button, card, fill, h, mono } from "./dom.js";
+import { action, badge, card, fill, h, mono, opener } from "./dom.js";
+import { t } from "./language.js";
 import { contentCards, drawer } from "./message.js";
 import { Table } from "./table.js";
 import { heading, SLOW_POLL_MS } from "./view.js";
@@ -27,7 +28,7 @@ const end = (verb, route, done) => confirmPlan(verb, ["POST", route], [
 export function transactionsPage(view) {
   /** @type {Table<Transaction>} */
   const table = new Table([
-    { title: "Id", key: "id", kind: "clip", cell: ({ id }) => button(id, () => open(id), "open") },
+    { title: "Id", key: "id", kind: "clip", cell: ({ id }) => opener(id, () => open(id)) },
     { title: "State", key: "state", cell: ({ state }) => badge(state, state === "open" ? "warn" : "bad") },
     { title: "Topic", key: "topic", kind: "wide" },
     { title: "Producer group", key: "group", kind: "wide wrap" },
@@ -38,7 +39,7 @@ export function transactionsPage(view) {
       action("Roll back", () => end("Roll back", path`/transactions/${id}/rollback`, view.refresh), "danger")) },
   ], { empty: "No open transactions.", search: "Search transactions" });
   return [
-    heading("Transactions"),
+    heading(t("Transactions")),
     card("", view.panel([table.element], async (get) => table.show(await get("/transactions")), SLOW_POLL_MS)),
   ];
 }

@@ -3,6 +3,7 @@
 import { path, session } from "./api.js";
 import { ask, change, confirmPlan, modal } from "./dialog.js";
 import { action, badge, card, field, h, input, link, mono, warning } from "./dom.js";
+import { t } from "./language.js";
 import { Table } from "./table.js";
 import { go, heading } from "./view.js";
 
@@ -15,11 +16,11 @@ const ACTIONS = ["Pub", "Sub", "Create", "Update", "Delete", "Get", "List", "All
 /** @param {() => void} done */
 function create(done) {
   const [name, isSuper] = [input({ required: true }), input({ type: "checkbox" })];
-  const dialog = ask("Create user", [field("Name", name), field("Super user, with all rights", isSuper)], "Create", async () => {
+  const dialog = ask(t("Create user"), [field("Name", name), field("Super user, with all rights", isSuper)], "Create", async () => {
     const value = await change("POST", "/users", { name: name.value, super: isSuper.checked });
     const secret = input({ value, readOnly: true });
     dialog.close();
-    modal(`Secret of ${name.value}`, field("Secret", secret, "Copy it now. It is not shown again."));
+    modal(t("Secret of {0}", name.value), field("Secret", secret, "Copy it now. It is not shown again."));
     secret.focus();
     secret.select();
     done();
@@ -30,13 +31,13 @@ function create(done) {
 function grant(user, done) {
   const [resources, deny] = [input({ required: true, placeholder: "Topic:Orders Group:billing" }), input({ type: "checkbox" })];
   const boxes = ACTIONS.map((value) => input({ type: "checkbox", value }));
-  ask(`Grant to ${user}`, [
+  ask(t("Grant to {0}", user), [
     field("Resources", resources, "Topic:NAME, Group:NAME, Cluster:NAME or *, separated by spaces. A name may end in *."),
-    h("fieldset", "", h("legend", "", "Actions"), ...boxes.map((box) => field(box.value, box))),
+    h("fieldset", "", h("legend", "", t("Actions")), ...boxes.map((box) => h("label", "check", h("span", "", box.value), box))),
     field("Deny these actions instead", deny),
   ], "Grant", async () => {
     const actions = boxes.filter((box) => box.checked).map((box) => box.value).join(",");
-    if (!actions) throw new Error("choose at least one action");
+    if (!actions) throw new Error(t("choose at least one action"));
     await change("POST", path`/users/${user}/grant`, { actions, resource: resources.value.trim().split(/\s+/), deny: deny.checked });
     done();
   });
@@ -44,9 +45,10 @@ function grant(user, done) {
 
 /** @param {string} user @param {Right} right @param {() => void} done */
 function revoke(user, { resource, decision, actions }, done) {
-  const effect = `This will remove the entry "${decision} ${actions.join(", ")}" of ${user} for ${resource}.`;
+  const effect = t('This will remove the entry "{0} {1}" of {2} for {3}.', t(decision), actions.join(", "), user, resource);
   const params = { actions: actions.join(","), resource: [resource], deny: decision === "Deny" };
-  ask("Revoke?", [h("p", "", effect)], "Revoke", () => change("POST", path`/users/${user}/revoke`, params).then(done), true);
+  const run = () => change("POST", path`/users/${user}/revoke`, params).then(done);
+  ask(t("{0}?", t("Revoke")), [h("p", "", effect)], "Revoke", run, true);
 }
 
 /** @param {View} view */
@@ -60,8 +62,8 @@ export function usersPage(view) {
     { title: "Brokers", key: "brokers", kind: "wrap wide" },
   ], { empty: "No users.", search: "Search users" });
   return [
-    heading("Users", null, action("Create user", () => create(view.refresh), "primary")),
-    !session.loginRequired && !session.user && warning("Access control is off: users and rights have no effect until it is enabled."),
+    heading(t("Users"), null, action("Create user", () => create(view.refresh), "primary")),
+    !session.loginRequired && !session.user && warning(t("Access control is off: users and rights have no effect until it is enabled.")),
     card("", view.panel([table.element], async (get) => table.show(await get("/users")))),
   ];
 }
@@ -78,12 +80,12 @@ export function userPage(view, _, user) {
     { title: "Resource", key: "resource", kind: "wrap", cell: ({ resource }) => mono(resource) },
     { title: "Decision", key: "decision", cell: ({ decision }) => badge(decision, decision === "Deny" ? "bad" : "good") },
     { title: "Actions", key: "actions", kind: "wrap" },
-    { title: "From", kind: "wrap wide", cell: ({ from }) => from.join(", ") || "anywhere" },
+    { title: "From", kind: "wrap wide", cell: ({ from }) => from.join(", ") || t("anywhere") },
     { title: "Brokers", key: "brokers", kind: "wrap wide" },
     { title: "", kind: "buttons", cell: (right) => action("Revoke", () => revoke(user, right, view.refresh), "danger") },
   ], { empty: "No entries. Without any, a normal user may do nothing; a super user needs none." });
   return [
-    heading(user, ["/users", "Users"], action("Delete", remove, "danger"), action("Grant", () => grant(user, view.refresh), "primary")),
+    heading(user, ["/users", t("Users")], action("Delete", remove, "danger"), action("Grant", () => grant(user, view.refresh), "primary")),
     card("Rights", view.panel([table.element], async (get) => table.show(await get(path`/users/${user}/rights`)))),
   ];
 }

@@ -2,6 +2,7 @@
 
 import { call, warnings } from "./api.js";
 import { failure, fill, h, link, warning } from "./dom.js";
+import { t } from "./language.js";
 
 /** @import {Params} from "./api.js" */
 /** @import {Child} from "./dom.js" */
@@ -21,13 +22,18 @@ export class View {
     this.#closed.abort();
   }
 
+  /** Aborts when the view closes. */
+  get signal() {
+    return this.#closed.signal;
+  }
+
   /** Loads all panels again. */
   refresh = () => this.#loaders.forEach((load) => load());
 
   /** Shows `content` once `work` has filled it. If `work` fails, shows the error in its place.
    * @param {Child[]} content @param {(get: Get) => Promise<unknown>} work @param {number} [everyMs] */
   panel(content, work, everyMs) {
-    const status = h("div", "status", h("p", "empty loading", "Loading…"));
+    const status = h("div", "status", h("p", "empty loading", t("Loading…")));
     const body = h("div", { className: "stack", hidden: true }, ...content);
     let [timer, newest, shown] = [0, 0, /** @type {string | null} */ (null)];
     const load = async () => {
@@ -65,7 +71,7 @@ export class View {
  * @param {string} title @param {[route: string, title: string] | null} parent @param {Child[]} actions */
 export function heading(title, parent = null, ...actions) {
   document.title = `${title} · metaq`;
-  return h("header", "", h("div", "", parent && link(...parent), h("h1", "", title)), h("div", "actions", ...actions));
+  return h("header", "", h("div", "", parent && link(parent[0], parent[1]), h("h1", "", title)), h("div", "actions", ...actions));
 }
 
 /** @param {string} route */

@@ -5,9 +5,11 @@
 
 pub(crate) mod changes;
 pub(crate) mod clients;
+pub(crate) mod group_report;
 pub(crate) mod offsets;
 pub(crate) mod progress;
 pub(crate) mod queues;
+pub(crate) mod retries;
 pub(crate) mod runtime;
 pub(crate) mod status;
 pub(crate) mod topics;

@@ -10,6 +10,7 @@ use crate::broker::pop::Book;
 use crate::broker::topics::{TopicView, QUEUES_MAX};
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::Millis;
+use crate::proto::body::reports::QueueProgress;
 use crate::proto::body::stats::{ConsumeStatsList, OffsetWrapper, QueryConsumeTimeSpanBody, QueueTimeSpan};
 use crate::proto::body::{ConsumeStats, MessageQueue};
 use crate::proto::QueueOffset;
@@ -100,21 +101,46 @@ impl Progress {
         }
     }
 
+    pub(super) fn view(&self) -> &TopicView {
+        &self.topic
+    }
+
+    /// The offsets in each queue that the group reads, with that queue if it has ever held a message.
+    pub(super) fn queues<'a>(
+        &'a self,
+        store: &'a Store,
+    ) -> impl Iterator<Item = (QueueProgress, Option<Arc<ConsumeQueue>>)> + 'a {
+        self.rows(self.topic.read_queues()).map(|(id, &(committed, pulled))| {
+            let stored = store.queue(self.topic.name(), id as u32);
+            let (begin, end) = stored.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+            let open = self.oldest.get(&id);
+            let (oldest, is_shared) = (begin.max(*open.unwrap_or(&committed)), open.is_some());
+            (
+                QueueProgress { queue: id, begin, end, committed, pulled, oldest, is_shared, ..Default::default() },
+                stored,
+            )
+        })
+    }
+
     /// The group's lag. Messages that have expired do not count.
     pub(crate) fn lag(&self, store: &Store, wall: Millis) -> Lag {
         let mut lag = Lag::default();
-        for (id, (committed, pulled)) in self.rows(self.topic.read_queues()) {
-            let Some(queue) = store.queue(self.topic.name(), id as u32) else { continue };
-            let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
-            let [committed, pulled] = [*committed, *pulled].map(|offset| offset.max(min).min(max));
-            lag.in_flight += (pulled - committed) as u64;
-            lag.ready += (max - pulled) as u64;
-            let waits_since = |offset| stored_at(store, Some(&*queue).filter(|_| offset < max), offset).ok().flatten();
-            let oldest = self.oldest.get(&id).map_or(committed, |oldest| min.max(*oldest));
-            lag.age_ms = lag.age_ms.max(waits_since(oldest).map_or(0, |time| wall.since(time)));
-            lag.ready_age_ms = lag.ready_age_ms.max(waits_since(pulled).map_or(0, |time| wall.since(time)));
+        for (mut queue, stored) in self.queues(store) {
+            queue.note_ages(store, stored.as_deref(), wall);
+            lag.in_flight += queue.in_flight() as u64;
+            lag.ready += (queue.lag() - queue.in_flight()) as u64;
+            lag.age_ms = lag.age_ms.max(queue.oldest_ms.unwrap_or(0) as u64);
+            lag.ready_age_ms = lag.ready_age_ms.max(queue.unread_ms.unwrap_or(0) as u64);
         }
         lag
+    }
+}
+
+impl QueueProgress {
+    /// Reads the ages of the waiting messages from the log.
+    pub(super) fn note_ages(&mut self, store: &Store, queue: Option<&ConsumeQueue>, wall: Millis) {
+        let age = |offset| stored_at(store, queue, offset).ok().flatten().map(|time| wall.since(time) as i64);
+        (self.oldest_ms, self.unread_ms) = (age(self.oldest), age(self.pulled.max(self.begin)));
     }
 }
 

@@ -9,6 +9,7 @@ use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
 use crate::broker::admin::digests;
 use crate::broker::admin::health::Health;
+use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
 use crate::ha::replicas::{SlaveId, SlaveView};
@@ -48,7 +49,9 @@ impl Status<'_> {
             copies: (!status.is_slave).then_some(copies),
             timer: self.timer.facts(node.wall(), offsets::max(log, TIMER_TOPIC, TIMER_QUEUE as i32)),
         };
-        runtime_info(&facts, &log.store, &node.statistics, &self.health())
+        let mut table = runtime_info(&facts, &log.store, &node.statistics, &self.health());
+        table.extend(self.timer.last_due().map(|time| (TIMER_LAST_DUE.to_owned(), time.0.to_string())));
+        table
     }
 
     /// More keys of the runtime information. They take a pass over the tables, which probes and metrics do without.

@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::actors::state::{Log, Node, Tables};
 use crate::broker::clients::Clients;
 use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::{TopicTable, TopicView};
 use crate::broker::BrokerError;
+use crate::proto::body::reports::TopicFigures;
 use crate::proto::body::stats::TopicOffset;
 use crate::proto::body::{GroupList, TopicList, TopicStatsTable};
+use crate::proto::message::names;
 use crate::store::Store;
 
 use super::progress::{message_queue, stored_at};
@@ -25,14 +28,35 @@ pub(crate) fn topic_stats(
     let view = view.ok_or_else(|| BrokerError::StatsTopicNotExist { topic: topic.to_owned() })?;
     let mut stats = TopicStatsTable { topic_put_tps: statistics.put_rate(topic), ..TopicStatsTable::default() };
     for id in 0..view.queues() {
-        let queue = store.queue(topic, id as u32);
-        let (min, max) = queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
-        let newest = stored_at(store, queue.as_deref(), max - 1)?;
-        let offset =
-            TopicOffset { last_update_timestamp: newest.map_or(0, |time| time.0), max_offset: max, min_offset: min };
-        stats.offset_table.insert(message_queue(broker, topic, id), offset);
+        stats.offset_table.insert(message_queue(broker, topic, id), queue_offsets(store, topic, id)?);
     }
     Ok(stats)
+}
+
+/// With `in_detail`, also its queues and groups.
+pub(crate) fn topic_figures(
+    (node, log, tables): (&Node, &Log, &Tables),
+    topic: &TopicView,
+    in_detail: bool,
+) -> Result<TopicFigures, BrokerError> {
+    let (name, mut figures) = (topic.name(), node.statistics.traffic(topic.name()));
+    for id in 0..topic.queues() {
+        let offsets = queue_offsets(&log.store, name, id)?;
+        figures.messages += offsets.max_offset - offsets.min_offset;
+        figures.newest = figures.newest.max(offsets.last_update_timestamp);
+        figures.queues.extend((in_detail || names::is_dlq_topic(name)).then_some(offsets));
+    }
+    if in_detail {
+        figures.groups = groups_of_topic(name, &tables.clients(), &tables.offsets()).group_list.into_iter().collect();
+    }
+    Ok(figures)
+}
+
+fn queue_offsets(store: &Store, topic: &str, id: i32) -> Result<TopicOffset, BrokerError> {
+    let queue = store.queue(topic, id as u32);
+    let (min, max) = queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+    let newest = stored_at(store, queue.as_deref(), max - 1)?;
+    Ok(TopicOffset { last_update_timestamp: newest.map_or(0, |time| time.0), max_offset: max, min_offset: min })
 }
 
 /// Groups with a member that subscribes to the topic, and groups that have committed an offset in it.

@@ -21,6 +21,15 @@ pub(crate) struct UserInfo {
     pub username: Option<String>,
 }
 
+/// The body of COPY_USERS.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct UserCopy {
+    /// A broker name.
+    pub from: String,
+    pub users: Vec<String>,
+}
+
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct AclInfo {

@@ -19,6 +19,7 @@ pub mod offsets;
 pub mod permission;
 pub mod queue;
 pub mod register;
+pub(crate) mod reports;
 pub mod route;
 pub mod small;
 pub mod stats;

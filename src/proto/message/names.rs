@@ -11,6 +11,8 @@ pub const GROUP_MAX: usize = 255;
 pub const RETRY_PREFIX: &str = "%RETRY%";
 /// Begins the topic of a group's messages that failed too often.
 pub const DLQ_PREFIX: &str = "%DLQ%";
+/// Begins the topic that says which of a group's dead letters were redriven or discarded.
+const MARKS_PREFIX: &str = "%MARK%";
 /// Begins a light queue.
 pub const LMQ_PREFIX: &str = "%LMQ%";
 /// Ends a cluster's topic for replies.
@@ -112,6 +114,17 @@ pub fn retry_topic(group: &str) -> String {
 /// The topic that keeps a group's messages which failed too often.
 pub fn dlq_topic(group: &str) -> String {
     [DLQ_PREFIX, group].concat()
+}
+
+/// The topic with the marks of a group's dead letters.
+#[cfg(feature = "operations")]
+pub(crate) fn marks_topic(group: &str) -> String {
+    [MARKS_PREFIX, group].concat()
+}
+
+/// The group whose marks this topic has.
+pub(crate) fn group_of_marks_topic(topic: &str) -> Option<&str> {
+    topic.strip_prefix(MARKS_PREFIX)
 }
 
 /// The topic that replies to requests of a cluster go to.

@@ -265,6 +265,14 @@ pub mod own_request {
         GET_QUEUE_LOCKS = 70031;
         /// Slave with failover to master, after it has fetched tables: whether that is still the master of its epoch.
         CHECK_MASTER = 70032;
+        /// Tool to broker: the members and the lag of each group that the caller may see.
+        GET_GROUP_SUMMARIES = 70033;
+        /// Tool to broker: one group's settings, members, and progress in each queue.
+        GET_GROUP_REPORT = 70034;
+        /// Tool to broker: the settings and figures of each topic that the caller may see, or of one.
+        GET_TOPIC_REPORTS = 70035;
+        /// Tool to master: take users that it lacks, with their secrets, from the master of another broker name.
+        COPY_USERS = 70036;
     }
 }
 

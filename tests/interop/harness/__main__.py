@@ -9,7 +9,8 @@ import threading
 import time
 from pathlib import Path
 
-from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, sdk, security, toolchain
+from . import across, apache_broker, cli, drivers, migration, mqadmin, process, processes, replace, sdk, security
+from . import toolchain
 from .cluster import ApacheCluster, MetaqCluster
 from .failover import group as failover
 from .report import Report
@@ -17,11 +18,11 @@ from .report import Report
 RESULTS = toolchain.HERE / "results-apache.txt"
 # Groups of checks that are no client's driver; all but `cli` need Java.
 GROUPS = ["across", "cli", "mqadmin", "apache-broker", "processes", "migration", "security", "grpc", "pop"]
-GROUPS += ["grpc-faults", "failover"]
+GROUPS += ["replace", "grpc-faults", "failover"]
 # These follow the drivers, which end long before the other groups do.
 AFTER_DRIVERS = ["grpc", "pop"]
 # These measure times, so they come last, when nothing else runs.
-ALONE = ["grpc-faults", "failover"]
+ALONE = ["replace", "grpc-faults", "failover"]
 
 
 def main():
@@ -138,6 +139,7 @@ class Target:
             "apache-broker": self.run_apache_broker,
             "processes": self.run_processes,
             "migration": self.run_migration,
+            "replace": self.run_replace,
             "security": self.run_security,
             "grpc": self.run_grpc,
             "grpc-faults": self.run_grpc_faults,
@@ -175,6 +177,11 @@ class Target:
         if self.name == "metaq":
             directory = self.directory / "migration"
             migration.run(self.report, self.options.metaq.resolve(), self.classpath, self.java, directory)
+
+    def run_replace(self):
+        if self.name == "metaq":
+            directory = self.directory / "replace"
+            replace.run(self.report, self.options.metaq.resolve(), self.classpath, self.java, directory)
 
     def run_security(self):
         if self.name == "metaq":

@@ -34,7 +34,7 @@ fn mqadmins_names_and_options_work() {
     for body in ["one", "-two"] {
         done(&["sendMessage", "-t", "Orders", "-p", body, "-k", "k1", "-c", "tagA"]);
     }
-    assert!(done(&["topicStatus", "-t", "Orders"]).contains("messages  2"));
+    assert!(done(&["topicStatus", "-t", "Orders"]).contains("messages    2"));
     assert!(done(&["topicRoute", "-t", "Orders", "-l"]).contains("broker-a"));
     assert!(done(&["printMsg", "-t", "Orders", "-s", "tagA"]).contains("-two"));
     server.until(&["message", "find", "Orders", "-k", "k1"], |ran| ran.out.contains("one") && ran.out.contains("-two"));

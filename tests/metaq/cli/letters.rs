@@ -79,13 +79,13 @@ async fn dead_letters_are_shown_and_consumed_again() {
     let one = server.json(&["dlq", "redrive", "billing", "--contains", "bad 2", "--yes"]);
     assert_eq!(one["redriven"], 1);
     assert_eq!(came.recv().await.unwrap(), ("Orders".to_owned(), "bad 2".to_owned()));
-    assert_eq!(server.json(&["dlq", "redrive", "billing", "--yes"])["redriven"], 3);
+    assert_eq!(server.json(&["dlq", "redrive", "billing", "--yes"])["redriven"], 2);
     let mut all = Vec::new();
-    for _ in 0..3 {
+    for _ in 0..2 {
         all.push(came.recv().await.unwrap().1);
     }
     all.sort();
-    assert_eq!(all, ["bad 1", "bad 2", "bad 3"]);
+    assert_eq!(all, ["bad 1", "bad 3"]);
     consumes.stop(LIMIT).await;
     assert_eq!(server.json(&["dlq", "list"])[0]["new"], 0);
     let rest = server.run(&["dlq", "redrive", "billing", "--yes"]);

@@ -22,7 +22,7 @@ fn topics_are_made_shown_changed_and_deleted() {
     server.fails(&["topic", "create", "Orders", "--broker", "broker-a"], 1, &["already exists"]);
     assert_eq!(
         server.done(&["topic", "list"]),
-        "TOPIC   KIND    BROKERS  QUEUES  PERM\nOrders  normal        1       2  rw\n"
+        "TOPIC   KIND    TYPE  BROKERS  QUEUES  PERM\nOrders  normal  -           1       2  rw\n"
     );
     assert!(server.done(&["topic", "list", "--all"]).contains("TBW102"));
     assert_eq!(server.done(&["topic", "list", "--format", "{topic}:{queues}"]), "Orders:2\n");
@@ -223,7 +223,7 @@ async fn topics_are_listed_although_a_broker_does_not_answer() {
                 let topics = [("Orders".to_owned(), TopicConfig::new("Orders", 4, 6))].into();
                 to_vec(&TopicConfigSerializeWrapper { topic_config_table: topics, ..Default::default() })
             }
-            _ => return None,
+            _ => return Some(Response::error(metaq::proto::remoting::response::REQUEST_CODE_NOT_SUPPORTED, "unknown")),
         };
         Some(Response::success().with_body(body))
     });
@@ -231,9 +231,8 @@ async fn topics_are_listed_although_a_broker_does_not_answer() {
     own.set(with_topics.address.clone()).unwrap();
     let list = run(&["topic", "list", "-n", &with_topics.address]);
     assert_eq!(list.code, Some(0), "{list:?}");
-    assert!(list.says("Orders  normal        1       4  rw"), "{list:?}");
-    assert!(list.says("warning: broker-b: cannot connect to 127.0.0.1:1"), "{list:?}");
-    assert!(list.says("note: topics that only broker-b has are missing here"), "{list:?}");
+    assert!(list.says("Orders  normal  -           1       4  rw"), "{list:?}");
+    assert!(list.says("warning: the data of broker-b is missing: cannot connect to 127.0.0.1:1"), "{list:?}");
 }
 
 #[test]
@@ -250,7 +249,7 @@ fn a_group_is_watched_until_it_has_caught_up() {
     server.done(&["send", "Orders", "a", "b", "c"]);
     server.done(&["tail", "Orders", "-g", "billing", "--from", "begin", "--max", "1"]);
     let watch = |more: &[&'static str]| [&["group", "lag", "billing", "--watch", "--exit-when-done"], more].concat();
-    let waits = ["group billing still has a lag of 2 messages", "hint: `metaq group show billing`"];
+    let waits = ["group billing still has a lag of 2 messages", "hint: `metaq group explain billing`"];
     server.fails(&watch(&["--timeout", "0"]), 3, &waits);
     server.done(&["tail", "Orders", "-g", "billing"]);
     assert_eq!(server.done(&watch(&["--format", "{lag} {doneInMs}"])), "0 \n");

@@ -56,7 +56,9 @@ fn every_described_list_responds() {
     let up = Server::with_http(&[]);
     let document: Value = serde_json::from_str(&up.http().get("/api/v1/openapi.json").body).unwrap();
     let paths = document["paths"].as_object().unwrap();
-    let lists = paths.iter().filter(|(path, _)| !path.contains('{') && !["/session", "/messages"].contains(&&***path));
+    let lists = paths
+        .iter()
+        .filter(|(path, _)| !path.contains('{') && !["/session", "/messages", "/definition"].contains(&&***path));
     assert_eq!(lists.map(|(path, _)| assert!(up.http().data("GET", path, "").is_array(), "{path}")).count(), 10);
 }
 

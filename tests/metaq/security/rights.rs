@@ -39,6 +39,11 @@ async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
         assert_eq!(nobody.client.ask(full(code)).await.code, response::NO_PERMISSION, "{code}");
         guesser.refused(full(code), "does not exist, or the secret is wrong").await;
         let answer = nobody.ask(full(code)).await;
+        // These lists hold what the caller has a right to.
+        if matches!(code, 70_033 | 70_035) {
+            assert_eq!(answer.body, br#"{"rows":[],"isPartial":true}"#, "{code}");
+            continue;
+        }
         let expected = match code {
             request::UNREGISTER_CLIENT => &[response::SUCCESS][..],
             _ => &[response::NO_PERMISSION, response::REQUEST_CODE_NOT_SUPPORTED],

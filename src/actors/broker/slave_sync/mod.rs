@@ -6,7 +6,7 @@
 mod elected;
 mod history;
 mod manual;
-mod users;
+pub(crate) mod users;
 
 use std::sync::Arc;
 use std::time::Duration;

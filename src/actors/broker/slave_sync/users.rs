@@ -16,7 +16,7 @@ use crate::actors::security::Upstream;
 use crate::actors::state::Node;
 use crate::broker::metadata_sync::{ASK_EVERY_MS, HOLD_MS, RETRY_MS};
 use crate::env::Canary;
-use crate::net::ConnectionHandle;
+use crate::net::{connect, ConnectionHandle, NoRequests, OwnedConnection};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::WaitAccessChange;
 use crate::proto::remoting::{own_request, request, response, Command};
@@ -40,7 +40,7 @@ pub(super) fn are_copied(node: &Node) -> bool {
     node.access.has_members() && !node.access.is_from_file()
 }
 
-/// With failover: the master's table as it is now.
+/// A master's table as it is now.
 pub(super) async fn fetch(node: &Node, connection: &ConnectionHandle) -> Result<Table> {
     let header = WaitAccessChange { broker_id: node.role.broker_id() as i64, revision: None };
     let command = Command::request(own_request::WAIT_ACCESS_CHANGE).with_ext(&header);
@@ -49,6 +49,12 @@ pub(super) async fn fetch(node: &Node, connection: &ConnectionHandle) -> Result<
         response::SUCCESS => unseal(node, &answer.body),
         code => bail!("the users were refused with code {code}: {}", answer.remark.unwrap_or_default()),
     }
+}
+
+/// The same from the master of another broker name.
+pub(crate) async fn fetch_from(node: &Node, master: &str) -> Result<Table> {
+    let connection = OwnedConnection(connect(&node.env, master, Arc::new(NoRequests), CONNECT_LIMIT).await?);
+    fetch(node, &connection.0).await
 }
 
 /// Saves a fetched table, and puts it in force.

@@ -288,6 +288,7 @@ impl State {
             self.log.store.pin(oldest);
         }
         self.status.set_progress(timer.pending(), timer.next(), timer.first(), timer.under_way());
+        self.status.set_last(timer.last());
         Ok(match (waits, timer.log().is_synced()) {
             (true, _) => Settled::Waits,
             (false, false) => Settled::Unsynced,

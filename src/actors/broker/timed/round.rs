@@ -176,6 +176,7 @@ impl State {
         timer.write()?;
         result?;
         self.status.set_progress(timer.pending(), timer.next(), timer.first(), timer.under_way());
+        self.status.set_last(timer.last());
         if entries.is_empty() && timer.next() < max {
             let what =
                 format!("the consume queue has no entry at offset {}, although it ends at {}", timer.next().0, max.0);

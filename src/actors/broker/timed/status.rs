@@ -22,6 +22,8 @@ pub struct TimerStatus {
     next: AtomicU64,
     /// The first second that somebody waits for; `i64::MAX` if nobody does.
     first: AtomicI64,
+    /// The last one; 0 if nobody waits.
+    last: AtomicI64,
     /// Messages that are being delivered.
     under_way: AtomicU64,
     /// Messages to take back, by second.
@@ -35,6 +37,7 @@ impl Default for TimerStatus {
             pending: AtomicU64::new(0),
             next: AtomicU64::new(0),
             first: AtomicI64::new(i64::MAX),
+            last: AtomicI64::new(0),
             under_way: AtomicU64::new(0),
             recalls: Mutex::default(),
         }
@@ -99,6 +102,17 @@ impl TimerStatus {
             not_taken_in: end.0.saturating_sub(self.next().0),
             under_way: self.under_way.load(Ordering::Relaxed),
         }
+    }
+
+    pub(super) fn set_last(&self, second: Option<i64>) {
+        self.last.store(second.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    /// When the last message that was taken in is due.
+    pub(crate) fn last_due(&self) -> Option<Millis> {
+        Some(self.last.load(Ordering::Relaxed))
+            .filter(|second| *second > 0)
+            .map(|second| DueSecond(second).deliver_at())
     }
 
     /// Messages that wait, of those taken in.

@@ -105,12 +105,13 @@ async fn of_masters(cluster: &Cluster, first: &Known<'_>, others: &[&Known<'_>])
         rows.extend(keys.map(|keys| row(other, "settings", &keys, step)));
     }
     for (at, groups) in Subject::Groups.differences(cluster, first, others).await {
-        let step = "set each on all brokers with `metaq group create NAME --replace` and its options";
+        let step = "fill a new broker with `metaq broker init NEW --from OLD`, or set each on all brokers with \
+                    `metaq group create NAME --replace` and its options";
         rows.push(row(others[at], "consumer groups", &groups, step));
     }
     for (at, users) in Subject::Users.differences(cluster, first, others).await {
-        let step = "`metaq acl list` shows who has which rights; add a user with \
-                    `metaq user create NAME --broker BROKER --new-secret-file FILE`";
+        let step = "`metaq acl list` shows who has which rights; copy them with \
+                    `metaq broker init NEW --from OLD --only-users`";
         rows.push(row(others[at], "users or rights", &users, step));
     }
     rows

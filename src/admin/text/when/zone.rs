@@ -1,9 +1,7 @@
 //! The local time zone, whose offset from UTC depends on the instant.
 
-use std::sync::LazyLock;
-
 use super::DAY_MS;
-use crate::env::{real, Env, Millis};
+use crate::env::Millis;
 
 /// A time zone: the seconds to add to UTC at an instant.
 #[derive(Clone, Copy, Debug)]
@@ -21,10 +19,13 @@ pub(super) enum Instants {
 impl Zone {
     pub const UTC: Zone = Zone(|_| 0);
     /// The zone of this process: `TZ`, else the system's.
+    #[cfg(feature = "tokio")]
     pub const LOCAL: Zone = Zone(|instant| {
-        static ENV: LazyLock<Env> = LazyLock::new(real::env);
+        static ENV: std::sync::LazyLock<crate::env::Env> = std::sync::LazyLock::new(crate::env::real::env);
         ENV.clock.local_offset_seconds_at(instant)
     });
+    #[cfg(not(feature = "tokio"))]
+    pub const LOCAL: Zone = Zone::UTC;
 
     /// Milliseconds to add to UTC at `instant`.
     pub(super) fn offset_ms(self, instant: Millis) -> i64 {

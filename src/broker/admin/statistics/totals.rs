@@ -3,7 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 
-use super::{Statistics, TopicCounters};
+use super::{Statistics, TopicCounters, TrackedGroup};
+use crate::proto::body::reports::TopicFigures;
+use crate::proto::message::system::TOOLS_GROUP;
 
 /// Inclusive upper bounds of message sizes in bytes, as in RocketMQ.
 const SIZE_BOUNDS: [u64; 7] = [1 << 10, 4 << 10, 512 << 10, 1 << 20, 2 << 20, 4 << 20, u64::MAX];
@@ -66,6 +68,14 @@ pub(crate) struct GroupTotals {
     pub first: Volume,
     pub retried: Volume,
     pub dead_letters: u64,
+    pub failures: u64,
+}
+
+impl TrackedGroup {
+    /// A pulling consumer sends a failed message back. With POP, it shows when the message is delivered again.
+    fn failures(&self) -> u64 {
+        self.counters.send_backs.sum() + self.retried.messages
+    }
 }
 
 impl Statistics {
@@ -90,6 +100,27 @@ impl Statistics {
         }
     }
 
+    /// The deliveries of a topic's messages that have failed in a group.
+    pub(crate) fn failures(&self, topic: &str, group: &str) -> u64 {
+        self.tables().groups.get(&(topic.into(), group.into())).map_or(0, TrackedGroup::failures)
+    }
+
+    /// The rates and the day's counts of a topic, over all its groups.
+    pub(crate) fn traffic(&self, topic: &str) -> TopicFigures {
+        let (tables, mut figures) = (self.tables(), TopicFigures::default());
+        if let Some(tracked) = tables.topics.get(topic) {
+            let stored = tracked.series[0].data(tables.now, &tracked.counters.puts);
+            (figures.in_per_second, figures.in_day) = (stored.stats_minute.tps, stored.stats_day.sum);
+        }
+        let groups = tables.groups.range((topic.into(), "".into())..).take_while(|((of, _), _)| &**of == topic);
+        for (_, tracked) in groups.filter(|((_, group), _)| &**group != TOOLS_GROUP) {
+            let given = tracked.series[0].data(tables.now, &tracked.counters.gets);
+            figures.out_per_second += given.stats_minute.tps;
+            figures.out_day += given.stats_day.sum;
+        }
+        figures
+    }
+
     pub(crate) fn all_topics(&self) -> Vec<(Arc<str>, Arc<TopicCounters>)> {
         self.tables().topics.iter().map(|(topic, tracked)| (Arc::clone(topic), Arc::clone(&tracked.counters))).collect()
     }
@@ -105,6 +136,7 @@ impl Statistics {
             },
             retried: tracked.retried,
             dead_letters: tracked.dead_letters,
+            failures: tracked.failures(),
         });
         totals.collect()
     }

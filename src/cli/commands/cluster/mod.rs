@@ -3,9 +3,11 @@
 mod health;
 
 use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 
 use self::health::WatchedHealth;
@@ -16,10 +18,12 @@ use crate::admin::brokers::settings::set::{set, SetArgs};
 use crate::admin::brokers::settings::{self, ShowSettings};
 use crate::admin::brokers::stats::stats;
 use crate::admin::brokers::{kv, list};
+use crate::admin::definition::export::{export, ExportArgs};
+use crate::admin::definition::{self, ApplyArgs, Definition, Secrets, FILE_BYTES_MAX};
 use crate::admin::record::Listing;
 use crate::admin::{Cluster, NoArgs};
 use crate::cli::support::command::{Change, Confirm, List};
-use crate::cli::support::output::tell;
+use crate::cli::support::output::{tell, write_data};
 use crate::cli::support::show::ListArgs;
 
 #[derive(Debug, Args)]
@@ -50,6 +54,18 @@ enum ClusterCommand {
     Forget(Change<ForgetArgs>),
     /// Create or replace the topics or groups of a JSON file on every master
     Import(Confirm<ImportArgs>),
+    /// Print the topics, groups and users' rights as YAML, without secrets
+    ///
+    ///   metaq cluster export > cluster.yaml
+    #[command(verbatim_doc_comment)]
+    Export(Change<ExportArgs>),
+    /// Make the topics, groups and users' rights as a file of `metaq cluster export` says
+    ///
+    /// A field that an entry omits gets its default. Nothing is deleted without --prune.
+    ///
+    ///   metaq cluster apply cluster.yaml --dry-run
+    #[command(verbatim_doc_comment)]
+    Apply(Confirm<ApplyFile>),
     /// The NameServers' key-value table (KV config): list, put, delete
     #[command(subcommand)]
     Kv(KvCommand),
@@ -87,6 +103,16 @@ enum KvCommand {
     Delete(Confirm<kv::Key>),
 }
 
+#[derive(Debug, Args)]
+struct ApplyFile {
+    /// YAML or JSON; `-` is standard input
+    file: PathBuf,
+    #[command(flatten)]
+    args: ApplyArgs,
+    #[command(flatten)]
+    secrets: Secrets,
+}
+
 pub fn run(args: ClusterCommands) -> Result<ExitCode> {
     match args.command {
         ClusterCommand::List(it) => it.run_with(list_brokers),
@@ -109,10 +135,27 @@ pub fn run(args: ClusterCommands) -> Result<ExitCode> {
             replaced.filter(|_| confirm.yes).into_iter().flatten().for_each(|line| tell!("changed {line}"));
             Ok(())
         }),
+        ClusterCommand::Export(it) => it.run(async |cluster, args| {
+            write_data(export(cluster, args).await?.trim_end().as_bytes());
+            Ok(())
+        }),
+        ClusterCommand::Apply(it) => it.run_with(async |cluster, ApplyFile { file, args, secrets }, confirm| {
+            let definition = read_definition(&cluster, &file)?;
+            confirm.apply_and_list(definition::apply(cluster, definition, args, secrets).await?).await
+        }),
         ClusterCommand::Kv(KvCommand::List(it)) => it.run(kv::list),
         ClusterCommand::Kv(KvCommand::Put(it)) => it.run(kv::put),
         ClusterCommand::Kv(KvCommand::Delete(it)) => it.run(kv::delete),
     }
+}
+
+fn read_definition(cluster: &Cluster, file: &Path) -> Result<Definition> {
+    if file != Path::new("-") {
+        return Definition::read(&*cluster.env.disk, file);
+    }
+    let mut bytes = Vec::new();
+    io::stdin().take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).context("standard input cannot be read")?;
+    Definition::parse("standard input", &bytes)
 }
 
 async fn list_brokers(cluster: Cluster, args: NoArgs, list: ListArgs) -> Result<()> {

@@ -1,5 +1,6 @@
 //! `metaq group`.
 
+mod explain;
 mod watch;
 
 use std::process::ExitCode;
@@ -9,6 +10,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 
 use crate::admin::groups::change::{self, CreateGroup, UpdateGroup};
+use crate::admin::groups::explain::ExplainArgs;
 use crate::admin::groups::lag::{self, Lag, LagArgs, QueueLag};
 use crate::admin::groups::mode::{self, ModeArgs};
 use crate::admin::groups::remove::{self, DeleteGroup};
@@ -42,6 +44,8 @@ enum GroupCommand {
     ///   metaq group lag billing --watch --exit-when-done    wait until the lag is 0
     #[command(verbatim_doc_comment)]
     Lag(List<WatchedLag>),
+    /// Say why a group is behind: the cause, its evidence, and the next step
+    Explain(Show<ExplainArgs>),
     /// Create a group on every broker. By default brokers also create a group when its first consumer connects
     Create(Change<CreateGroup>),
     /// Change a group's settings on every broker; omitted options keep their values
@@ -93,6 +97,7 @@ pub fn run(args: GroupArgs) -> Result<ExitCode> {
         GroupCommand::Show(it) => it.run_with(show),
         GroupCommand::Lag(it) if it.args.watch => it.run_with(watch::watch),
         GroupCommand::Lag(it) => it.run_with(show_lag),
+        GroupCommand::Explain(it) => it.run_with(explain::print),
         GroupCommand::Producers(it) => it.run(groups::producers),
         GroupCommand::Create(it) => it.run(change::create),
         GroupCommand::Update(it) => it.run(change::update),
@@ -122,7 +127,8 @@ async fn show(cluster: Cluster, args: ShowGroup, json: JsonArg) -> Result<()> {
 }
 
 async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<()> {
-    let Lag { queues, per_second } = lag::lag(cluster, args.of).await?;
+    let Lag { queues, per_second, retries_waiting } =
+        lag::lag_of(&cluster, &args.of.group, args.of.topic.as_deref()).await?;
     let sum = |of: fn(&QueueLag) -> i64| queues.iter().map(of).sum::<i64>();
     let (total, in_flight, expired) = (sum(|it| it.lag), sum(|it| it.in_flight), sum(|it| it.expired));
     list.print(lag_table(queues))?;
@@ -130,6 +136,12 @@ async fn show_lag(cluster: Cluster, args: WatchedLag, list: ListArgs) -> Result<
         let in_flight = if in_flight > 0 { format!(", {in_flight} in flight") } else { String::new() };
         tell!("total lag: {}{in_flight}, consuming {per_second:.1}/s", count(total, "message"));
         tell_expired(expired);
+        if retries_waiting > 0 {
+            tell!("{} failed, and will be delivered again", count(retries_waiting, "message"));
+        }
+        if total + retries_waiting > 0 {
+            cluster.hint("see why with", &words!("group explain {}", args.of.group));
+        }
     }
     Ok(())
 }
@@ -142,7 +154,12 @@ fn tell_expired(expired: i64) {
 
 /// Without the columns that only a few groups need.
 fn lag_table(queues: Vec<QueueLag>) -> Listing {
-    let rare =
-        [("inFlight", queues.iter().all(|it| it.in_flight == 0)), ("expired", queues.iter().all(|it| it.expired == 0))];
+    let none = |has: fn(&QueueLag) -> bool| !queues.iter().any(has);
+    let rare = [
+        ("inFlight", none(|it| it.in_flight > 0)),
+        ("expired", none(|it| it.expired > 0)),
+        ("retrying", none(|it| it.retrying > 0)),
+        ("client", none(|it| it.client.is_some())),
+    ];
     rare.iter().filter(|(_, is_unused)| *is_unused).fold(queues.into(), |table, (key, _)| table.titled(key, ""))
 }

@@ -6,13 +6,12 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::{tell_expired, WatchedLag};
-use crate::admin::groups::lag::LagArgs;
+use crate::admin::groups::lag::{lag_of, Lag, LagArgs, QueueLag};
 use crate::admin::record::{Listing, Record};
 use crate::admin::text::{count, span, words};
 use crate::admin::{record, Cluster, Failure};
 use crate::cli::support::output::{say, write_data};
 use crate::cli::support::show::{print_json, ListArgs, Screen, Template};
-use crate::client::{Expired, GroupLag};
 use crate::env::Millis;
 
 /// Pause between looks.
@@ -28,12 +27,8 @@ struct Look {
     committed: i64,
 }
 
-impl Look {
-    fn new(at: Duration, lag: &GroupLag, expired: &Expired) -> Look {
-        let sum = |offset: fn(&crate::proto::body::OffsetWrapper) -> i64| lag.queues.values().map(offset).sum();
-        let passed: i64 = sum(|queue| queue.consumer_offset.max(0));
-        Look { at, end: sum(|queue| queue.broker_offset), committed: passed - expired.values().sum::<i64>() }
-    }
+fn sum(lag: &Lag, of: fn(&QueueLag) -> i64) -> i64 {
+    lag.queues.iter().map(of).sum()
 }
 
 /// Messages a second that come and that are consumed; `None` after the first look.
@@ -46,9 +41,9 @@ fn rates(looks: &VecDeque<Look>) -> Option<(f64, f64)> {
 }
 
 /// Messages that wait on brokers on which the group has no offset yet. Those answer only when the topic is named.
-async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &GroupLag) -> Result<i64> {
+async fn not_begun(cluster: &Cluster, args: &LagArgs, lag: &Lag) -> Result<i64> {
     let mut waiting = 0;
-    for topic in lag.queues.keys().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
+    for topic in lag.queues.iter().map(|queue| queue.topic.as_str()).collect::<BTreeSet<_>>() {
         waiting += cluster.admin.lag(&args.group, Some(topic)).await?.total();
     }
     Ok(waiting)
@@ -66,7 +61,7 @@ record! {
 /// Prints a line a second.
 pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs) -> Result<()> {
     let (args, screen) = (&watched.of, Screen::new());
-    args.check(&cluster).await?;
+    let mut first = Some(lag_of(&cluster, &args.group, args.topic.as_deref()).await?);
     let columns = Listing::from(Vec::<TotalLag>::new());
     let template = list.format.as_deref().map(|text| Template::parse(text, &columns)).transpose()?;
     let clock = &cluster.env.clock;
@@ -76,18 +71,25 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
         say!("{:<23}  {:>10}  {:>9}  {:>9}  DONE IN", "TIME", "LAG", "IN/S", "OUT/S");
     }
     loop {
-        let (lag, expired) = cluster.admin.lag_and_expired(&args.group, args.topic.as_deref()).await?;
-        looks.push_back(Look::new(clock.monotonic(), &lag, &expired));
+        let lag = match first.take() {
+            Some(lag) => lag,
+            None => lag_of(&cluster, &args.group, args.topic.as_deref()).await?,
+        };
+        looks.push_back(Look {
+            at: clock.monotonic(),
+            end: sum(&lag, |it| it.end),
+            committed: sum(&lag, |it| it.committed),
+        });
         if looks.len() > LOOKS {
             looks.pop_front();
         }
-        let (mut total, rates) = (lag.total(), rates(&looks));
+        let (mut total, rates) = (sum(&lag, |it| it.lag), rates(&looks));
         if total == 0 && args.topic.is_none() {
             total = not_begun(&cluster, args, &lag).await?;
         }
         // A broker that has left the routes was not asked, so what waits on it is unknown.
         let registered = cluster.admin.clusters().await?.broker_addr_table;
-        brokers_seen.extend(lag.queues.keys().map(|queue| queue.broker_name.clone()));
+        brokers_seen.extend(lag.queues.iter().map(|queue| queue.broker.clone()));
         let gone = brokers_seen.iter().find(|broker| !registered.contains_key(*broker));
         let done_in = rates.filter(|(come, go)| total > 0 && go > come).map(|(come, go)| total as f64 / (go - come));
         let done_in_ms = done_in.map(|seconds| (seconds * 1000.0) as i64);
@@ -106,7 +108,7 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
         // A group that has consumed nothing yet waits for everything, though no broker can say how much that is.
         let is_done = total == 0 && !lag.queues.is_empty() && gone.is_none();
         if !is_heard || is_done && watched.exit_when_done {
-            tell_expired(expired.values().sum());
+            tell_expired(sum(&lag, |it| it.expired));
             return Ok(());
         }
         if deadline.is_some_and(|deadline| clock.monotonic() >= deadline) {
@@ -120,8 +122,8 @@ pub(super) async fn watch(cluster: Cluster, watched: WatchedLag, list: ListArgs)
                 None if lag.queues.is_empty() => format!("group {} has consumed nothing yet", args.group),
                 None => format!("group {} still has a lag of {}", args.group, count(total, "message")),
             });
-            let show = cluster.command(&words!("group show {}", args.group));
-            return Err(failure.hint(format!("{show} lists its consumers")).into());
+            let show = cluster.command(&words!("group explain {}", args.group));
+            return Err(failure.hint(format!("{show} says why")).into());
         }
         clock.sleep(PAUSE).await;
     }

@@ -12,6 +12,8 @@ use crate::env::OpenMode;
 
 /// The longest line: a body, and before it a key.
 const LINE_MAX: u64 = BODY_MAX as u64 + 64 * 1024;
+/// JSON takes up to six bytes for one.
+const JSON_LINE_MAX: u64 = 6 * LINE_MAX;
 const UTF_8_BOM: &[u8] = b"\xEF\xBB\xBF";
 const UTF_16_BOMS: [&[u8]; 2] = [b"\xFF\xFE", b"\xFE\xFF"];
 const AS_IT_IS: &str = "`-f FILE` sends a file as one message, byte for byte";
@@ -25,16 +27,17 @@ pub struct Line {
 }
 
 /// The lines that are not empty.
-pub fn lines(input: impl AsyncBufRead + Unpin) -> impl stream::Stream<Item = Result<Line>> {
-    stream::try_unfold((input, 0), |(mut input, mut number)| async move {
+pub fn lines(input: impl AsyncBufRead + Unpin, is_json: bool) -> impl stream::Stream<Item = Result<Line>> {
+    let line_max = if is_json { JSON_LINE_MAX } else { LINE_MAX };
+    stream::try_unfold((input, 0), move |(mut input, mut number)| async move {
         loop {
             let mut raw = Vec::new();
-            let read = (&mut input).take(LINE_MAX).read_until(b'\n', &mut raw).await;
+            let read = (&mut input).take(line_max).read_until(b'\n', &mut raw).await;
             if read.context("standard input cannot be read")? == 0 {
                 return Ok(None);
             }
             number += 1;
-            let text = text_of(&raw, number)?.to_vec();
+            let text = text_of(&raw, number, line_max)?.to_vec();
             if !text.is_empty() {
                 return Ok(Some((Line { number, text }, (input, number))));
             }
@@ -42,7 +45,7 @@ pub fn lines(input: impl AsyncBufRead + Unpin) -> impl stream::Stream<Item = Res
     })
 }
 
-fn text_of(raw: &[u8], number: u64) -> Result<&[u8], Failure> {
+fn text_of(raw: &[u8], number: u64, line_max: u64) -> Result<&[u8], Failure> {
     if number == 1 && UTF_16_BOMS.iter().any(|bom| raw.starts_with(bom)) {
         let failure = Failure::usage("standard input is UTF-16");
         return Err(failure.hint("convert it with `iconv -f UTF-16 -t UTF-8`").hint(AS_IT_IS));
@@ -54,7 +57,7 @@ fn text_of(raw: &[u8], number: u64) -> Result<&[u8], Failure> {
         let failure = Failure::usage("the lines of standard input end with CR alone");
         return Err(failure.hint(r"convert them with `tr '\r' '\n'`").hint(AS_IT_IS));
     }
-    if ended.is_none() && raw.len() as u64 == LINE_MAX {
+    if ended.is_none() && raw.len() as u64 == line_max {
         return Err(Failure::usage(format!("line {number} has more than {BODY_MAX} bytes, the maximum message size")));
     }
     // Files that were joined with `cat` have one each.

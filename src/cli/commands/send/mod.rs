@@ -13,13 +13,14 @@ use futures::{StreamExt, TryStreamExt};
 use tokio::io::BufReader;
 
 use self::input::{lines, read_file, Line};
+use crate::admin::messages::saved::Content;
 use crate::admin::messages::send::{SendMessages, SendOptions, Sender, SentMessage, STORED};
 use crate::admin::text::{count, seconds};
 use crate::admin::{Cluster, Failure};
 use crate::cli::support::connect::ClusterArgs;
 use crate::cli::support::output::{say, tell};
 use crate::cli::support::show::{print_json, JsonArg, Progress};
-use crate::client::CompressionType;
+use crate::client::{CompressionType, SendError};
 
 /// Sends under way at once when lines come from standard input.
 const IN_FLIGHT: usize = 64;
@@ -37,6 +38,7 @@ const LISTED_MAX: u64 = 10;
 ///   metaq send Orders --delay 10s 'a reminder'
 ///   metaq send Orders --at 18:30 'time to go'
 ///   metaq send Orders < lines.txt
+///   metaq tail Orders --from begin --json | metaq send Copy --input json
 ///   seq 5 | sed 's/^/order-&:/' | metaq send Orders --split :
 ///
 /// The first message creates a missing topic if brokers have
@@ -54,6 +56,9 @@ pub struct SendArgs {
     /// Split each input line at this separator into key and body
     #[arg(long, value_name = "SEPARATOR", conflicts_with_all = ["bodies", "file"])]
     pub split: Option<String>,
+    /// What a line of standard input is
+    #[arg(long, value_name = "FORM", default_value = "text", conflicts_with_all = ["bodies", "file", "split"])]
+    input: Input,
     /// Timeout of one send, including retries
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = seconds)]
     pub timeout: Duration,
@@ -65,6 +70,14 @@ pub struct SendArgs {
     /// Do not print send results
     #[arg(short = 'q', long)]
     pub quiet: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Input {
+    /// A body
+    Text,
+    /// An object with `body`, `tag`, `keys`, `properties` and `flag`, as `metaq tail --json` and `metaq dlq export` write it
+    Json,
 }
 
 /// What may be said of compression.
@@ -92,7 +105,8 @@ async fn send(cluster: Cluster, args: &SendArgs) -> Result<()> {
         Compress::None => None,
     };
     let timeout = if args.timeout.is_zero() { Duration::from_secs(1) } else { args.timeout };
-    let options = SendOptions { timeout, compression, bodies_have_keys: args.split.is_some() };
+    let options =
+        SendOptions { timeout, compression, bodies_have_keys: args.split.is_some() || args.input == Input::Json };
     let sender = Sender::start(&cluster, &args.send, options).await?;
     let mut results = Results { cluster: &cluster, args, sent: 0, progress: None };
     let outcome = send_all(&sender, &mut results).await;
@@ -100,7 +114,9 @@ async fn send(cluster: Cluster, args: &SendArgs) -> Result<()> {
     drop(results);
     if let Err(error) = outcome {
         if sent > 0 {
-            tell!("note: at least {} had been sent before this error", count(sent as i64, "message"));
+            // Sends that were under way beside a failed one may have succeeded.
+            let at_least = if error.is::<SendError>() { "at least " } else { "" };
+            tell!("note: {at_least}{} had been sent before this error", count(sent as i64, "message"));
         }
         return Err(sender.explained(error).await);
     }
@@ -117,18 +133,23 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     let args = results.args;
     if let Some(file) = &args.file {
         let body = read_file(results.cluster, file).await?;
-        return sender.send(body, None).await.map(|sent| results.print(sent));
+        return sender.send(Content::of_body(body)).await.map(|sent| results.print(sent));
     }
     if !args.send.bodies.is_empty() {
         return sender.send_bodies(|sent| results.print(sent)).await;
     }
-    // Without `--split` a line of white space is a body like any other.
-    let counts = |line: &Line| ready(args.split.is_none() || !line.text.trim_ascii().is_empty());
-    let mut lines = Box::pin(lines(BufReader::new(tokio::io::stdin())).try_filter(counts));
-    let send_line = async |line: Result<Line>| {
-        let (body, key) = split(line?, args.split.as_deref())?;
-        sender.send(body, key).await
+    // Only as a body is a line of white space one like any other.
+    let is_json = args.input == Input::Json;
+    let counts = |line: &Line| ready(args.split.is_none() && !is_json || !line.text.trim_ascii().is_empty());
+    let lines = lines(BufReader::new(tokio::io::stdin()), is_json).try_filter(counts);
+    let contents =
+        lines.and_then(|line| ready(if is_json { saved(&line, args) } else { split(line, args.split.as_deref()) }));
+    // No line behind a bad one is sent.
+    let until_error = |has_failed: &mut bool, content: Result<Content>| {
+        ready((!std::mem::replace(has_failed, content.is_err())).then_some(content))
     };
+    let mut lines = Box::pin(contents.scan(false, until_error));
+    let send_line = async |content: Result<Content>| sender.send(content?).await;
     // The first may have to make the topic, and the others would overtake it.
     let Some(first) = lines.next().await else { return Ok(()) };
     results.print(send_line(first).await?);
@@ -140,9 +161,17 @@ async fn send_all(sender: &Sender<'_>, results: &mut Results<'_>) -> Result<()> 
     Ok(())
 }
 
+fn saved(Line { number, text }: &Line, args: &SendArgs) -> Result<Content> {
+    let content = Content::parse(text).map_err(|reason| Failure::usage(format!("line {number}: {reason}")))?;
+    if args.send.ordered && args.send.keys.is_empty() && content.keys.is_empty() {
+        return Err(Failure::usage(format!("line {number} has no key, which `--ordered` needs")).into());
+    }
+    Ok(content)
+}
+
 /// A line's body, and its key if there is a separator.
-fn split(Line { number, text: line }: Line, separator: Option<&str>) -> Result<(Vec<u8>, Option<String>)> {
-    let Some(separator) = separator else { return Ok((line, None)) };
+fn split(Line { number, text: line }: Line, separator: Option<&str>) -> Result<Content> {
+    let Some(separator) = separator else { return Ok(Content::of_body(line)) };
     let at = memchr::memmem::find(&line, separator.as_bytes()).filter(|at| *at > 0);
     let key = at.and_then(|at| std::str::from_utf8(&line[..at]).ok());
     let (Some(at), Some(key)) = (at, key) else {
@@ -153,7 +182,7 @@ fn split(Line { number, text: line }: Line, separator: Option<&str>) -> Result<(
     if at + separator.len() == line.len() {
         return Err(Failure::usage(format!("line {number} has no body after its key `{key}`")).into());
     }
-    Ok((line[at + separator.len()..].to_vec(), Some(key.to_owned())))
+    Ok(Content { keys: vec![key.to_owned()], ..Content::of_body(line[at + separator.len()..].to_vec()) })
 }
 
 /// Prints where messages were stored.

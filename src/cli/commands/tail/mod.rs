@@ -29,6 +29,7 @@ use crate::client::{ConsumeFrom, PullConsumerBuilder};
 ///   metaq tail Orders --follow
 ///   metaq tail Orders --from begin --tag 'paid || shipped'
 ///   metaq tail Orders --sql "price > 10 AND region = 'eu'"
+///   metaq tail Orders --from begin --contains 'order 4711'
 ///   metaq tail Orders --from 10m --format '{stored} {key} {body}'
 ///   metaq tail Orders --from begin --json | jq .body
 ///
@@ -45,7 +46,7 @@ pub struct TailArgs {
     #[arg(short = 'f', long, conflicts_with = "to")]
     follow: bool,
     /// Consume as a member of this group
-    #[arg(short = 'g', long, conflicts_with_all = ["to", "last", "queue"])]
+    #[arg(short = 'g', long, conflicts_with_all = ["to", "last", "queue", "contains"])]
     group: Option<String>,
     /// Print a line of JSON for each message
     #[arg(long)]
@@ -91,7 +92,7 @@ async fn until_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<Optio
 async fn read_without_group(cluster: &Cluster, args: &TailArgs, printer: &mut Printer) -> Result<()> {
     let print = |excerpt, another_follows| Ok(printer.add(excerpt, another_follows)? == Printed::Fine);
     match read(cluster, &args.read, args.follow, print).await?.filter(|_| args.follow) {
-        Some(ranges) => follow(cluster, args, &ranges, |message| printer.print(message)).await,
+        Some(ranges) => follow(cluster, args, &ranges, |message| printer.print_if_wanted(&args.read, message)).await,
         None => Ok(()),
     }
 }
@@ -120,7 +121,7 @@ async fn consume(cluster: &Cluster, args: &TailArgs, group: &str, printer: &mut 
     // One at a time: what was polled counts as consumed, so nothing may be polled that is not printed.
     let builder = args.subscribe(cluster.client.pull_consumer(group)).consume_from(from).poll_max(1);
     let mut consumer = builder.start().await?;
-    let work = follow::consume(cluster, args, &mut consumer, |message| printer.print(message));
+    let work = follow::consume(cluster, args, &mut consumer, |message| printer.print_if_wanted(&args.read, message));
     let outcome = until_stopped(work).await;
     if matches!(outcome, Ok(Some(Printed::Unheard))) {
         drop(consumer);

@@ -4,6 +4,7 @@ use anyhow::Result;
 
 use super::TailArgs;
 use crate::admin::messages::bodies::{unpacked, warn_if_packed, BodyArg, Excerpt};
+use crate::admin::messages::read::ReadMessages;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Record;
 use crate::admin::text::{append_json, time_text};
@@ -53,7 +54,10 @@ impl Printer {
     }
 
     /// Prints a message at once.
-    pub fn print(&mut self, message: &Received) -> Result<Printed> {
+    pub fn print_if_wanted(&mut self, args: &ReadMessages, message: &Received) -> Result<Printed> {
+        if !args.wants(message) {
+            return Ok(Printed::Fine);
+        }
         self.add(self.body.excerpt(&self.cluster, message.clone()), false)
     }
 

@@ -7,7 +7,7 @@ use clap::Args;
 
 use super::{table, ListArgs, Screen};
 use crate::admin::cluster::Limits;
-use crate::admin::record::Listing;
+use crate::admin::record::{Listing, Record};
 use crate::admin::text::bounded_line;
 use crate::admin::{Failure, Plan};
 use crate::cli::support::output::tell;
@@ -53,6 +53,13 @@ impl ConfirmArgs {
             Some(_) | None => {}
         }
         plan.apply.await.map(Some)
+    }
+
+    /// The same for a plan whose result is its changes. They are printed unless the question has shown them.
+    pub async fn apply_and_list<R: Record>(&self, plan: Plan<Vec<R>, Vec<R>>) -> Result<()> {
+        let done = self.apply(plan, Listing::from).await?;
+        done.filter(|rows| if rows.is_empty() { self.list.json.json } else { self.yes })
+            .map_or(Ok(()), |rows| self.list.print(rows))
     }
 }
 

@@ -6,12 +6,18 @@ use crate::admin::messages::bodies::BodyArg;
 use crate::admin::messages::records::Message;
 use crate::admin::record::Listing;
 
-/// With the columns that `body` asks for.
+/// With the columns that `body` asks for, and those of dead letters if they have them.
 pub fn message_listing(messages: Vec<Message>, body: BodyArg) -> Listing {
-    match body.body_max {
-        Some(_) => messages.into(),
-        None => Listing::from(messages).without("bodyTruncated"),
-    }
+    let has = |field: fn(&Message) -> bool| messages.first().is_some_and(field);
+    let optional = [
+        ("bodyTruncated", body.body_max.is_some()),
+        ("state", has(|it| it.state.is_some())),
+        ("cursor", has(|it| it.cursor.is_some())),
+    ];
+    optional
+        .iter()
+        .filter(|(_, is_used)| !is_used)
+        .fold(messages.into(), |listing: Listing, (key, _)| listing.without(key))
 }
 
 /// The same with long bodies cut, if it is for eyes.

@@ -11,6 +11,7 @@ mod offsets;
 pub(super) mod pop;
 mod relays;
 mod replies;
+mod reports;
 mod resets;
 mod slaves;
 pub(crate) mod statistics;
@@ -209,6 +210,9 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::QUERY_CORRECTION_OFFSET => statistics::correction_offsets(&call),
         request::VIEW_BROKER_STATS_DATA => statistics::stats(&call),
         request::QUERY_CONSUME_QUEUE => blocking(call, statistics::queue_entries).await,
+        own_request::GET_GROUP_SUMMARIES => blocking(call, reports::group_summaries).await,
+        own_request::GET_GROUP_REPORT => blocking(call, reports::group_report).await,
+        own_request::GET_TOPIC_REPORTS => blocking(call, reports::topic_reports).await,
         request::CLONE_GROUP_OFFSET => resets::clone_offsets(&call).await,
         request::CLEAN_UNUSED_TOPIC => admin::clean_unused_topics(&call).await,
         request::AUTH_GET_USER => users::user(&call),
@@ -217,6 +221,7 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::AUTH_LIST_ACL => users::list_acls(&call),
         own_request::REPEAT_ACCESS_CHANGE => users::repeated_change(&call).await,
         own_request::WAIT_ACCESS_CHANGE => users::wait_change(&call).await,
+        own_request::COPY_USERS => Box::pin(users::copy(&call)).await,
         own_request::CHECK_ACCESS => users::check_access(&call),
         code if changes_users(code) => Box::pin(users::change(&call)).await,
         code => Ok(Response::not_supported(code)),

@@ -15,8 +15,8 @@ use crate::broker::BrokerError;
 use crate::frontend::remoting::gate;
 use crate::frontend::Backend;
 use crate::net::{connect, NoRequests, OwnedConnection, Request};
-use crate::ops::access::change_users;
-use crate::proto::body::access::{AclInfo, UserInfo};
+use crate::ops::access::{change_users, users_of_broker};
+use crate::proto::body::access::{AclInfo, UserCopy, UserInfo};
 use crate::proto::body::from_slice;
 use crate::proto::remoting::requests::{AclRequest, CheckAccess, ListAcls, ListUsers, UserRequest, WaitAccessChange};
 use crate::proto::remoting::signature::Signed;
@@ -59,6 +59,24 @@ pub async fn change(call: &Call) -> Result<Response, Refused> {
         false => (!lacking.is_empty()).then(|| format!("saved at the master, but not yet at the slaves with id {ids}")),
     };
     Ok(Response { remark, ..Response::success() })
+}
+
+/// 70036. Secrets travel only between the two brokers, encrypted with the inner credentials.
+pub async fn copy(call: &Call) -> Result<Response, Refused> {
+    let Backend { node, replication, routes, .. } = &*call.backend;
+    let UserCopy { from, users } = from_slice(&call.command.body)?;
+    let caller = call.ticket.as_ref().map_or_else(|| Caller::trusted(call.peer), |ticket| ticket.caller.clone());
+    // Also where authorization is off.
+    if !caller.is_super() {
+        return Err(ChangeError::NeedsSuper.into());
+    }
+    let mut theirs = users_of_broker(node, routes, &from).await?;
+    let wanted: std::collections::BTreeSet<_> = users.iter().collect();
+    theirs.users.retain(|name, _| wanted.contains(name));
+    let what = shown(&format!("{} users of {from}", theirs.users.len()));
+    change_users(node, replication, move |table| table.import(&theirs)).await?;
+    node.access.audit.permitted(caller.source(), caller.name(), call.command.code, &what);
+    Ok(Response::success())
 }
 
 /// 70022: the slave's side of [`users_repeat`].

@@ -78,13 +78,14 @@ impl Kind {
             // It creates the group.
             GET_SUBSCRIPTIONGROUP_CONFIG => Kind::Master,
             AUTH_CREATE_USER..=AUTH_DELETE_USER | AUTH_CREATE_ACL..=AUTH_DELETE_ACL => Kind::Master,
-            own_request::ROTATE_SECRET => Kind::Master,
+            own_request::ROTATE_SECRET | own_request::COPY_USERS => Kind::Master,
 
             QUERY_MESSAGE | VIEW_MESSAGE_BY_ID | QUERY_CONSUME_QUEUE | CHECK_CLIENT_CONFIG => Kind::Read,
             GET_MAX_OFFSET | GET_MIN_OFFSET | SEARCH_OFFSET_BY_TIMESTAMP | GET_EARLIEST_MSG_STORETIME => Kind::Read,
             GET_TOPIC_CONFIG | GET_TOPIC_STATS_INFO | GET_CONSUME_STATS | QUERY_CONSUME_TIME_SPAN => Kind::Read,
             QUERY_TOPIC_CONSUME_BY_WHO | QUERY_TOPICS_BY_CONSUMER | QUERY_CORRECTION_OFFSET => Kind::Read,
 
+            own_request::GET_GROUP_SUMMARIES..=own_request::GET_TOPIC_REPORTS => Kind::Read,
             _ => Kind::Own,
         }
     }

@@ -41,6 +41,7 @@ public final class Driver {
         SecurityChecks.addTo(checks);
         Load.addTo(checks);
         FailoverLoad.addTo(checks);
+        MoveLoad.addTo(checks);
     }
 
     public static void main(String[] arguments) throws Exception {

@@ -1,0 +1,61 @@
+//! Dead letters that nobody wants any more.
+
+use std::num::NonZeroUsize;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::marks::{Marker, State};
+use super::{choose, Selection, KEPT};
+use crate::admin::messages::bodies::BodyArg;
+use crate::admin::messages::records::Message;
+use crate::admin::text::{count, words};
+use crate::admin::{note, record, Cluster, Plan};
+
+#[derive(Debug, Args)]
+pub struct DiscardArgs {
+    #[command(flatten)]
+    of: Selection,
+    /// Only letters in this state (default: the open and the redriven ones)
+    #[arg(long, value_parser = ["open", "redriven"])]
+    state: Option<String>,
+    /// Maximum number of messages
+    #[arg(long, value_name = "N")]
+    max: Option<NonZeroUsize>,
+    #[command(flatten)]
+    pub body: BodyArg,
+}
+
+record! {
+    Discarded, "";
+    discarded: usize, "";
+}
+
+pub async fn discard(cluster: Cluster, args: DiscardArgs) -> Result<Plan<Vec<Message>, Discarded>> {
+    let letters = args.of.open(&cluster).await?;
+    let states: Vec<_> =
+        KEPT.into_iter().filter(|state| args.state.as_deref().is_none_or(|only| only == state.name())).collect();
+    let (found, listed) =
+        choose(&cluster, &letters, &states, (args.max.map_or(usize::MAX, NonZeroUsize::get), args.body)).await?;
+    if found == 0 {
+        note!(cluster, "there is nothing to discard");
+        return Ok(Plan::without_change(async { Ok(Discarded { discarded: 0 }) }));
+    }
+    let group = args.of.group;
+    Ok(Plan::new(format!("discard {} of group {group}", count(found as i64, "dead letter")), listed, async move {
+        let (mut marker, mut discarded) = (Marker::new(&cluster, &group, State::Discarded), 0);
+        let take = async |letter, _| {
+            marker.add(&letter);
+            discarded += 1;
+            Ok(discarded < found)
+        };
+        letters.scan(&cluster, (&states, None), take).await?;
+        marker.save().await?;
+        cluster.closing_note(format!("discarded {}", count(discarded as i64, "dead letter")));
+        cluster.closing_hint(
+            "until retention deletes them, see them with",
+            &words!("dlq show {} --state discarded", group),
+        );
+        Ok(Discarded { discarded })
+    }))
+}

@@ -1,0 +1,156 @@
+//! Which dead letters were redriven or discarded.
+//!
+//! Each broker has the marks of its own letters, as messages in the topic `%MARK%group`. So they are replicated and expire like the
+//! letters, and work at Apache's brokers too. A later mark of a letter replaces an earlier one.
+
+use std::collections::BTreeMap;
+use std::ops::Range as Offsets;
+
+use anyhow::{Context, Result};
+use clap::ValueEnum;
+use rangemap::{RangeMap, RangeSet};
+use serde::{Deserialize, Serialize};
+
+use crate::admin::messages::merge::Merge;
+use crate::admin::messages::range::Range;
+use crate::admin::Cluster;
+use crate::client::{Error, MessageQueue, Received};
+use crate::proto::message::names::marks_topic;
+use crate::proto::message::system::TOOLS_GROUP;
+
+/// Ranges in one mark, which keeps it far below any `maxMessageSize`.
+const RANGES_MAX: usize = 1024;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    /// Neither redriven nor discarded
+    Open,
+    Redriven,
+    Discarded,
+}
+
+impl State {
+    pub fn name(self) -> &'static str {
+        match self {
+            State::Open => "open",
+            State::Redriven => "redriven",
+            State::Discarded => "discarded",
+        }
+    }
+}
+
+/// The body of a message in the marks' topic.
+#[derive(Serialize, Deserialize)]
+struct Mark {
+    queue: i32,
+    state: State,
+    /// Each from its first offset to the one behind its last.
+    offsets: Vec<(i64, i64)>,
+}
+
+/// A queue of dead letters, with the state of each.
+#[derive(Clone, Debug)]
+pub struct DeadQueue {
+    pub queue: MessageQueue,
+    states: RangeMap<i64, State>,
+}
+
+impl DeadQueue {
+    /// `stored` are the offsets that the queue has. `has_marks` is false if the marks' topic is known to be missing.
+    pub async fn read(
+        cluster: &Cluster,
+        group: &str,
+        queue: MessageQueue,
+        stored: Offsets<i64>,
+        has_marks: bool,
+    ) -> Result<DeadQueue> {
+        let mut dead = DeadQueue { queue, states: RangeMap::new() };
+        if stored.is_empty() {
+            return Ok(dead);
+        }
+        let mut set = |offsets: Offsets<i64>, state| {
+            let offsets = offsets.start.max(stored.start)..offsets.end.min(stored.end);
+            if !offsets.is_empty() {
+                dead.states.insert(offsets, state);
+            }
+        };
+        set(stored.clone(), State::Open);
+        // Up to 0.2.0, this offset was the only mark.
+        set(0..cluster.admin.committed(TOOLS_GROUP, &dead.queue).await?.unwrap_or(0), State::Redriven);
+        let marks = MessageQueue { topic: marks_topic(group), queue_id: 0, ..dead.queue.clone() };
+        let end = if has_marks { cluster.admin.max_offset(&marks).await? } else { 0 };
+        if end == 0 {
+            return Ok(dead);
+        }
+        // Marks that are older than the first letter are those of a deleted topic, or of letters that have expired.
+        let first = match cluster.admin.log_offset(&dead.queue, stored.start).await {
+            Err(Error::Refused { .. }) => None,
+            first => first?,
+        };
+        let all = Range { from: cluster.admin.min_offset(&marks).await?, to: end, queue: marks };
+        let mut merge = Merge::all(cluster, &marks_topic(group), vec![all]).await?;
+        while let Some(message) = merge.next().await? {
+            let mark = serde_json::from_slice::<Mark>(&message.unpacked().body).ok();
+            let counts = |mark: &Mark| mark.queue == dead.queue.queue_id && Some(message.physical_offset) > first;
+            if let Some(Mark { state, offsets, .. }) = mark.filter(counts) {
+                offsets.into_iter().for_each(|(from, to)| set(from..to, state));
+            }
+        }
+        Ok(dead)
+    }
+
+    pub fn state_of(&self, offset: i64) -> Option<State> {
+        self.states.get(&offset).copied()
+    }
+
+    /// The offsets of the letters in these states, in order.
+    pub fn offsets<'a>(&'a self, states: &'a [State]) -> impl Iterator<Item = Offsets<i64>> + 'a {
+        self.states.iter().filter(|(_, state)| states.contains(state)).map(|(offsets, _)| offsets.clone())
+    }
+
+    pub fn count(&self, state: State) -> i64 {
+        self.offsets(&[state]).map(|offsets| offsets.end - offsets.start).sum()
+    }
+}
+
+/// Letters whose new state is not saved yet.
+pub struct Marker<'a> {
+    cluster: &'a Cluster,
+    topic: String,
+    state: State,
+    unsaved: BTreeMap<MessageQueue, RangeSet<i64>>,
+}
+
+impl<'a> Marker<'a> {
+    pub fn new(cluster: &'a Cluster, group: &str, state: State) -> Marker<'a> {
+        Marker { cluster, topic: marks_topic(group), state, unsaved: BTreeMap::new() }
+    }
+
+    pub fn add(&mut self, letter: &Received) {
+        self.unsaved.entry(MessageQueue::clone(&letter.queue)).or_default().insert(letter.offset..letter.offset + 1);
+    }
+
+    /// Stores a mark of no letter, which shows that marks can be stored.
+    pub async fn probe(&self, queue: &MessageQueue) -> Result<()> {
+        self.store(queue, Vec::new()).await
+    }
+
+    /// What fails stays for the next call.
+    pub async fn save(&mut self) -> Result<()> {
+        while let Some((queue, letters)) = self.unsaved.first_key_value() {
+            let offsets: Vec<_> = letters.iter().map(|offsets| (offsets.start, offsets.end)).collect();
+            for part in offsets.chunks(RANGES_MAX) {
+                self.store(queue, part.to_vec()).await?;
+            }
+            self.unsaved.pop_first();
+        }
+        Ok(())
+    }
+
+    async fn store(&self, queue: &MessageQueue, offsets: Vec<(i64, i64)>) -> Result<()> {
+        let body = serde_json::to_vec(&Mark { queue: queue.queue_id, state: self.state, offsets })?;
+        let stored = self.cluster.admin.append_beside(queue, &self.topic, body).await;
+        stored.with_context(|| format!("cannot store a mark in {} at {}", self.topic, queue.broker_name))
+    }
+}

@@ -1,0 +1,132 @@
+//! What has to change at one master, so that it has what is wanted. It deletes no topic, group or user.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Result;
+
+use super::entries::{Attributes, Entry, GroupEntry, TopicEntry, UserEntry};
+use super::inventory::{Inventory, User};
+use crate::admin::{record, Cluster, Failure};
+use crate::broker::attributes::{alter, Attribute, GROUP_ATTRIBUTES, TOPIC_ATTRIBUTES};
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+
+record! {
+    /// A step of a plan: one field, or an entry as a whole.
+    Difference, "nothing";
+    /// `topic`, `group` or `user`.
+    kind: &'static str, "KIND";
+    name: String, "NAME";
+    /// `create`, `update` or `delete`.
+    action: &'static str, "ACTION";
+    field: Option<String>, "FIELD";
+    old: Option<String>, "OLD";
+    new: Option<String>, "NEW";
+    brokers: Vec<String>, "BROKERS";
+}
+
+#[derive(Default)]
+pub struct Change {
+    pub rows: Vec<Difference>,
+    /// With a sign before each attribute's key, here and in `groups`.
+    pub topics: Vec<TopicConfig>,
+    groups: Vec<SubscriptionGroupConfig>,
+    /// Group, topic, and whether the group may read it.
+    readable: Vec<(String, String, bool)>,
+    pub users: BTreeMap<String, User>,
+    /// Why the broker would refuse entries.
+    pub refusals: Vec<String>,
+}
+
+impl Change {
+    pub fn of(broker: &str, has: &Inventory, wants: &Inventory) -> Change {
+        let mut change = Change::default();
+        for (name, old, new) in change.compare::<TopicEntry>(broker, &has.topics, &wants.topics) {
+            let attributes =
+                change.signed(("topic", name), &TOPIC_ATTRIBUTES, old.map(|old| &old.attributes), &new.attributes);
+            change.topics.push(TopicConfig { attributes, ..new.clone() });
+        }
+        for (name, old, new) in change.compare::<GroupEntry>(broker, &has.groups, &wants.groups) {
+            let before = old.map(|old| &old.config.attributes);
+            let attributes = change.signed(("group", name), &GROUP_ATTRIBUTES, before, &new.config.attributes);
+            change.groups.push(SubscriptionGroupConfig { attributes, ..new.config.clone() });
+            let forbidden = old.map(|old| old.forbidden.clone()).unwrap_or_default();
+            let flipped = forbidden.symmetric_difference(&new.forbidden);
+            change.readable.extend(flipped.map(|topic| (name.to_owned(), topic.clone(), forbidden.contains(topic))));
+        }
+        let users = change.compare::<UserEntry>(broker, &has.users, &wants.users);
+        change.users = users.into_iter().map(|(name, _, new)| (name.to_owned(), new.clone())).collect();
+        change
+    }
+
+    /// The same if the broker will accept it.
+    pub fn checked(self) -> Result<Change, Failure> {
+        match self.refusals.first() {
+            Some(refusal) => Err(Failure::usage(refusal)),
+            None => Ok(self),
+        }
+    }
+
+    /// Adds the rows of the entries that differ, and returns those.
+    fn compare<'a, E: Entry>(
+        &mut self,
+        broker: &str,
+        has: &'a Table<E>,
+        wants: &'a Table<E>,
+    ) -> Vec<Differing<'a, E::Stored>> {
+        let (defaults, mut differing) = (E::default().fields(), Vec::new());
+        for (name, new) in wants {
+            let (old, wanted) = (has.get(name), E::of(name, new));
+            let present = old.map(|old| E::of(name, old));
+            if present.as_ref() == Some(&wanted) {
+                continue;
+            }
+            let (before, after) = (present.map_or_else(|| defaults.clone(), |it| it.fields()), wanted.fields());
+            let keys: BTreeSet<_> =
+                before.keys().chain(after.keys()).filter(|key| before.get(*key) != after.get(*key)).collect();
+            if keys.is_empty() && old.is_some() {
+                continue;
+            }
+            let row = |field: Option<&String>| Difference {
+                kind: E::NOUN,
+                name: name.clone(),
+                action: if old.is_some() { "update" } else { "create" },
+                field: field.cloned(),
+                old: field.and_then(|field| old.and(before.get(field))).cloned(),
+                new: field.and_then(|field| after.get(field)).cloned(),
+                brokers: vec![broker.to_owned()],
+            };
+            self.rows.extend(keys.is_empty().then(|| row(None)).into_iter().chain(keys.into_iter().map(Some).map(row)));
+            differing.push((name.as_str(), old, new));
+        }
+        differing
+    }
+
+    fn signed(
+        &mut self,
+        (noun, name): (&str, &str),
+        known: &[Attribute],
+        old: Option<&Attributes>,
+        new: &Attributes,
+    ) -> Attributes {
+        let added = new.iter().filter(|(key, value)| old.and_then(|old| old.get(*key)) != Some(value));
+        let removed = old.into_iter().flat_map(Attributes::keys).filter(|key| !new.contains_key(*key));
+        let added = added.map(|(key, value)| (format!("+{key}"), value.clone()));
+        let signed = added.chain(removed.map(|key| (format!("-{key}"), String::new()))).collect();
+        self.refusals
+            .extend(alter(known, old, &signed).err().map(|error| format!("an attribute of {noun} `{name}`: {error}")));
+        signed
+    }
+
+    /// They come before the topics, whose routes would bring consumers that create their groups with the defaults.
+    pub async fn put_groups(&self, cluster: &Cluster, master: &str) -> Result<()> {
+        cluster.admin.put_groups_on(master, &self.groups).await?;
+        for (group, topic, readable) in &self.readable {
+            cluster.admin.set_readable_on(master, group, topic, *readable).await?;
+        }
+        Ok(())
+    }
+}
+
+type Table<E> = BTreeMap<String, <E as Entry>::Stored>;
+/// A name, what the broker has, and what it is to have.
+type Differing<'a, Stored> = (&'a str, Option<&'a Stored>, &'a Stored);

@@ -1,0 +1,384 @@
+//! A topic, a group and a user as the file has them. Their keys follow the flags of `topic create` and `group create`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{anyhow, bail, ensure, Context, Result};
+use serde::{Deserialize, Serialize};
+use serde_json::{json, Map, Value};
+
+use super::inventory::{Group, User};
+use crate::access::{self, Actions, Policy, PolicyType};
+use crate::admin::groups::change::{check_ranges, refuse_system_group};
+use crate::admin::topics::change::Permission;
+use crate::admin::topics::message_type;
+use crate::broker::topics::QUEUES_MAX;
+use crate::proto::addresses::Addresses;
+use crate::proto::body::group::{
+    CustomizedRetryPolicy, ExponentialRetryPolicy, GroupRetryPolicy, GroupRetryPolicyType,
+};
+use crate::proto::body::topic::ATTRIBUTE_MESSAGE_TYPE;
+use crate::proto::body::{SubscriptionGroupConfig, TopicConfig};
+use crate::proto::message::names::{validate_group, validate_topic};
+
+pub type Attributes = BTreeMap<String, String>;
+
+pub trait Entry: Clone + Default + PartialEq + Serialize {
+    /// What a broker has of it.
+    type Stored: Clone;
+    const NOUN: &str;
+
+    fn of(name: &str, stored: &Self::Stored) -> Self;
+
+    fn name(&self) -> &str;
+
+    /// The brokers that it is for; without any, all.
+    fn brokers(&self) -> &[String];
+
+    /// What a broker that has `old` is to have. Attributes and rights that the entry does not name stay unless it `prunes`.
+    fn applied_to(&self, old: Option<&Self::Stored>, prunes: bool) -> Result<Self::Stored>;
+
+    /// Its keys whose values are not the defaults.
+    fn written(&self) -> Map<String, Value> {
+        let (Value::Object(mut own), defaults) = (json!(self), json!(Self::default())) else {
+            unreachable!("it is a struct")
+        };
+        own.retain(|key, value| *value != defaults[key]);
+        own
+    }
+
+    /// Each value as a plan shows it.
+    fn fields(&self) -> BTreeMap<String, String> {
+        flattened(self)
+    }
+}
+
+fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let (entry, mut fields) = (json!(entry), BTreeMap::new());
+    for (key, value) in
+        entry.as_object().into_iter().flatten().filter(|(key, _)| !["name", "brokers"].contains(&key.as_str()))
+    {
+        match value {
+            Value::Object(inner) => {
+                fields.extend(inner.iter().map(|(inner, value)| (format!("{key}.{inner}"), text(value))))
+            }
+            Value::Array(items) if !items.is_empty() => {
+                drop(fields.insert(key.clone(), Vec::from_iter(items.iter().map(text)).join(",")))
+            }
+            Value::Array(_) | Value::Null => {}
+            _ => drop(fields.insert(key.clone(), text(value))),
+        }
+    }
+    fields
+}
+
+fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
+    old.into_iter().filter(|_| !prunes).chain(named.clone()).collect()
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a topic with `name` and `queues`")]
+pub struct TopicEntry {
+    name: String,
+    queues: Option<i32>,
+    read_queues: Option<i32>,
+    perm: Permission,
+    ordered: bool,
+    r#type: Option<String>,
+    attributes: Attributes,
+    brokers: Vec<String>,
+}
+
+impl Entry for TopicEntry {
+    type Stored = TopicConfig;
+    const NOUN: &str = "topic";
+
+    fn of(name: &str, config: &TopicConfig) -> TopicEntry {
+        let mut attributes = config.attributes.clone();
+        attributes.remove(ATTRIBUTE_MESSAGE_TYPE);
+        TopicEntry {
+            name: name.to_owned(),
+            queues: Some(config.write_queue_nums),
+            read_queues: Some(config.read_queue_nums).filter(|read| *read != config.write_queue_nums),
+            perm: Permission::of(config.perm),
+            ordered: config.order,
+            r#type: message_type(config),
+            attributes,
+            brokers: Vec::new(),
+        }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn brokers(&self) -> &[String] {
+        &self.brokers
+    }
+
+    fn applied_to(&self, old: Option<&TopicConfig>, prunes: bool) -> Result<TopicConfig> {
+        let queues = self.queues.context("`queues` is missing")?;
+        let read_queue_nums = self.read_queues.unwrap_or(queues);
+        ensure!(
+            [queues, read_queue_nums].iter().all(|count| (0..=QUEUES_MAX).contains(count)),
+            "a topic has 0 to {QUEUES_MAX} queues"
+        );
+        ensure!(
+            self.r#type.is_none() || !self.attributes.contains_key(ATTRIBUTE_MESSAGE_TYPE),
+            "`type` is the attribute `message.type`; give one of them"
+        );
+        let old = match old {
+            Some(old) => old.clone(),
+            None => validate_topic(&self.name).map(|()| TopicConfig::new(&self.name, queues, 0))?,
+        };
+        let mut attributes = merged(old.attributes, &self.attributes, prunes);
+        attributes.extend(self.r#type.iter().map(|kind| (ATTRIBUTE_MESSAGE_TYPE.to_owned(), kind.to_uppercase())));
+        Ok(TopicConfig {
+            attributes,
+            order: self.ordered,
+            perm: self.perm.applied_to(old.perm),
+            read_queue_nums,
+            write_queue_nums: queues,
+            ..old
+        })
+    }
+
+    fn fields(&self) -> BTreeMap<String, String> {
+        flattened(&TopicEntry { read_queues: self.read_queues.or(self.queues), ..self.clone() })
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a group with a `name`")]
+pub struct GroupEntry {
+    name: String,
+    retries: i32,
+    retry_queues: i32,
+    consume: bool,
+    broadcast: bool,
+    from_min: bool,
+    orderly: bool,
+    notify: bool,
+    read_from: i64,
+    read_slowly_from: i64,
+    consume_timeout_minutes: i32,
+    retry_waits_ms: Vec<i64>,
+    retry_backoff: Option<Backoff>,
+    forbidden_topics: BTreeSet<String>,
+    attributes: Attributes,
+    brokers: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "`initialMs`, `maxMs` and `multiplier`")]
+struct Backoff {
+    initial_ms: i64,
+    max_ms: i64,
+    multiplier: i64,
+}
+
+impl Default for GroupEntry {
+    fn default() -> GroupEntry {
+        GroupEntry::of("", &Group::default())
+    }
+}
+
+impl Entry for GroupEntry {
+    type Stored = Group;
+    const NOUN: &str = "group";
+
+    fn of(name: &str, Group { config, forbidden }: &Group) -> GroupEntry {
+        let policy = config.group_retry_policy.clone();
+        let ExponentialRetryPolicy { initial, max, multiplier } = policy.exponential_retry_policy.unwrap_or_default();
+        let (retry_waits_ms, retry_backoff) = match policy.kind {
+            GroupRetryPolicyType::Customized => (policy.customized_retry_policy.unwrap_or_default().next, None),
+            GroupRetryPolicyType::Exponential => {
+                (Vec::new(), Some(Backoff { initial_ms: initial, max_ms: max, multiplier }))
+            }
+        };
+        GroupEntry {
+            name: name.to_owned(),
+            retries: config.retry_max_times,
+            retry_queues: config.retry_queue_nums,
+            consume: config.consume_enable,
+            broadcast: config.consume_broadcast_enable,
+            from_min: config.consume_from_min_enable,
+            orderly: config.consume_message_orderly,
+            notify: config.notify_consumer_ids_changed_enable,
+            read_from: config.broker_id,
+            read_slowly_from: config.which_broker_when_consume_slowly,
+            consume_timeout_minutes: config.consume_timeout_minute,
+            retry_waits_ms,
+            retry_backoff,
+            forbidden_topics: forbidden.clone(),
+            attributes: config.attributes.clone(),
+            brokers: Vec::new(),
+        }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn brokers(&self) -> &[String] {
+        &self.brokers
+    }
+
+    fn applied_to(&self, old: Option<&Group>, prunes: bool) -> Result<Group> {
+        refuse_system_group(&self.name)?;
+        for topic in self.forbidden_topics.iter().filter(|topic| old.is_none_or(|old| !old.forbidden.contains(*topic)))
+        {
+            validate_topic(topic).context("`forbiddenTopics`")?;
+        }
+        let old = match old {
+            Some(old) => old.config.clone(),
+            None => validate_group(&self.name).map(|()| SubscriptionGroupConfig::new(&self.name))?,
+        };
+        let config = SubscriptionGroupConfig {
+            attributes: merged(old.attributes, &self.attributes, prunes),
+            retry_max_times: self.retries,
+            retry_queue_nums: self.retry_queues,
+            consume_enable: self.consume,
+            consume_broadcast_enable: self.broadcast,
+            consume_from_min_enable: self.from_min,
+            consume_message_orderly: self.orderly,
+            notify_consumer_ids_changed_enable: self.notify,
+            broker_id: self.read_from,
+            which_broker_when_consume_slowly: self.read_slowly_from,
+            consume_timeout_minute: self.consume_timeout_minutes,
+            group_retry_policy: self.retry_policy()?,
+            ..old
+        };
+        ensure!(self.consume_timeout_minutes >= 0, "`consumeTimeoutMinutes` must be at least 0");
+        check_ranges(&config).map(|()| Group { config, forbidden: self.forbidden_topics.clone() })
+    }
+}
+
+impl GroupEntry {
+    fn retry_policy(&self) -> Result<GroupRetryPolicy> {
+        let backoff = self.retry_backoff.iter().flat_map(|it| [it.initial_ms, it.max_ms, it.multiplier]);
+        ensure!(
+            backoff.chain(self.retry_waits_ms.clone()).all(|number| number >= 0),
+            "a wait for a retry must be at least 0"
+        );
+        Ok(match (self.retry_backoff, self.retry_waits_ms.clone()) {
+            (None, next) => GroupRetryPolicy {
+                customized_retry_policy: (!next.is_empty()).then_some(CustomizedRetryPolicy { next }),
+                ..Default::default()
+            },
+            (Some(Backoff { initial_ms: initial, max_ms: max, multiplier }), next) if next.is_empty() => {
+                GroupRetryPolicy {
+                    customized_retry_policy: None,
+                    exponential_retry_policy: Some(ExponentialRetryPolicy { initial, max, multiplier }),
+                    kind: GroupRetryPolicyType::Exponential,
+                }
+            }
+            _ => bail!("give `retryWaitsMs` or `retryBackoff`, not both"),
+        })
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, expecting = "a user with a `name`")]
+pub struct UserEntry {
+    name: String,
+    #[serde(rename = "super")]
+    is_super: bool,
+    disabled: bool,
+    rights: Vec<Right>,
+    brokers: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "a right with `resource`, and `allow` or `deny`")]
+struct Right {
+    resource: String,
+    /// Actions, separated by `,`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    allow: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deny: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    policy: Option<String>,
+}
+
+impl Right {
+    fn of(entry: &access::Entry) -> Right {
+        let actions = Some(entry.actions.names().join(","));
+        let (allow, deny) = if entry.allows { (actions, None) } else { (None, actions) };
+        let from = (!entry.from.is_empty()).then(|| entry.from.texts().join(","));
+        Right {
+            resource: entry.resource.to_string(),
+            allow,
+            deny,
+            from,
+            policy: (entry.policy == PolicyType::Default).then(|| "default".to_owned()),
+        }
+    }
+
+    fn entry(&self) -> Result<access::Entry, String> {
+        let (actions, allows) = match (&self.allow, &self.deny) {
+            (Some(actions), None) => (actions, true),
+            (None, Some(actions)) => (actions, false),
+            _ => return Err(format!("the right on {} needs either `allow` or `deny`", self.resource)),
+        };
+        let from: Option<Addresses> = self.from.as_deref().map(str::parse).transpose()?;
+        if from.as_ref().is_some_and(Addresses::is_empty) {
+            return Err(format!("`from` of the right on {} names no address", self.resource));
+        }
+        let (policy, actions) =
+            (PolicyType::parse(self.policy.as_deref())?, Actions::parse(&Vec::from_iter(actions.split(',')))?);
+        Ok(access::Entry { policy, resource: self.resource.parse()?, actions, from: from.unwrap_or_default(), allows })
+    }
+}
+
+impl Entry for UserEntry {
+    type Stored = User;
+    const NOUN: &str = "user";
+
+    fn of(name: &str, user: &User) -> UserEntry {
+        let rights = user.policy.entries().iter().map(Right::of).collect();
+        UserEntry {
+            name: name.to_owned(),
+            is_super: user.is_super,
+            disabled: !user.enabled,
+            rights,
+            brokers: Vec::new(),
+        }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn brokers(&self) -> &[String] {
+        &self.brokers
+    }
+
+    fn applied_to(&self, old: Option<&User>, prunes: bool) -> Result<User> {
+        access::User::check_name(&self.name).map_err(|reason| anyhow!(reason))?;
+        let mut policy = old.filter(|_| !prunes).map_or_else(Policy::default, |old| old.policy.clone());
+        let entries: Vec<_> =
+            self.rights.iter().map(Right::entry).collect::<Result<_, _>>().map_err(|reason| anyhow!(reason))?;
+        for entry in entries.iter().filter(|entry| old.is_none_or(|old| !old.policy.entries().contains(entry))) {
+            entry.resource.idle_reason().map_or(Ok(()), |why| Err(anyhow!("`{entry}` would have no effect: {why}")))?;
+        }
+        policy.put(entries).map_err(|reason| anyhow!(reason))?;
+        Ok(User { is_super: self.is_super, enabled: !self.disabled, policy, secret: None })
+    }
+
+    /// With one field for each resource.
+    fn fields(&self) -> BTreeMap<String, String> {
+        let mut rights = BTreeMap::<String, BTreeSet<String>>::new();
+        for Right { resource, allow, deny, from, policy } in &self.rights {
+            let parts = [("allow", allow), ("deny", deny), ("from", from), ("policy", policy)];
+            let parts: Vec<_> =
+                parts.iter().filter_map(|(key, value)| Some(format!("{key} {}", value.as_ref()?))).collect();
+            rights.entry(resource.clone()).or_default().insert(parts.join(" "));
+        }
+        let rights = rights.into_iter().map(|(resource, all)| (resource, Vec::from_iter(all).join("; ")));
+        flattened(&UserEntry { rights: Vec::new(), ..self.clone() }).into_iter().chain(rights).collect()
+    }
+}

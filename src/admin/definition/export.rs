@@ -1,0 +1,72 @@
+//! The cluster as a file.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use clap::Args;
+use serde::Serialize;
+
+use super::file::written;
+use super::inventory::{is_applications, users_of, Inventory};
+use crate::admin::brokers::import::Kind;
+use crate::admin::{note, Cluster, Failure};
+use crate::client::Error;
+use crate::proto::remoting::response;
+
+#[derive(Debug, Args)]
+pub struct ExportArgs {
+    /// Write only these, as the JSON array that `metaq cluster import` reads
+    #[arg(value_enum)]
+    kind: Option<Kind>,
+    /// Write JSON instead of YAML
+    #[arg(long)]
+    json: bool,
+}
+
+/// The file's text.
+pub async fn export(cluster: Cluster, args: ExportArgs) -> Result<String> {
+    let (mut all, mut has_users) = (Vec::new(), args.kind.is_none());
+    for broker in cluster.admin.brokers().await? {
+        let mut has = Inventory::of(&cluster, &broker).await?;
+        if has_users {
+            match users_of(&cluster, &broker).await {
+                Err(error) if error.downcast_ref::<Error>().and_then(Error::code) == Some(response::NO_PERMISSION) => {
+                    note!(cluster, "warning: the users are left out: {error}");
+                    has_users = false;
+                }
+                users => has.users = users?,
+            }
+        }
+        all.push((broker.broker_name, has));
+    }
+    cluster.name_lost_brokers().await;
+    all.iter_mut().filter(|_| !has_users).for_each(|(_, has)| has.users.clear());
+    let all: Vec<_> = all.iter().map(|(broker, has)| (broker.as_str(), has)).collect();
+    let each = || all.iter().map(|(_, has)| has);
+    match args.kind {
+        Some(Kind::Topics) => {
+            agreed("topic", each().flat_map(|has| &has.topics).filter(|(name, _)| is_applications(name)))
+        }
+        Some(Kind::Groups) => {
+            agreed("group", each().flat_map(|has| &has.groups).map(|(name, group)| (name, &group.config)))
+        }
+        None if args.json => Ok(serde_json::to_string_pretty(&written(&all))? + "\n"),
+        None => Ok(serde_norway::to_string(&written(&all))?),
+    }
+}
+
+/// An array has no place for brokers that differ.
+fn agreed<'a, T: PartialEq + Serialize + 'a>(
+    noun: &str,
+    all: impl Iterator<Item = (&'a String, &'a T)>,
+) -> Result<String> {
+    let mut entries = BTreeMap::new();
+    for (name, entry) in all {
+        if *entries.entry(name).or_insert(entry) != entry {
+            return Err(Failure::refused(format!("the brokers differ in {noun} `{name}`"))
+                .hint("choose one with `--broker NAME`")
+                .into());
+        }
+    }
+    Ok(serde_json::to_string_pretty(&Vec::from_iter(entries.values()))? + "\n")
+}

@@ -1,0 +1,95 @@
+//! The topics, groups and users of one broker, without those that it makes for itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{anyhow, Result};
+
+use crate::access::Policy;
+use crate::admin::each_broker::of_broker;
+use crate::admin::rights::entries_in;
+use crate::admin::topics::Kinds;
+use crate::admin::Cluster;
+use crate::client::Error;
+use crate::proto::body::{permission, BrokerData, SubscriptionGroupConfig, TopicConfig};
+use crate::proto::message::names::{is_dlq_topic, is_retry_topic};
+use crate::proto::message::system::is_system_group;
+use crate::proto::remoting::response;
+
+#[derive(Clone, Default)]
+pub struct Inventory {
+    /// Retry and dead-letter topics included.
+    pub topics: BTreeMap<String, TopicConfig>,
+    pub groups: BTreeMap<String, Group>,
+    /// Empty until [`users_of`] has filled it.
+    pub users: BTreeMap<String, User>,
+}
+
+#[derive(Clone, Default)]
+pub struct Group {
+    pub config: SubscriptionGroupConfig,
+    /// The topics that it may not read.
+    pub forbidden: BTreeSet<String>,
+}
+
+/// It has no `Debug`, which would show the secret.
+#[derive(Clone, Default)]
+pub struct User {
+    pub is_super: bool,
+    pub enabled: bool,
+    pub policy: Policy,
+    /// Only Apache's brokers tell it.
+    pub secret: Option<String>,
+}
+
+/// Whether a topic of an inventory is neither a retry topic nor a dead-letter topic.
+pub fn is_applications(topic: &str) -> bool {
+    !is_retry_topic(topic) && !is_dlq_topic(topic)
+}
+
+impl Inventory {
+    pub async fn of(cluster: &Cluster, broker: &BrokerData) -> Result<Inventory> {
+        let (admin, name, kinds) = (&cluster.admin, &broker.broker_name, Kinds::of(cluster).await?);
+        let mut topics = of_broker(name, admin.topics_on(broker).await)?;
+        topics.retain(|topic, _| kinds.kind(topic) != "system");
+        let mut table = of_broker(name, admin.read_with(broker, |address| admin.group_table(address)).await)?;
+        let groups = table.subscription_group_table.into_iter().filter(|(name, _)| !is_system_group(name));
+        let groups = groups.map(|(name, config)| {
+            let bits = table.forbidden_table.remove(&name).unwrap_or_default();
+            let forbidden =
+                bits.into_iter().filter(|(_, bits)| bits & permission::READ != 0).map(|(topic, _)| topic).collect();
+            (name, Group { config, forbidden })
+        });
+        Ok(Inventory { topics, groups: groups.collect(), users: BTreeMap::new() })
+    }
+
+    pub fn application_topics(&self) -> impl Iterator<Item = &TopicConfig> {
+        self.topics.values().filter(|topic| is_applications(&topic.topic_name))
+    }
+}
+
+/// An Apache broker without ACL 2.0 refuses the request, and has none.
+pub async fn users_of(cluster: &Cluster, broker: &BrokerData) -> Result<BTreeMap<String, User>> {
+    let name = &broker.broker_name;
+    let infos = match cluster.admin.users(broker).await {
+        Err(Error::Refused { code: response::SYSTEM_ERROR | response::REQUEST_CODE_NOT_SUPPORTED, .. }) => {
+            return Ok(BTreeMap::new())
+        }
+        infos => of_broker(name, infos)?,
+    };
+    let mut acls = if infos.is_empty() { Vec::new() } else { of_broker(name, cluster.admin.acls(broker).await)? };
+    // Apache stores entries for namespaces, and no request needs one.
+    for policy in acls.iter_mut().flat_map(|acl| &mut acl.policies) {
+        policy.entries.retain(|entry| !entry.resource.starts_with("Namespace:"));
+    }
+    let mut entries = BTreeMap::<_, Vec<_>>::new();
+    entries_in(name, acls, None)?.into_iter().for_each(|(user, entry)| entries.entry(user).or_default().push(entry));
+    let is = |text: &Option<String>, word: &str| text.as_deref().is_some_and(|text| text.eq_ignore_ascii_case(word));
+    let mut users = BTreeMap::new();
+    for info in infos {
+        let name = info.username.unwrap_or_default();
+        let policy = Policy::of(entries.remove(&name).unwrap_or_default()).map_err(|reason| anyhow!(reason))?;
+        let (is_super, enabled) = (is(&info.user_type, "Super"), !is(&info.user_status, "disable"));
+        users.insert(name, User { is_super, enabled, policy, secret: info.password });
+    }
+    Ok(users)
+}

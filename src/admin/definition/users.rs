@@ -1,0 +1,159 @@
+//! Creates and changes users whose secrets are in no definition.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{ensure, Context, Result};
+
+use super::inventory::{users_of, User};
+use crate::admin::rights::change::save;
+use crate::admin::text::words;
+use crate::admin::users::{read_secret, warn};
+use crate::admin::{note, Cluster, Failure};
+use crate::proto::body::access::{UserCopy, UserInfo};
+use crate::proto::body::{to_vec, BrokerData};
+use crate::proto::remoting::{own_request, request};
+use crate::server::new_secret;
+use crate::store::paths::is_directory_name;
+use crate::store::private_file;
+
+/// Where new users get their secrets: from a file of the folder, else from a broker that has the user, else at random.
+#[derive(Clone, Default, clap::Args)]
+pub struct Secrets {
+    /// Folder with a file for each new user, named after it, whose first line is its secret. A missing file is created, unless
+    /// another broker has the user
+    #[arg(long = "secrets", value_name = "DIR")]
+    folder: Option<PathBuf>,
+    #[arg(skip)]
+    generated: BTreeMap<String, String>,
+}
+
+impl std::fmt::Debug for Secrets {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.folder.fmt(out)
+    }
+}
+
+fn info(name: &str, user: &User, password: Option<String>) -> UserInfo {
+    UserInfo {
+        password,
+        user_status: Some(if user.enabled { "enable" } else { "disable" }.to_owned()),
+        user_type: Some(if user.is_super { "Super" } else { "Normal" }.to_owned()),
+        username: Some(name.to_owned()),
+        ..UserInfo::default()
+    }
+}
+
+impl Secrets {
+    pub fn in_folder(folder: Option<PathBuf>) -> Secrets {
+        Secrets { folder, generated: BTreeMap::new() }
+    }
+
+    /// Makes the master's users of these names as `wanted`.
+    pub async fn put_users(
+        &mut self,
+        cluster: &Cluster,
+        at: (&BrokerData, &str),
+        wanted: &BTreeMap<String, User>,
+    ) -> Result<()> {
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let ((broker, master), present) = (at, users_of(cluster, at.0).await?);
+        self.create(cluster, at, wanted.iter().filter(|(name, _)| !present.contains_key(*name)).collect()).await?;
+        let (present, mut wanted) = (users_of(cluster, broker).await?, Vec::from_iter(wanted));
+        // A super user is demoted only once its successor exists.
+        wanted.sort_by_key(|(_, user)| !(user.is_super && user.enabled));
+        for (name, new) in wanted {
+            let old =
+                present.get(name).with_context(|| format!("{} has not created user `{name}`", broker.broker_name))?;
+            if old.policy != new.policy {
+                save(cluster, at, name, &old.policy, &new.policy).await?;
+            }
+            if (old.is_super, old.enabled) != (new.is_super, new.enabled) {
+                let remark =
+                    cluster.admin.change_user(master, request::AUTH_UPDATE_USER, &info(name, new, None)).await?;
+                warn(cluster, &broker.broker_name, remark);
+            }
+        }
+        Ok(())
+    }
+
+    async fn create(
+        &mut self,
+        cluster: &Cluster,
+        (broker, master): (&BrokerData, &str),
+        new: Vec<(&String, &User)>,
+    ) -> Result<()> {
+        let mut holders = BTreeMap::new();
+        let all = cluster.admin.all_clusters().await?.broker_addr_table;
+        for other in all.values().filter(|other| {
+            !new.is_empty() && other.cluster == broker.cluster && other.broker_name != broker.broker_name
+        }) {
+            holders.extend(
+                users_of(cluster, other)
+                    .await?
+                    .into_iter()
+                    .map(|(name, user)| (name, (&other.broker_name, user.secret))),
+            );
+        }
+        let mut copies = BTreeMap::<&String, Vec<String>>::new();
+        for (name, user) in new {
+            let secret = match (self.known(cluster, name)?, holders.remove(name)) {
+                (Some(secret), _) | (None, Some((_, Some(secret)))) => secret,
+                (None, Some((holder, None))) => {
+                    copies.entry(holder).or_default().push(name.clone());
+                    continue;
+                }
+                (None, None) => self.generate(cluster, name).await?,
+            };
+            let remark =
+                cluster.admin.change_user(master, request::AUTH_CREATE_USER, &info(name, user, Some(secret))).await?;
+            warn(cluster, &broker.broker_name, remark);
+        }
+        for (from, users) in copies {
+            let body = to_vec(&UserCopy { from: from.clone(), users });
+            cluster.admin.change_with(master, own_request::COPY_USERS, body).await.map_err(|error| {
+                let failure = Failure::refused(format!(
+                    "{} cannot copy the secrets of users from {from}: {error}",
+                    broker.broker_name
+                ));
+                failure.hint(
+                    "give both brokers the same inner credentials, or put the secrets into files for `--secrets DIR`",
+                )
+            })?;
+        }
+        Ok(())
+    }
+
+    fn file(&self, user: &str) -> Result<Option<PathBuf>> {
+        ensure!(
+            self.folder.is_none() || is_directory_name(user),
+            "no file can be named `{user}`; create that user with `metaq user create`"
+        );
+        Ok(self.folder.as_ref().map(|folder| folder.join(user)))
+    }
+
+    fn known(&self, cluster: &Cluster, user: &str) -> Result<Option<String>> {
+        match self.file(user)?.filter(|file| cluster.env.disk.exists(file)) {
+            Some(file) => read_secret(&*cluster.env.disk, &file).map(Some),
+            None => Ok(self.generated.get(user).cloned()),
+        }
+    }
+
+    async fn generate(&mut self, cluster: &Cluster, user: &str) -> Result<String> {
+        let secret = new_secret(&cluster.env);
+        match self.file(user)? {
+            Some(file) => {
+                private_file::save(&*cluster.env.disk, &file, format!("{secret}\n").as_bytes()).await?;
+                note!(cluster, "the secret of user `{user}` is in {}", file.display());
+            }
+            None => {
+                let command = cluster.command(&words!("user update {} --reset-secret", user));
+                note!(cluster, "warning: user `{user}` cannot log in yet; give it a secret with {command}");
+            }
+        }
+        self.generated.insert(user.to_owned(), secret.clone());
+        Ok(secret)
+    }
+}

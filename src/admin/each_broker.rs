@@ -1,0 +1,91 @@
+//! Asks brokers side by side. One whose data is missing is named, never left out silently.
+
+use std::future::Future;
+
+use anyhow::{Context, Result};
+use futures::future::join_all;
+
+use super::{note, Cluster};
+use crate::client::Error;
+use crate::proto::body::BrokerData;
+
+impl Cluster {
+    /// Each broker's name and response.
+    pub async fn ask<'a, T, F>(
+        &self,
+        brokers: &'a [BrokerData],
+        ask: impl Fn(&'a BrokerData) -> F,
+    ) -> Vec<(String, Result<T, Error>)>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let names = brokers.iter().map(|broker| broker.broker_name.clone());
+        names.zip(join_all(brokers.iter().map(ask)).await).collect()
+    }
+
+    /// For a list that is of use without one broker: that one gets a warning, unless none responds.
+    pub async fn ask_each<'a, T, F>(
+        &self,
+        brokers: &'a [BrokerData],
+        ask: impl Fn(&'a BrokerData) -> F,
+    ) -> Result<Vec<(String, T)>>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let answers = self.ask(brokers, ask).await;
+        self.name_lost_brokers().await;
+        if answers.iter().all(|(_, answer)| answer.is_err()) {
+            return named(answers);
+        }
+        let known = |(broker, answer)| match answer {
+            Ok(answer) => Some((broker, answer)),
+            Err(error) => {
+                note!(self, "warning: the data of {broker} is missing: {error}");
+                None
+            }
+        };
+        Ok(answers.into_iter().filter_map(known).collect())
+    }
+
+    /// For figures that would be wrong without one broker.
+    pub async fn ask_all<'a, T, F>(
+        &self,
+        brokers: &'a [BrokerData],
+        ask: impl Fn(&'a BrokerData) -> F,
+    ) -> Result<Vec<(String, T)>>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let answers = named(self.ask(brokers, ask).await)?;
+        self.name_lost_brokers().await;
+        Ok(answers)
+    }
+
+    /// Warns, once in an operation, of brokers that have died and left the routes.
+    pub async fn name_lost_brokers(&self) {
+        if !self.has_named_lost.replace(true) {
+            for broker in self.admin.lost_brokers().await {
+                note!(self, "warning: the data of {broker} is missing: it is down");
+            }
+        }
+    }
+
+    /// Says that a list has only what the user may see.
+    pub fn hint_if_partial(&self, is_partial: bool, what: &str) {
+        if is_partial {
+            self.closing_note(format!("hint: these are the {what} that this user has a right to"));
+        }
+    }
+}
+
+/// The error of a broker that does not respond gets its name.
+pub fn of_broker<T>(broker: &str, answer: Result<T, Error>) -> Result<T> {
+    match answer {
+        Err(refusal @ (Error::Refused { .. } | Error::Invalid(_))) => Err(refusal.into()),
+        answer => answer.with_context(|| format!("{broker} does not respond")),
+    }
+}
+
+fn named<T>(answers: Vec<(String, Result<T, Error>)>) -> Result<Vec<(String, T)>> {
+    answers.into_iter().map(|(broker, answer)| of_broker(&broker, answer).map(|answer| (broker, answer))).collect()
+}

@@ -1,0 +1,70 @@
+//! Where a read of several queues goes on, as a word that a caller hands back.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::range::Range;
+use crate::admin::Failure;
+use crate::client::{MessageQueue, Received};
+
+/// The next offset in each queue. `pass` counts the reads of an operation that goes over its queues more than once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cursor {
+    pub pass: usize,
+    /// Tells the list of queues from any other.
+    checksum: u32,
+    offsets: Vec<i64>,
+}
+
+impl Cursor {
+    /// Before all messages of `queues`, which are sorted.
+    pub fn start(queues: &[MessageQueue], pass: usize) -> Cursor {
+        let names: String =
+            queues.iter().map(|it| format!("{}/{}/{} ", it.topic, it.broker_name, it.queue_id)).collect();
+        Cursor { pass, checksum: crc32fast::hash(names.as_bytes()), offsets: vec![0; queues.len()] }
+    }
+
+    /// `given`, if it was made for these queues; without one, their start.
+    pub fn resume(queues: &[MessageQueue], given: Option<Cursor>) -> Result<Cursor, Failure> {
+        let start = Cursor::start(queues, 0);
+        match given {
+            None => Ok(start),
+            Some(given) if (given.checksum, given.offsets.len()) == (start.checksum, queues.len()) => Ok(given),
+            Some(_) => Err(Failure::refused("the cursor is for other queues: a broker or a queue has come or gone")
+                .hint("begin again without it")),
+        }
+    }
+
+    /// Leaves out of a range what lies before the cursor.
+    pub fn narrow(&self, queues: &[MessageQueue], range: &mut Range) {
+        if let Ok(at) = queues.binary_search(&range.queue) {
+            range.from = range.from.max(self.offsets[at]);
+        }
+    }
+
+    pub fn pass_over(&mut self, queues: &[MessageQueue], message: &Received) {
+        if let Ok(at) = queues.binary_search(&message.queue) {
+            self.offsets[at] = message.offset + 1;
+        }
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{:08x}.{}", self.checksum, self.pass)?;
+        self.offsets.iter().try_for_each(|offset| write!(out, ".{offset}"))
+    }
+}
+
+impl FromStr for Cursor {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Cursor, Self::Err> {
+        let parse = || {
+            let mut parts = text.split('.');
+            let (checksum, pass) = (u32::from_str_radix(parts.next()?, 16).ok()?, parts.next()?.parse().ok()?);
+            Some(Cursor { pass, checksum, offsets: parts.map(|offset| offset.parse().ok()).collect::<Option<_>>()? })
+        };
+        parse().ok_or("it is not the cursor of an earlier page")
+    }
+}

@@ -1,0 +1,119 @@
+//! Reads a message from the JSON that `tail`, `dlq export` and `message show` write.
+
+use std::collections::BTreeMap;
+
+use base64::prelude::{Engine, BASE64_STANDARD};
+use serde::de::IgnoredAny;
+use serde::Deserialize;
+
+use super::resend::is_brokers;
+use crate::client::Message;
+use crate::proto::message::properties;
+
+/// Keys that say where and when a message was stored. A copy gets its own.
+const OF_THE_ORIGINAL: [&str; 14] = [
+    "topic", "storedIn", "broker", "queue", "offset", "stored", "id", "offsetId", "born", "producer", "retries",
+    "size", "state", "cursor",
+];
+
+/// What a message has of its own. The rest comes from the sender's options.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Content {
+    pub body: Vec<u8>,
+    pub tag: Option<String>,
+    pub keys: Vec<String>,
+    pub properties: Vec<(String, String)>,
+    pub flag: i32,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", expecting = "an object with a `body`")]
+struct Saved {
+    body: SavedBody,
+    tag: Option<String>,
+    key: Option<String>,
+    keys: Option<Vec<String>>,
+    properties: Option<SavedProperties>,
+    flag: Option<i32>,
+    body_truncated: Option<bool>,
+    #[serde(flatten)]
+    others: BTreeMap<String, IgnoredAny>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = r#"`body` is a string, or {"base64": "…"}"#)]
+enum SavedBody {
+    Text(String),
+    Bytes { base64: String },
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "`properties` is an object of strings")]
+enum SavedProperties {
+    Object(BTreeMap<String, String>),
+    List(Vec<Property>),
+}
+
+#[derive(Deserialize)]
+struct Property {
+    name: String,
+    value: String,
+}
+
+impl SavedProperties {
+    /// Without those that clients and brokers wrote about the original.
+    fn users(self) -> Vec<(String, String)> {
+        let all: Vec<_> = match self {
+            SavedProperties::Object(all) => all.into_iter().collect(),
+            SavedProperties::List(all) => all.into_iter().map(|it| (it.name, it.value)).collect(),
+        };
+        all.into_iter().filter(|(name, _)| !is_brokers(name)).collect()
+    }
+}
+
+/// The error is the reason, here and below.
+pub fn properties_of(json: &str) -> Result<Vec<(String, String)>, String> {
+    serde_json::from_str(json).map(SavedProperties::users).map_err(|error| error.to_string())
+}
+
+pub fn decode_body(base64: &str) -> Result<Vec<u8>, String> {
+    BASE64_STANDARD.decode(base64).map_err(|error| format!("the body is not base64: {error}"))
+}
+
+impl Content {
+    pub fn of_body(body: Vec<u8>) -> Content {
+        Content { body, ..Content::default() }
+    }
+
+    pub fn parse(json: &[u8]) -> Result<Content, String> {
+        // The line is the caller's to name.
+        let reason = |error: serde_json::Error| error.to_string().replace(" at line 1 column ", " at column ");
+        let saved: Saved = serde_json::from_slice(json).map_err(reason)?;
+        if let Some(key) = saved.others.keys().find(|key| !OF_THE_ORIGINAL.contains(&key.as_str())) {
+            return Err(format!("unknown key `{key}`; the keys are body, tag, keys, properties and flag"));
+        }
+        if saved.body_truncated == Some(true) {
+            return Err("its body was cut by `--body-max`".to_owned());
+        }
+        let body = match saved.body {
+            SavedBody::Text(text) => text.into_bytes(),
+            SavedBody::Bytes { base64 } => decode_body(&base64)?,
+        };
+        if body.is_empty() {
+            return Err("its body is empty".to_owned());
+        }
+        let mut own = saved.properties.map(SavedProperties::users).unwrap_or_default();
+        let mut take = |wanted: &str| own.extract_if(.., |(name, _)| name == wanted).last().map(|(_, value)| value);
+        let (tag, joined_keys) = (take(properties::TAGS), take(properties::KEYS));
+        let split = |joined: String| joined.split(' ').filter(|key| !key.is_empty()).map(str::to_owned).collect();
+        let keys = saved.keys.or(saved.key.map(|key| vec![key])).or(joined_keys.map(split)).unwrap_or_default();
+        Ok(Content { body, tag: saved.tag.or(tag), keys, properties: own, flag: saved.flag.unwrap_or(0) })
+    }
+
+    /// `template` with this content added.
+    pub(super) fn fill(self, template: &Message) -> Message {
+        let message = template.clone().with_body(self.body).flag(self.flag);
+        let message = self.properties.into_iter().fold(message, |message, (name, value)| message.property(name, value));
+        self.keys.into_iter().fold(self.tag.into_iter().fold(message, Message::tag), Message::key)
+    }
+}

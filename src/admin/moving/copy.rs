@@ -1,0 +1,79 @@
+//! Gives a broker another one's groups and topics, so that no group can skip a message there. Each step can be repeated.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use futures::stream::{self, StreamExt, TryStreamExt};
+
+use super::side::{Offsets, Side};
+use crate::admin::definition::change::Change;
+use crate::admin::definition::inventory::{is_applications, Inventory};
+use crate::admin::Cluster;
+use crate::client::IN_FLIGHT;
+use crate::env::Canary;
+use crate::proto::body::permission::{READ, WRITE};
+use crate::proto::body::TopicConfig;
+use crate::proto::message::names::validate_topic;
+
+/// What `new` lacks of `old`, with the topics of applications read-only. The others are writable: a consumer whose broker is
+/// drained sends its failed messages to any broker of its retry topic.
+pub fn missing(old: &Inventory, new: &Inventory) -> Inventory {
+    // Brokers make a retry topic with a longer name, or with a `+`, when they need it.
+    let topics = old
+        .topics
+        .iter()
+        .filter(|(name, _)| !new.topics.contains_key(*name) && (is_applications(name) || validate_topic(name).is_ok()));
+    let topics = topics.map(|(name, topic)| {
+        let perm = if is_applications(name) { topic.perm & !WRITE } else { READ | WRITE };
+        (name.clone(), TopicConfig { perm, ..topic.clone() })
+    });
+    // The bits that forbid topics are written after their group, so an interrupted copy can lack them.
+    let groups = old.groups.iter().filter_map(|(name, group)| {
+        let mut wanted = new.groups.get(name).unwrap_or(group).clone();
+        wanted.forbidden.extend(group.forbidden.iter().cloned());
+        new.groups.get(name).is_none_or(|present| present.forbidden != wanted.forbidden).then(|| (name.clone(), wanted))
+    });
+    Inventory { topics: topics.collect(), groups: groups.collect(), users: BTreeMap::new() }
+}
+
+/// By topic, the groups and queues of `new` that lack an offset although the group has one at the old broker.
+pub fn unseeded<'a>(at_old: &'a Offsets, at_new: &Offsets, new: &Inventory) -> BTreeMap<&'a str, Vec<(&'a str, i32)>> {
+    let mut lacking = BTreeMap::<_, Vec<_>>::new();
+    for key @ (topic, group) in at_old.keys().filter(|(_, group)| new.groups.contains_key(group)) {
+        let queues = 0..new.topics.get(topic).map_or(0, |topic| topic.read_queue_nums);
+        for queue in queues.filter(|queue| at_new.get(key).is_none_or(|offsets| !offsets.contains_key(queue))) {
+            lacking.entry(topic.as_str()).or_default().push((group.as_str(), queue));
+        }
+    }
+    lacking
+}
+
+/// Copies `wanted`, and adds it to what `new` has. Then each group gets the first offset of the queues in which it has none.
+pub async fn copy(cluster: &Cluster, old: &Side, new: &mut Side, wanted: Inventory) -> Result<()> {
+    let change = Change::of(new.name(), &new.has, &wanted).checked()?;
+    change.put_groups(cluster, &new.master).await?;
+    cluster.admin.put_topics_on(&new.master, &change.topics).await?;
+    new.has.topics.extend(wanted.topics);
+    new.has.groups.extend(wanted.groups);
+    if cluster.env.canary(Canary::MoveSeedsNoOffsets) {
+        return Ok(());
+    }
+    let (at_old, at_new, new) = (old.offsets(cluster).await?, new.offsets(cluster).await?, &*new);
+    let seed = async |(topic, lacking): (&str, Vec<(&str, i32)>)| {
+        let queues = cluster.admin.topic_stats_on(&new.broker, topic).await?.offset_table;
+        let begins: BTreeMap<_, _> = queues.iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset)).collect();
+        for (group, queue) in lacking {
+            cluster
+                .admin
+                .commit_on(&new.master, group, (topic, queue), begins.get(&queue).copied().unwrap_or(0))
+                .await?;
+        }
+        anyhow::Ok(())
+    };
+    stream::iter(unseeded(&at_old, &at_new, &new.has)).map(seed).buffer_unordered(IN_FLIGHT).try_collect().await
+}
+
+/// The same topic for a request that leaves its attributes alone.
+pub fn with_perm(topic: &TopicConfig, perm: i32) -> TopicConfig {
+    TopicConfig { perm, attributes: BTreeMap::new(), ..topic.clone() }
+}

@@ -1,0 +1,15 @@
+//! Adding a broker, and replacing one. The old broker may be Apache's, in any mode.
+
+mod copy;
+pub mod init;
+mod journal;
+mod owed;
+pub mod remaining;
+pub mod replace;
+mod rules;
+mod side;
+#[cfg(feature = "sim")]
+pub mod simulated;
+mod steps;
+
+pub(super) use self::rules::named;

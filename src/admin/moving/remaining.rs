@@ -1,0 +1,327 @@
+//! Whether a broker can be switched off. Messages move from one kind of waiting to another, so "nothing" needs two empty rounds
+//! with the same queue ends. What cannot be asked is unknown, never 0.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+use serde::{Deserialize, Serialize};
+
+use super::owed::{self, lags, Queues, Scheduled};
+use super::rules::named;
+use super::side::Side;
+use crate::admin::definition::inventory::is_applications;
+use crate::admin::failure::story;
+use crate::admin::text::{count, seconds, span, words, zoned_text, Zone};
+use crate::admin::transactions::{self, State};
+use crate::admin::{dead_letters, record, Cluster};
+use crate::broker::admin::health::FENCED;
+use crate::env::{Canary, Millis};
+use crate::proto::message::system::is_system_group;
+
+#[derive(Clone, Debug, Args)]
+pub struct Patience {
+    /// How long routes and queue ends must stand still. Clients refresh their routes every 30 s
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = seconds)]
+    pub settle: Duration,
+    /// Do not wait for this group; repeatable
+    #[arg(long, value_name = "GROUP")]
+    pub ignore_group: Vec<String>,
+    /// Give up dead letters, given-up transactions, topics that no group reads, and what cannot be asked
+    #[arg(long)]
+    pub abandon: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct RemainingArgs {
+    /// Broker name
+    pub broker: String,
+    #[command(flatten)]
+    pub patience: Patience,
+    /// The `since` of an earlier, empty round, which makes this the second one
+    #[arg(long, value_name = "TOKEN")]
+    pub since: Option<Since>,
+}
+
+/// Queue ends, and when they were first seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Since {
+    at: i64,
+    digest: u32,
+}
+
+impl Since {
+    /// `earlier`, if the ends are still the same.
+    pub(super) fn after(earlier: Option<Since>, digest: u32, now: Millis) -> Since {
+        earlier.filter(|earlier| earlier.digest == digest && earlier.at <= now.0).unwrap_or(Since { at: now.0, digest })
+    }
+
+    pub(super) fn has_lasted(self, time: Duration, now: Millis) -> bool {
+        now.0.saturating_sub(self.at) >= time.as_millis() as i64
+    }
+}
+
+impl fmt::Display for Since {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}.{:08x}", self.at, self.digest)
+    }
+}
+
+impl FromStr for Since {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Since, Self::Err> {
+        let parse = |(at, digest): (&str, &str)| {
+            Some(Since { at: at.parse().ok()?, digest: u32::from_str_radix(digest, 16).ok()? })
+        };
+        text.split_once('.').and_then(parse).ok_or("it is not the `since` of an earlier round")
+    }
+}
+
+pub(super) fn digest(all: &[Queues]) -> u32 {
+    let mut hasher = crc32fast::Hasher::new();
+    let ends = all.iter().flat_map(|queues| queues.0.values().flatten()).map(|(_, stored)| stored.end);
+    ends.filter(|end| *end > 0).for_each(|end| hasher.update(&end.to_be_bytes()));
+    hasher.finalize()
+}
+
+record! {
+    Left, "nothing is left";
+    /// `sends`, `lag`, `delayed`, `timed`, `pop`, `transactions`, `given up`, `dead letters` or `unread`.
+    kind: &'static str, "KIND";
+    /// Null if it is unknown, and for `sends`.
+    messages: Option<i64>, "MESSAGES";
+    /// When the last one is due.
+    until: Option<Millis>, "UNTIL";
+    /// False if `ignoreGroup` or `abandon` has passed it.
+    blocks: bool, "BLOCKS";
+    detail: String, "DETAIL";
+}
+
+record! {
+    Remaining, "";
+    /// The broker can be switched off.
+    is_done: bool, "";
+    /// Of an empty round: for a second one, at least `settle` later.
+    since: Option<String>, "";
+    left: Vec<Left>, "";
+}
+
+impl Remaining {
+    pub fn awaited(&self, patience: &Patience) -> String {
+        let line = |left: &Left| match left.messages {
+            Some(messages) => format!("{} {messages} ({})", left.kind, left.detail),
+            None => format!("{} ({})", left.kind, left.detail),
+        };
+        match named(self.left.iter().filter(|left| left.blocks).map(line)) {
+            nothing if nothing.is_empty() => {
+                format!("a second empty round, {}", span(patience.settle.as_millis() as i64))
+            }
+            left => left,
+        }
+    }
+}
+
+/// One round.
+pub async fn remaining(cluster: &Cluster, args: &RemainingArgs) -> Result<Remaining> {
+    look(cluster, &Side::of(cluster, &args.broker).await?, &args.patience, args.since).await
+}
+
+pub(super) async fn look(
+    cluster: &Cluster,
+    side: &Side,
+    patience: &Patience,
+    earlier: Option<Since>,
+) -> Result<Remaining> {
+    let mut round = Round { cluster: cluster.narrowed_to(side.name())?, side, patience, left: Vec::new() };
+    let ends = round.count().await;
+    round.cluster.client.close().await;
+    let (now, since) = (cluster.now(), Since::after(earlier, ends?, cluster.now()));
+    let is_empty = round.left.iter().all(|left| !left.blocks);
+    if earlier.is_some_and(|earlier| earlier.digest != since.digest) {
+        round.left.push(Left {
+            kind: "sends",
+            messages: None,
+            until: None,
+            blocks: true,
+            detail: "messages have arrived since the last round".to_owned(),
+        });
+    }
+    let is_done = is_empty && earlier == Some(since) && since.has_lasted(patience.settle, now);
+    Ok(Remaining { is_done, since: is_empty.then(|| since.to_string()), left: round.left })
+}
+
+struct Round<'a> {
+    /// Narrowed to the broker.
+    cluster: Cluster,
+    side: &'a Side,
+    patience: &'a Patience,
+    left: Vec<Left>,
+}
+
+impl Round<'_> {
+    /// Returns the digest of the queue ends. They are read last, so they show whatever has moved into a queue during the round.
+    async fn count(&mut self) -> Result<u32> {
+        let (cluster, side) = (&self.cluster.clone(), self.side);
+        let (state, offsets) = (cluster.admin.broker_state(&side.master).await?, side.offsets(cluster).await?);
+        let is_metaq = state.contains_key(FENCED);
+        let mut sends = Vec::from_iter(
+            side.is_writable().then(|| words!("it is not drained; see `metaq broker drain {} --dry-run`", side.name())),
+        );
+        let pinned: Vec<_> = cluster
+            .admin
+            .every_fixed_queues()
+            .await?
+            .into_iter()
+            .filter(|(_, pins)| pins.contains_key(side.name()))
+            .collect();
+        sends.extend(
+            (!pinned.is_empty())
+                .then(|| format!("it has pinned queues of {}", named(pinned.iter().map(|(topic, _)| topic)))),
+        );
+        self.left.extend(sends.into_iter().map(|detail| Left {
+            kind: "sends",
+            messages: None,
+            until: None,
+            blocks: true,
+            detail,
+        }));
+
+        self.add("delayed", "delay levels and retries", Ok(owed::delayed(cluster, side, &state).await));
+        if !cluster.env.canary(Canary::RemainingSkipsTimers) {
+            self.add("timed", "messages with a delivery time", owed::timed(cluster, side, &state).await);
+        }
+        if !is_metaq {
+            self.add(
+                "pop",
+                "batches that may be unacknowledged",
+                owed::check_points(cluster, side, &offsets).await.map(|found| (found, None)),
+            );
+        }
+        for (kind, key) in [
+            ("timed", "timerRocksDBEnable"),
+            ("pop", "popConsumerKVServiceEnable"),
+            ("transactions", "transRocksDBEnable"),
+        ] {
+            if !is_metaq && side.is_on(key) {
+                self.add(kind, "", Err(anyhow::anyhow!("{key} keeps them in RocksDB")));
+            }
+        }
+        self.transactions().await;
+        self.dead_letters().await;
+
+        let queues = Queues::of(cluster, side, side.has.topics.keys()).await?;
+        let mut behind = lags(&queues, &offsets);
+        if is_metaq {
+            // The table of offsets follows the ledgers of POP with a delay, and lacks removed queues.
+            for (group, topics) in
+                cluster.admin.broker_progress(&side.master, false).await?.consume_stats_list.into_iter().flatten()
+            {
+                for stats in topics.iter().filter(|_| !is_system_group(&group)) {
+                    let Some(topic) = stats.offset_table.keys().next().map(|queue| &queue.topic) else { continue };
+                    let begin = |queue: i32| {
+                        queues.0.get(topic).and_then(|stored| stored.get(&queue)).map_or(0, |stored| stored.start)
+                    };
+                    let lag = stats
+                        .offset_table
+                        .iter()
+                        .map(|(queue, at)| (at.broker_offset - at.consumer_offset.max(begin(queue.queue_id))).max(0))
+                        .sum();
+                    let known = behind.entry((group.clone(), topic.clone())).or_default();
+                    *known = (*known).max(lag);
+                }
+            }
+        }
+        for ((group, topic), lag) in behind {
+            self.push("lag", lag, !self.patience.ignore_group.contains(&group), format!("group {group} in {topic}"));
+        }
+        for (topic, messages) in queues.unread(&offsets).into_iter().filter(|(topic, _)| is_applications(topic)) {
+            self.push("unread", messages, !self.patience.abandon, format!("no group has an offset in {topic}"));
+        }
+        Ok(digest(&[queues]))
+    }
+
+    async fn transactions(&mut self) {
+        let found = transactions::scan(&self.cluster, |_| true).await;
+        let counted = found.map(|all| {
+            [State::Open, State::GivenUp].map(|state| all.iter().filter(|it| it.state == state).count() as i64)
+        });
+        let given_up = counted.as_ref().map_or(0, |[_, given_up]| *given_up);
+        self.add("transactions", "see `metaq txn list`", counted.map(|[open, _]| (open, None)));
+        self.push("given up", given_up, !self.patience.abandon, "see `metaq txn list`".to_owned());
+    }
+
+    async fn dead_letters(&mut self) {
+        match dead_letters::list(self.cluster.clone(), Default::default()).await {
+            Err(error) => self.add("dead letters", "", Err(error)),
+            Ok(groups) => {
+                for of in groups {
+                    let blocks = !self.patience.abandon && !self.patience.ignore_group.contains(&of.group);
+                    self.push("dead letters", of.new, blocks, format!("group {}", of.group));
+                }
+            }
+        }
+    }
+
+    fn push(&mut self, kind: &'static str, messages: i64, blocks: bool, detail: String) {
+        self.left.extend((messages > 0).then_some(Left {
+            kind,
+            messages: Some(messages),
+            until: None,
+            blocks,
+            detail,
+        }));
+    }
+
+    fn add(&mut self, kind: &'static str, detail: &str, found: Result<Scheduled>) {
+        self.left.push(match found {
+            Ok((..=0, _)) => return,
+            Ok((messages, until)) => {
+                Left { kind, messages: Some(messages), until, blocks: true, detail: detail.to_owned() }
+            }
+            Err(error) => Left {
+                kind,
+                messages: None,
+                until: None,
+                blocks: !self.patience.abandon,
+                detail: format!("unknown: {}", story(&error)),
+            },
+        });
+    }
+}
+
+/// Adds to a list of lags the messages that are in no queue yet, as far as the caller may know.
+pub async fn note_scheduled(cluster: &Cluster, broker: &str) {
+    let Ok(side) = Side::without_tables(cluster, broker).await else { return };
+    let Ok(state) = cluster.admin.broker_state(&side.master).await else { return };
+    let all = [
+        ("delayed message", Ok(owed::delayed(cluster, &side, &state).await)),
+        ("timed message", owed::timed(cluster, &side, &state).await),
+    ];
+    for (what, found) in all {
+        if let Ok((messages @ 1.., until)) = found {
+            let until = until.map_or_else(String::new, |until| format!(", until {}", zoned_text(until, Zone::LOCAL)));
+            cluster.closing_note(format!("note: {broker} also holds {}{until}", count(messages, what)));
+        }
+    }
+    if !side.is_writable() {
+        cluster.closing_hint("see whether it can be switched off with", &words!("broker remaining {}", broker));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_to_settle_begins_anew_when_an_end_moves_or_the_clock_is_set_back() {
+        let first = Since::after(None, 7, Millis(1_000));
+        assert_eq!(first.to_string().parse(), Ok(first));
+        let lasted = |digest, now| {
+            Since::after(Some(first), digest, Millis(now)).has_lasted(Duration::from_secs(1), Millis(now))
+        };
+        assert_eq!([lasted(7, 1_999), lasted(7, 2_000), lasted(8, 2_000), lasted(7, 0)], [false, true, false, false]);
+    }
+}

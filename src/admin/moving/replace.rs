@@ -1,0 +1,310 @@
+//! Moves the traffic of one broker to another. No message is copied, and nothing is deleted.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use clap::Args;
+use serde_json::{json, Value};
+
+use super::copy::missing;
+use super::journal::{Journal, Ordered, Stage, FILE_BYTES_MAX};
+use super::remaining::Patience;
+use super::rules::{is_ordered, named, objections};
+use super::side::Side;
+use super::steps::advance;
+use crate::admin::definition::file::written;
+use crate::admin::definition::inventory::users_of;
+use crate::admin::failure::{self, story, Kind};
+use crate::admin::text::{count, span, words};
+use crate::admin::{note, record, Cluster, Failure, Plan};
+use crate::proto::body::permission::is_writable;
+use crate::store::private_file;
+
+/// Steps may fail for so long, which outlasts an election.
+const FAILING_LIMIT: Duration = Duration::from_secs(60);
+/// How often what is awaited is printed, unless it is another stage's.
+const TELL_EVERY: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Args)]
+pub struct ReplaceArgs {
+    /// Name of the broker that is to go
+    broker: String,
+    /// Name of the broker that takes its traffic
+    #[arg(long, value_name = "BROKER")]
+    with: String,
+    /// What to do with ordered topics, whose keys move to other queues; required if there are any
+    #[arg(long, value_name = "HOW")]
+    ordered: Option<Ordered>,
+    /// A further topic whose producers choose queues by key; repeatable
+    #[arg(long, value_name = "TOPIC")]
+    ordered_topic: Vec<String>,
+    /// Open the old broker again, and close the moved topics at the new one
+    #[arg(long)]
+    undo: bool,
+    #[command(flatten)]
+    patience: Patience,
+}
+
+#[derive(Debug, Args)]
+pub struct ReplaceWithFile {
+    #[command(flatten)]
+    args: ReplaceArgs,
+    /// File in which the command saves what was there before, and how far it is. If it exists, the command resumes
+    #[arg(long, value_name = "FILE")]
+    plan: PathBuf,
+}
+
+record! {
+    MoveStep, "nothing";
+    stage: String, "STAGE";
+    what: String, "WHAT";
+}
+
+/// Where a replacement stands.
+#[derive(serde::Serialize, schemars::JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MoveState {
+    /// `copying`, `settling`, `opening`, `pausing`, `draining`, `reopening`, `watching` or `undoing`; at the end `done` or `undone`.
+    stage: String,
+    /// What the stage waits for. Make the next call in a few seconds then, and otherwise at once.
+    awaited: Option<String>,
+    /// To be saved, and passed to the next call.
+    plan: Value,
+}
+
+/// For a caller that keeps the plan itself. Without one it only makes the plan; with one it takes one step.
+pub async fn step(
+    cluster: Cluster,
+    args: ReplaceArgs,
+    saved: Option<String>,
+) -> Result<Plan<Vec<MoveStep>, MoveState>> {
+    let saved = saved.map(|text| Journal::parse("`plan`", text.as_bytes())).transpose()?;
+    let mut journal = prepare(&cluster, &args, saved.clone()).await?;
+    Ok(Plan::new(question(&journal), steps(&journal, &args), async move {
+        let awaited = if saved.as_ref() == Some(&journal) {
+            advance(&cluster, &mut journal, &args.patience).await?
+        } else {
+            None
+        };
+        Ok(MoveState { stage: name(journal.stage), awaited, plan: json!(journal) })
+    }))
+}
+
+/// Takes all steps, and saves the plan in a file before each.
+pub async fn replace(
+    cluster: Cluster,
+    ReplaceWithFile { args, plan: file }: ReplaceWithFile,
+) -> Result<Plan<Vec<MoveStep>>> {
+    let read = cluster.env.disk.exists(&file).then(|| cluster.env.disk.read_to_end(&file, FILE_BYTES_MAX)).transpose();
+    let saved = read.with_context(|| format!("cannot read {}", file.display()))?;
+    let saved = saved.map(|bytes| Journal::parse(&file.display().to_string(), &bytes)).transpose()?;
+    let journal = prepare(&cluster, &args, saved).await?;
+    Ok(Plan::new(question(&journal), steps(&journal, &args), async move { run(&cluster, journal, &args, &file).await }))
+}
+
+async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: &Path) -> Result<()> {
+    let (clock, pause) =
+        (&cluster.env.clock, (args.patience.settle / 10).clamp(Duration::from_millis(200), Duration::from_secs(5)));
+    let (mut saved, mut succeeded, mut told) = (None, clock.monotonic(), None::<(String, Duration)>);
+    loop {
+        let stage = journal.stage;
+        if saved.as_ref() != Some(&journal) {
+            private_file::save(&*cluster.env.disk, file, format!("{:#}\n", json!(journal)).as_bytes()).await?;
+            if saved.replace(journal.clone()).is_none_or(|before| before.stage != stage) {
+                steps(&journal, args)
+                    .iter()
+                    .filter(|step| step.stage == name(stage))
+                    .for_each(|step| note!(cluster, "{}: {}", step.stage, step.what));
+                told = None;
+            }
+        }
+        let line = match advance(cluster, &mut journal, &args.patience).await {
+            Ok(None) if stage == journal.stage => break,
+            Ok(awaited) => {
+                succeeded = clock.monotonic();
+                let Some(awaited) = awaited else { continue };
+                format!("  waiting for {awaited}")
+            }
+            Err(error) if failure::kind(&error) == Kind::Usage || clock.monotonic() > succeeded + FAILING_LIMIT => {
+                return Err(error.context(format!("stopped while {}; the same command resumes", name(stage))));
+            }
+            Err(error) => format!("warning: {}; trying again", story(&error)),
+        };
+        if told
+            .as_ref()
+            .is_none_or(|(last, at)| *last != line && clock.monotonic() >= *at + TELL_EVERY.min(args.patience.settle))
+        {
+            note!(cluster, "{line}");
+            told = Some((line, clock.monotonic()));
+        }
+        clock.sleep(pause).await;
+    }
+    match journal.stage {
+        Stage::Done => note!(cluster, "done: nothing is left at {}, so it can be switched off", journal.old),
+        _ => {
+            note!(cluster, "undone: {} takes the sends again", journal.old);
+            cluster.hint(
+                "keep the other broker until it is empty; drain it, and see",
+                &words!("broker remaining {}", journal.new),
+            );
+        }
+    }
+    Ok(())
+}
+
+/// The plan to go on with. It changes nothing.
+async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) -> Result<Journal> {
+    if cluster.is_narrowed() {
+        return Err(Failure::usage("a replacement concerns all brokers of its topics")
+            .hint("omit `--cluster` and `--broker`")
+            .into());
+    }
+    if let Some(Journal { old, new, .. }) = saved.as_ref().filter(|it| (&it.old, &it.new) != (&args.broker, &args.with))
+    {
+        return Err(Failure::usage(format!("the plan is for replacing {old} with {new}"))
+            .hint("name another file")
+            .into());
+    }
+    match saved {
+        None if args.undo => Err(Failure::usage("`--undo` needs the plan that the replacement has saved").into()),
+        Some(mut journal) if args.undo => {
+            if journal.stage < Stage::Undoing {
+                if journal.ordered.is_some() && journal.stage >= Stage::Opening {
+                    note!(cluster, "warning: the keys of ordered topics move back without a pause, so their messages can overtake once");
+                }
+                journal.enter(Stage::Undoing);
+            }
+            Ok(journal)
+        }
+        None | Some(Journal { stage: Stage::Undone, .. }) => plan(cluster, args).await,
+        Some(Journal { stage: Stage::Undoing, .. }) => {
+            Err(Failure::refused("the plan's undo is unfinished").hint("finish it with `--undo`").into())
+        }
+        Some(journal) => {
+            let is_unknown =
+                |topic: &String| journal.ordered == Some(Ordered::Pause) && !journal.paused.contains_key(topic);
+            match args.ordered.is_some_and(|how| Some(how) != journal.ordered)
+                || args.ordered_topic.iter().any(is_unknown)
+            {
+                true => Err(Failure::usage("the plan has other options for ordered topics")
+                    .hint("`--undo` it, and begin again")
+                    .into()),
+                false => Ok(journal),
+            }
+        }
+    }
+}
+
+async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
+    if args.broker == args.with {
+        return Err(Failure::usage("the new broker needs another brokerName than the old one").into());
+    }
+    let (mut old, mut new) = (Side::of(cluster, &args.broker).await?, Side::of(cluster, &args.with).await?);
+    (old.has.users, new.has.users) = (users_of(cluster, &old.broker).await?, users_of(cluster, &new.broker).await?);
+    let mut reasons = objections(&old, &new);
+    let unknown = args.ordered_topic.iter().filter(|topic| !old.has.topics.contains_key(*topic));
+    reasons.extend(unknown.map(|topic| format!("{} has no topic `{topic}`", args.broker)));
+    let mut journal = Journal::new(&args.broker, &args.with, args.ordered);
+    journal.pins = cluster.admin.every_fixed_queues().await?;
+    let ordered: BTreeSet<_> = (old.has.application_topics().filter(|topic| is_writable(topic.perm)))
+        .filter(|it| {
+            is_ordered(it) || journal.pins.contains_key(&it.topic_name) || args.ordered_topic.contains(&it.topic_name)
+        })
+        .map(|topic| topic.topic_name.clone())
+        .collect();
+    if !ordered.is_empty() && args.ordered.is_none() {
+        reasons.push(format!(
+            "these topics are ordered: {}; choose `--ordered pause` or `--ordered ignore`",
+            named(&ordered)
+        ));
+    }
+    if !reasons.is_empty() {
+        let failure = Failure::refused(format!(
+            "{} cannot be replaced, for {}; nothing was changed",
+            args.broker,
+            count(reasons.len() as i64, "reason")
+        ));
+        return Err(reasons.into_iter().fold(failure, Failure::hint).into());
+    }
+    journal.pins.retain(|topic, pins| ordered.contains(topic) || pins.contains_key(&args.broker));
+    if args.ordered == Some(Ordered::Pause) {
+        for broker in cluster.admin.brokers().await? {
+            for (name, topic) in
+                cluster.admin.topics_on(&broker).await?.into_iter().filter(|(name, _)| ordered.contains(name))
+            {
+                journal.paused.entry(name).or_default().insert(broker.broker_name.clone(), topic.perm);
+            }
+        }
+    }
+    journal.old_was_writable = old.is_writable();
+    journal.open_before =
+        new.has.application_topics().filter(|topic| is_writable(topic.perm)).map(|it| it.topic_name.clone()).collect();
+    journal.before = [&old, &new].map(|side| (side.name().to_owned(), written(&[(side.name(), &side.has)]))).into();
+    tell_limits(cluster, &journal, &old, &new);
+    Ok(journal)
+}
+
+fn tell_limits(cluster: &Cluster, journal: &Journal, old: &Side, new: &Side) {
+    let lacking = missing(&old.has, &new.has);
+    let (topics, groups) =
+        (count(lacking.application_topics().count() as i64, "topic"), count(lacking.groups.len() as i64, "group"));
+    note!(
+        cluster,
+        "{} gets {topics} and {groups}; secrets and consume modes (`metaq group mode`) are not copied",
+        journal.new
+    );
+    note!(
+        cluster,
+        "note: a broker cannot see that a producer chooses queues by key; name such topics with `--ordered-topic`"
+    );
+    let is_spread = |brokers: Vec<&String>| brokers.iter().any(|broker| ![&journal.old, &journal.new].contains(broker));
+    let spread = journal
+        .paused
+        .iter()
+        .filter(|(topic, perms)| !journal.pins.contains_key(*topic) && is_spread(perms.keys().collect()));
+    let spread = named(spread.map(|(topic, _)| topic));
+    if !spread.is_empty() {
+        note!(cluster, "warning: brokers reopen a topic one by one, which can move keys unless `metaq topic order` has pinned it: {spread}");
+    }
+}
+
+fn name(stage: Stage) -> String {
+    format!("{stage:?}").to_lowercase()
+}
+
+fn question(Journal { old, new, stage, .. }: &Journal) -> String {
+    match stage {
+        Stage::Copying => format!("move the traffic of {old} to {new}"),
+        Stage::Undoing | Stage::Undone => format!("move the traffic of {new} back to {old}"),
+        _ => format!("go on moving the traffic of {old} to {new}"),
+    }
+}
+
+/// The stages that are still to come.
+fn steps(journal: &Journal, args: &ReplaceArgs) -> Vec<MoveStep> {
+    let (Journal { old, new, .. }, settle) = (journal, span(args.patience.settle.as_millis() as i64));
+    let (paused, changed) =
+        (named(journal.paused.keys()), named(BTreeSet::from_iter(journal.paused.keys().chain(journal.pins.keys()))));
+    let all = [
+        (Stage::Copying, format!("copy groups and read-only topics to {new}, and give the groups its first offsets")),
+        (Stage::Settling, format!("wait until the routes show the queues of {new}, and {settle} more")),
+        (Stage::Opening, format!("open the topics at {new}")),
+        (Stage::Pausing, format!("refuse sends to {paused} for {settle} or more, until they are consumed")),
+        (Stage::Draining, format!("drain each member of {old}")),
+        (Stage::Reopening, format!("send {changed} to {new} in place of {old}")),
+        (Stage::Watching, format!("wait until nothing is left at {old}")),
+        (Stage::Undoing, format!("open {old}, and close the moved topics at {new}")),
+    ];
+    let is_due = |stage: Stage| match stage {
+        Stage::Undoing => journal.stage == stage,
+        Stage::Pausing if paused.is_empty() => false,
+        Stage::Reopening if changed.is_empty() => false,
+        _ => stage >= journal.stage,
+    };
+    all.into_iter()
+        .filter(|(stage, _)| is_due(*stage))
+        .map(|(stage, what)| MoveStep { stage: name(stage), what })
+        .collect()
+}

@@ -1,0 +1,179 @@
+//! What a replacement refuses, and which topics it opens and closes. It does no I/O.
+
+use std::collections::BTreeMap;
+
+use super::copy::{missing, with_perm};
+use super::journal::{Journal, Stage};
+use super::side::Side;
+use crate::admin::definition::change::Change;
+use crate::admin::definition::inventory::{is_applications, Inventory};
+use crate::admin::text::words;
+use crate::admin::topics::message_type;
+use crate::proto::body::permission::{is_writable, WRITE};
+use crate::proto::body::TopicConfig;
+
+const NAMED_MAX: usize = 10;
+
+/// The first of them, and how many more there are.
+pub fn named<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
+    let all: Vec<T> = all.into_iter().collect();
+    let first = Vec::from_iter(all.iter().take(NAMED_MAX).map(T::as_ref)).join(", ");
+    match all.len().saturating_sub(NAMED_MAX) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+pub fn is_ordered(topic: &TopicConfig) -> bool {
+    topic.order || message_type(topic).as_deref() == Some("fifo")
+}
+
+/// Why the clients of `old` would fare differently at `new`.
+pub fn objections(old: &Side, new: &Side) -> Vec<String> {
+    let (from, to, mut found) = (old.name(), new.name(), Vec::new());
+    let mut object = |applies: bool, text: String| found.extend(applies.then_some(text));
+    let (ours, theirs) = (&old.broker.cluster, &new.broker.cluster);
+    object(
+        ours != theirs,
+        format!("{from} is in cluster {ours}, and {to} in {theirs}; start it with the same brokerClusterName"),
+    );
+    object(!new.is_writable(), format!("{to} is drained"));
+    let differing =
+        |key: &str| format!("{key} is `{}` at {from}, and `{}` at {to}", old.setting(key), new.setting(key));
+    object(old.delay_levels_ms() != new.delay_levels_ms(), differing("messageDelayLevel"));
+    let [old_max, new_max] = [old, new].map(|side| side.setting("maxMessageSize").parse::<u64>().ok());
+    object(new_max < old_max, differing("maxMessageSize"));
+    object(old.is_on("enablePropertyFilter") && !new.is_on("enablePropertyFilter"), differing("enablePropertyFilter"));
+    let enforces = |side: &Side, key: &str| side.is_on("aclEnable") || side.is_on(key);
+    let is_weaker =
+        ["authenticationEnabled", "authorizationEnabled"].iter().any(|key| enforces(old, key) && !enforces(new, key));
+    object(is_weaker, format!("{from} has access control that {to} lacks"));
+    let users: Vec<_> = old.has.users.keys().filter(|user| !new.has.users.contains_key(*user)).collect();
+    let init = words!("`metaq broker init {} --from {} --only-users`", to, from);
+    object(!users.is_empty(), format!("{to} lacks the users {}; {init} copies them", named(users)));
+
+    let added = missing(&old.has, &new.has);
+    let mut common = Inventory { users: BTreeMap::new(), ..old.has.clone() };
+    common.topics.retain(|name, _| is_applications(name) && new.has.topics.contains_key(name));
+    common.groups.retain(|name, _| new.has.groups.contains_key(name));
+    // An undone replacement leaves read-only topics.
+    common.topics.iter_mut().for_each(|(name, topic)| topic.perm &= new.has.topics[name].perm | !WRITE);
+    let shown = |value: Option<String>| value.unwrap_or_else(|| "none".to_owned());
+    let fields = Change::of(to, &new.has, &common).rows.into_iter();
+    let fields: Vec<_> = fields
+        .map(|it| format!("{} {} ({} {}, not {})", it.kind, it.name, shown(it.field), shown(it.old), shown(it.new)))
+        .collect();
+    object(!fields.is_empty(), format!("{to} differs from {from} in {}", named(fields)));
+    let refusals = Change::of(to, &new.has, &added).refusals;
+    object(!refusals.is_empty(), format!("{to} would refuse {}", named(refusals)));
+    found
+}
+
+/// The topics at `new` that are to take sends at this stage, and do not yet.
+pub fn to_open(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
+    let is_due =
+        |name: &str| !journal.paused.contains_key(name) && (Stage::Opening..Stage::Done).contains(&journal.stage);
+    let wanted = old.has.application_topics().filter(|topic| is_writable(topic.perm) && is_due(&topic.topic_name));
+    let closed =
+        wanted.filter_map(|topic| new.has.topics.get(&topic.topic_name)).filter(|topic| !is_writable(topic.perm));
+    closed.map(|topic| with_perm(topic, topic.perm | WRITE)).collect()
+}
+
+/// The topics at `new` whose sends come from `old`, as `new` has them.
+pub fn moved(journal: &Journal, old: &Side, new: &Side) -> Vec<TopicConfig> {
+    let wanted = old
+        .has
+        .application_topics()
+        .filter(|topic| is_writable(topic.perm) || journal.paused.contains_key(&topic.topic_name));
+    wanted.filter_map(|topic| new.has.topics.get(&topic.topic_name)).cloned().collect()
+}
+
+/// The permission that a paused topic has at each broker at this stage.
+pub fn paused_perms(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
+    let (mut perms, at_old) = (before.clone(), before.get(&journal.old).copied().unwrap_or(0));
+    match journal.stage {
+        Stage::Undoing => {}
+        Stage::Pausing => perms.values_mut().for_each(|perm| *perm &= !WRITE),
+        // It stays closed at the old broker, for a producer whose route is stale.
+        _ => perms.extend([(journal.old.clone(), at_old & !WRITE), (journal.new.clone(), at_old)]),
+    }
+    perms
+}
+
+/// Pinned queues with the new broker in place of the old one.
+pub fn repinned(journal: &Journal, before: &BTreeMap<String, i32>) -> BTreeMap<String, i32> {
+    let mut pins = before.clone();
+    if let Some(queues) = pins.remove(&journal.old) {
+        pins.entry(journal.new.clone()).or_insert(queues);
+    }
+    pins
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admin::definition::inventory::User;
+
+    fn side(name: &str, settings: &[(&str, &str)], topics: &[TopicConfig]) -> Side {
+        let mut side = Side::default();
+        side.broker.broker_name = name.to_owned();
+        side.settings = settings.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
+        side.has.topics = topics.iter().map(|topic| (topic.topic_name.clone(), topic.clone())).collect();
+        side
+    }
+
+    #[test]
+    fn all_objections_come_at_once() {
+        let compacted = TopicConfig {
+            attributes: [("cleanup.policy".to_owned(), "COMPACTION".to_owned())].into(),
+            ..TopicConfig::new("C", 1, 6)
+        };
+        let settings = [
+            ("messageDelayLevel", "1s"),
+            ("maxMessageSize", "9"),
+            ("enablePropertyFilter", "true"),
+            ("aclEnable", "true"),
+        ];
+        let mut old = side("old", &settings, &[TopicConfig::new("T", 4, 6), compacted]);
+        old.has.users.insert("shop".to_owned(), User::default());
+        let mut new =
+            side("new", &[("maxMessageSize", "8"), ("brokerPermission", "4")], &[TopicConfig::new("T", 8, 6)]);
+        new.broker.cluster = "other".to_owned();
+        let expected = [
+            "in cluster",
+            "drained",
+            "messageDelayLevel",
+            "maxMessageSize",
+            "enablePropertyFilter",
+            "access control",
+            "users shop",
+            "queues 8, not 4",
+            "COMPACTION",
+        ];
+        let found = objections(&old, &new);
+        assert!(
+            found.len() == expected.len() && found.iter().zip(expected).all(|(text, part)| text.contains(part)),
+            "{found:#?}"
+        );
+    }
+
+    #[test]
+    fn a_topic_that_an_undo_has_closed_is_no_objection_and_is_opened_again() {
+        let old = side(
+            "old",
+            &[("messageDelayLevel", "60s")],
+            &[TopicConfig::new("T", 4, 6), TopicConfig::new("Closed", 4, 4)],
+        );
+        let new = side(
+            "new",
+            &[("messageDelayLevel", "1m")],
+            &[TopicConfig::new("T", 4, 4), TopicConfig::new("Closed", 4, 4)],
+        );
+        let mut journal = Journal::new("old", "new", None);
+        assert_eq!((objections(&old, &new), to_open(&journal, &old, &new)), (vec![], vec![]));
+        journal.enter(Stage::Opening);
+        assert_eq!(to_open(&journal, &old, &new), [TopicConfig::new("T", 4, 6)]);
+        journal.paused.insert("T".to_owned(), [("old".to_owned(), 6)].into());
+        assert_eq!(to_open(&journal, &old, &new), []);
+    }
+}

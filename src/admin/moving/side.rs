@@ -1,0 +1,75 @@
+//! One of the two brokers, as its master reports it.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+
+use crate::admin::definition::inventory::Inventory;
+use crate::admin::each_broker::of_broker;
+use crate::admin::text::duration_of;
+use crate::admin::{Cluster, Failure};
+use crate::config::properties;
+use crate::proto::body::{permission, BrokerData};
+
+/// By topic and group, then by queue.
+pub type Offsets = BTreeMap<(String, String), BTreeMap<i32, i64>>;
+
+#[derive(Clone, Default)]
+pub struct Side {
+    /// With only its master, so that no slave answers in its place.
+    pub broker: BrokerData,
+    pub master: String,
+    pub settings: BTreeMap<String, String>,
+    pub has: Inventory,
+}
+
+impl Side {
+    pub async fn of(cluster: &Cluster, name: &str) -> Result<Side> {
+        let side = Side::without_tables(cluster, name).await?;
+        Ok(Side { has: Inventory::of(cluster, &side.broker).await?, ..side })
+    }
+
+    pub async fn without_tables(cluster: &Cluster, name: &str) -> Result<Side> {
+        let mut all = cluster.admin.clusters().await?.broker_addr_table;
+        let mut broker = all.remove(name).ok_or_else(|| cluster.no_broker(name, all.keys()))?;
+        broker.broker_addrs.retain(|id, _| *id == 0);
+        let master = broker
+            .broker_addrs
+            .get(&0)
+            .cloned()
+            .ok_or_else(|| Failure::unreachable(format!("broker `{name}` has no master")))?;
+        let settings =
+            properties::parse(&of_broker(name, cluster.admin.broker_settings(&master).await)?).into_iter().collect();
+        Ok(Side { has: Inventory::default(), broker, master, settings })
+    }
+
+    pub fn name(&self) -> &str {
+        &self.broker.broker_name
+    }
+
+    pub fn setting(&self, key: &str) -> &str {
+        self.settings.get(key).map_or("", String::as_str)
+    }
+
+    pub fn is_on(&self, key: &str) -> bool {
+        self.setting(key) == "true"
+    }
+
+    pub fn is_writable(&self) -> bool {
+        self.setting("brokerPermission").parse().map_or(true, permission::is_writable)
+    }
+
+    pub fn delay_levels_ms(&self) -> Vec<i64> {
+        self.setting("messageDelayLevel").split_whitespace().filter_map(duration_of).collect()
+    }
+
+    pub async fn offsets(&self, cluster: &Cluster) -> Result<Offsets> {
+        let table = cluster.admin.offset_table(&self.master).await?.offset_table;
+        let keyed = table.into_iter().filter_map(|(key, queues)| {
+            // A third part marks the offsets that a proxy keeps for broadcasting.
+            let (topic, group) = key.split_once('@').filter(|(_, group)| !group.contains('@'))?;
+            Some(((topic.to_owned(), group.to_owned()), queues))
+        });
+        Ok(keyed.collect())
+    }
+}

@@ -1,0 +1,117 @@
+//! How fast a group gets through a queue, and who works on it. Only reports use it.
+
+use std::sync::Arc;
+
+use crate::env::Millis;
+
+/// A rate covers one to two of these.
+pub(crate) const PACE_WINDOW_MS: u64 = 30_000;
+/// Clients commit this often, so work of that age may not show yet.
+const COMMIT_MS: i64 = 5_000;
+const SPAN_MIN_MS: u64 = 2_000;
+/// A long poll lasts 30 s at most.
+const PULL_EVERY_MS: u64 = 35_000;
+/// A member that has neither pulled nor committed for so long has given the queue up.
+const OWNER_MS: u64 = 60_000;
+
+/// The movement of a count of consumed messages. `now` is monotonic time.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    done: i64,
+    moved_at: Millis,
+    /// The count at two earlier moments, the older first.
+    samples: [(Millis, i64); 2],
+}
+
+impl Pace {
+    pub(crate) fn new(done: i64, now: Millis) -> Pace {
+        Pace { done, moved_at: now, samples: [(now, done); 2] }
+    }
+
+    #[inline]
+    pub(crate) fn note(&mut self, done: i64, now: Millis) {
+        if done == self.done {
+            return;
+        }
+        if done < self.done || now.since(self.moved_at) > 2 * PACE_WINDOW_MS {
+            self.samples = [(now, done); 2];
+        } else if now.since(self.samples[1].0) >= PACE_WINDOW_MS {
+            self.samples = [self.samples[1], (now, done)];
+        }
+        (self.done, self.moved_at) = (done, now);
+    }
+
+    pub(crate) fn still_ms(&self, now: Millis) -> u64 {
+        now.since(self.moved_at)
+    }
+
+    /// `None` while it has been watched too briefly.
+    pub(crate) fn per_second(&self, now: Millis) -> Option<f64> {
+        let (since, done) = self.samples[0];
+        let span_ms = self.moved_at.max(now.plus(-COMMIT_MS)).since(since);
+        (span_ms >= SPAN_MIN_MS).then(|| (self.done - done) as f64 * 1000.0 / span_ms as f64)
+    }
+}
+
+/// The member that pulls a queue. One that its flow control keeps from pulling still commits.
+#[derive(Debug)]
+pub(crate) struct Activity {
+    member: Arc<str>,
+    seen_at: Millis,
+    pub pace: Pace,
+}
+
+impl Activity {
+    pub(super) fn new(member: &Arc<str>, committed: i64, now: Millis) -> Activity {
+        Activity { member: Arc::clone(member), seen_at: now, pace: Pace::new(committed, now) }
+    }
+
+    #[inline]
+    pub(super) fn on_pull(&mut self, member: &Arc<str>, now: Millis) {
+        if self.member != *member {
+            *self = Activity::new(member, self.pace.done, now);
+        }
+        self.seen_at = now;
+    }
+
+    /// A former owner may commit once more, which does not make it the owner again.
+    #[inline]
+    pub(super) fn on_commit(&mut self, member: &Arc<str>, committed: i64, now: Millis) {
+        if self.member == *member || now.since(self.seen_at) > PULL_EVERY_MS {
+            self.on_pull(member, now);
+        }
+        self.pace.note(committed, now);
+    }
+
+    pub(crate) fn owner(&self, now: Millis) -> Option<&Arc<str>> {
+        (now.since(self.seen_at) <= OWNER_MS).then_some(&self.member)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_is_that_of_the_last_minute() {
+        let mut pace = Pace::new(0, Millis(0));
+        assert_eq!(pace.per_second(Millis(1_000)), None);
+        (1..=24).for_each(|commit| pace.note(commit * 50, Millis(commit * 5_000)));
+        assert_eq!(pace.per_second(Millis(124_000)), Some(10.0));
+        (1..=12).for_each(|commit| pace.note(1_200 + commit * 5, Millis(120_000 + commit * 5_000)));
+        assert_eq!((pace.per_second(Millis(180_000)), pace.still_ms(Millis(187_000))), (Some(1.0), 7_000));
+        pace.note(2_000, Millis(900_000));
+        assert_eq!(pace.per_second(Millis(900_000)), None, "the pause does not count");
+    }
+
+    #[test]
+    fn a_queue_belongs_to_its_puller_or_else_to_its_committer() {
+        let [a, b] = ["a", "b"].map(Arc::<str>::from);
+        let mut activity = Activity::new(&a, 0, Millis(0));
+        activity.on_pull(&b, Millis(1_000));
+        activity.on_commit(&a, 5, Millis(2_000));
+        assert_eq!((activity.owner(Millis(61_000)), activity.owner(Millis(61_001))), (Some(&b), None));
+        activity.on_commit(&a, 5, Millis(40_000));
+        assert_eq!((activity.owner(Millis(41_000)), activity.pace.still_ms(Millis(41_000))), (Some(&a), 1_000));
+    }
+}

@@ -1,0 +1,92 @@
+//! `metaq up --apply`: the topics, groups and users of a file are there before `ready`.
+
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Result;
+use clap::Args;
+
+use crate::actors::security::{own_client_tls, with_tls_file};
+use crate::admin::cluster::{Limits, ScopeArgs, Session};
+use crate::admin::definition::{self, Definition, Secrets};
+use crate::admin::failure::{self, story, Kind};
+use crate::cli::support::connect::StandardError;
+use crate::cli::support::output::tell;
+use crate::client::ClientOptions;
+use crate::env::Env;
+use crate::server::BrokerHandle;
+
+/// How long a change may be refused, as it is during an election.
+const REFUSED_LIMIT: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(250);
+
+#[derive(Debug, Args)]
+pub struct ApplyAtStart {
+    /// Apply this file of topics, groups and users before `ready`, as `metaq cluster apply` does; it deletes nothing
+    #[arg(long, value_name = "FILE")]
+    apply: Option<PathBuf>,
+    /// With --apply: a folder with a file for each new user, named after it, whose first line is its secret. A missing file is
+    /// created
+    #[arg(long, value_name = "DIR", requires = "apply")]
+    secrets: Option<PathBuf>,
+}
+
+impl ApplyAtStart {
+    /// Call it before anything starts.
+    pub fn read(&self, env: &Env) -> Result<Option<Definition>> {
+        self.apply.as_ref().map(|file| Definition::read(&*env.disk, file)).transpose()
+    }
+
+    /// Acts with the broker's inner credentials. With peers it waits for them, and for a master.
+    pub async fn run(
+        &self,
+        env: &Env,
+        definition: Option<Definition>,
+        broker: &BrokerHandle,
+        nameservers: &str,
+    ) -> Result<()> {
+        let Some(definition) = definition else { return Ok(()) };
+        let settings = &broker.node().settings().stored;
+        let tls = own_client_tls(
+            env,
+            &with_tls_file(env, &settings.security)?,
+            Path::new(&settings.config.store_path_root_dir),
+        );
+        let inner = broker.node().access.snapshot().rules.members.first().map(|member| (**member).clone());
+        let options =
+            ClientOptions { credentials: inner.or_else(|| settings.access.initial_user()), tls, on_behalf: None };
+        let (nameservers, scope, caller) = (nameservers.to_owned(), ScopeArgs::default(), Rc::new(StandardError));
+        let session = Session {
+            nameservers,
+            options,
+            scope,
+            awaits_brokers: false,
+            hint_flags: String::new(),
+            limits: Limits::NONE,
+            caller,
+        };
+        let (cluster, mut answered, mut has_told) = (session.open(env.clone())?, env.clock.monotonic(), false);
+        let outcome = loop {
+            let plan = definition::apply(
+                cluster.clone(),
+                definition.clone(),
+                Default::default(),
+                Secrets::in_folder(self.secrets.clone()),
+            );
+            let Err(error) = async { plan.await?.apply.await }.await else { break Ok(()) };
+            match failure::kind(&error) {
+                Kind::Unreachable if settings.extra.enable_failover => answered = env.clock.monotonic(),
+                Kind::Usage => break Err(error),
+                _ if env.clock.monotonic() > answered + REFUSED_LIMIT => break Err(error),
+                _ => {}
+            }
+            if !std::mem::replace(&mut has_told, true) {
+                tell!("note: waiting to apply the file: {}", story(&error));
+            }
+            env.clock.sleep(PAUSE).await;
+        };
+        cluster.client.close().await;
+        outcome
+    }
+}

@@ -1,0 +1,233 @@
+//! One broker's reports on groups and topics. Of a broker that lacks these requests, they are put together from RocketMQ's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::join_all;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use serde::de::IgnoredAny;
+use serde::Deserialize;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::client::MessageQueue;
+use crate::proto::body::reports::{
+    GroupReport, GroupSummary, QueueProgress, Rows, TopicFigures, TopicProgress, TopicReport,
+};
+use crate::proto::body::{
+    from_slice, BrokerData, ConsumeStats, ConsumerConnection, GroupList, MessageModel, QueryConsumeTimeSpanBody,
+    TopicList,
+};
+use crate::proto::filter::SubscriptionData;
+use crate::proto::message::names::is_retry_topic;
+use crate::proto::remoting::requests::{
+    GetConsumeStats, GetConsumerConnectionList, GetGroupReport, GetTopicReports, QueryConsumeTimeSpan,
+    QueryTopicConsumeByWho, QueryTopicsByConsumer,
+};
+use crate::proto::remoting::{own_request, request, response, Command};
+
+/// Requests that a tool has in flight at one broker.
+pub(crate) const IN_FLIGHT: usize = 16;
+
+/// What a member says of itself.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct RunningInfo {
+    mq_table: BTreeMap<MessageQueue, IgnoredAny>,
+    subscription_set: Vec<SubscriptionData>,
+}
+
+fn is_unknown<T>(answer: &Result<T, Error>) -> bool {
+    answer.as_ref().is_err_and(|error| error.code() == Some(response::REQUEST_CODE_NOT_SUPPORTED))
+}
+
+/// `None` if the broker refuses.
+fn unless_refused<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    match answer {
+        Err(Error::Refused { .. }) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+impl Admin {
+    pub(crate) async fn group_summaries(&self, broker: &BrokerData) -> Result<Rows<GroupSummary>, Error> {
+        let request = Command::request(own_request::GET_GROUP_SUMMARIES);
+        let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
+        if !is_unknown(&own) {
+            return own;
+        }
+        let summary = async |group: String| {
+            let (members, progress) =
+                (self.members_on(broker, &group).await?, self.progress_on(broker, &group, None).await?);
+            let ids = members.iter().flat_map(|members| &members.connection_set).map(|it| it.client_id.clone());
+            Ok(GroupSummary {
+                members: ids.collect(),
+                is_broadcasting: members.is_some_and(|members| members.message_model == MessageModel::Broadcasting),
+                topics: self.known_topics_on(broker, &group).await?,
+                lag: progress.iter().flat_map(|topic| &topic.queues).map(QueueProgress::lag).sum(),
+                per_second: progress.iter().map(|topic| topic.per_second).sum(),
+                group,
+            })
+        };
+        let groups = stream::iter(self.groups_on(broker).await?.into_keys());
+        Ok(Rows { rows: groups.map(summary).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
+    }
+
+    /// A report with only the settings, the topics with offsets, and the last refusal.
+    pub(crate) async fn group_settings(&self, broker: &BrokerData, group: &str) -> Result<GroupReport, Error> {
+        let header = GetGroupReport { group: group.into(), topic: None, settings_only: Some(true) };
+        let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
+        if !is_unknown(&own) {
+            return read_body(&own?);
+        }
+        // The request for one group's settings would create the group.
+        let config = self.groups_on(broker).await?.remove(group);
+        let known_topics = unless_refused(self.known_topics_on(broker, group).await)?.unwrap_or_default();
+        Ok(GroupReport { config, known_topics, ..GroupReport::default() })
+    }
+
+    pub(crate) async fn group_report(
+        &self,
+        broker: &BrokerData,
+        group: &str,
+        topic: Option<&str>,
+    ) -> Result<GroupReport, Error> {
+        let header = GetGroupReport { group: group.into(), topic: topic.map(Into::into), settings_only: None };
+        let own = self.read(broker, &Command::request(own_request::GET_GROUP_REPORT).with_ext(&header)).await;
+        if !is_unknown(&own) {
+            return read_body(&own?);
+        }
+        let (members, topics) = (self.members_on(broker, group).await?, self.progress_on(broker, group, topic).await?);
+        let mut report = GroupReport { members, topics, ..self.group_settings(broker, group).await? };
+        self.ask_members(&mut report, broker, group).await;
+        for topic in report.topics.iter_mut().filter(|topic| topic.queues.iter().any(|queue| queue.lag() > 0)) {
+            let header = QueryConsumeTimeSpan { topic: topic.topic.as_str().into(), group: group.into() };
+            let command = Command::request(request::QUERY_CONSUME_TIME_SPAN).with_ext(&header);
+            let Some(answer) = unless_refused(self.read(broker, &command).await)? else { continue };
+            for span in read_body::<QueryConsumeTimeSpanBody>(&answer)?.consume_time_span_set {
+                let queue = topic.queues.iter_mut().find(|it| it.queue == span.message_queue.queue_id && it.lag() > 0);
+                queue.into_iter().for_each(|queue| queue.oldest_ms = Some(span.delay_time));
+            }
+        }
+        Ok(report)
+    }
+
+    /// Adds who owns which queue, and who subscribes to what. A member that does not respond is left out.
+    async fn ask_members(&self, report: &mut GroupReport, broker: &BrokerData, group: &str) {
+        let asked = report.members.iter().flat_map(|members| &members.connection_set).map(|member| async {
+            let info = self.running_info(group, &member.client_id).await.ok()?;
+            Some((member.client_id.clone(), from_slice::<RunningInfo>(&info).ok()?))
+        });
+        for (id, info) in join_all(asked).await.into_iter().flatten() {
+            for owned in info.mq_table.keys().filter(|queue| queue.broker_name == broker.broker_name) {
+                let queues =
+                    report.topics.iter_mut().filter(|it| it.topic == owned.topic).flat_map(|it| &mut it.queues);
+                queues.filter(|it| it.queue == owned.queue_id).for_each(|queue| queue.owner = Some(id.clone()));
+            }
+            let own = info.subscription_set.iter().filter(|it| !is_retry_topic(&it.topic));
+            let own: BTreeSet<_> = own.map(|it| format!("{} {}", it.topic, it.sub_string)).collect();
+            report.differing.insert(id, own.into_iter().collect());
+        }
+        if report.differing.values().collect::<BTreeSet<_>>().len() < 2 {
+            report.differing.clear();
+        }
+    }
+
+    async fn members_on(&self, broker: &BrokerData, group: &str) -> Result<Option<ConsumerConnection>, Error> {
+        let header = GetConsumerConnectionList { consumer_group: group.into() };
+        match self.read(broker, &Command::request(request::GET_CONSUMER_CONNECTION_LIST).with_ext(&header)).await {
+            Err(error) if error.code() == Some(response::CONSUMER_NOT_ONLINE) => Ok(None),
+            answer => read_body(&answer?).map(Some),
+        }
+    }
+
+    async fn known_topics_on(&self, broker: &BrokerData, group: &str) -> Result<Vec<String>, Error> {
+        let command = Command::request(request::QUERY_TOPICS_BY_CONSUMER)
+            .with_ext(&QueryTopicsByConsumer { group: group.into() });
+        Ok(read_body::<TopicList>(&self.read(broker, &command).await?)?.topic_list.into_iter().collect())
+    }
+
+    async fn progress_on(
+        &self,
+        broker: &BrokerData,
+        group: &str,
+        topic: Option<&str>,
+    ) -> Result<Vec<TopicProgress>, Error> {
+        let header = GetConsumeStats { consumer_group: group.into(), topic: topic.map(Into::into), topic_list: None };
+        let stats: ConsumeStats =
+            read_body(&self.read(broker, &Command::request(request::GET_CONSUME_STATS).with_ext(&header)).await?)?;
+        let mut topics = BTreeMap::<String, Vec<QueueProgress>>::new();
+        for (queue, at) in stats.offset_table {
+            topics.entry(queue.topic).or_default().push(QueueProgress {
+                queue: queue.queue_id,
+                end: at.broker_offset,
+                committed: at.consumer_offset.max(0),
+                pulled: at.pull_offset,
+                last_consumed: at.last_timestamp,
+                ..QueueProgress::default()
+            });
+        }
+        let mut all = Vec::new();
+        for (topic, mut queues) in topics {
+            // The response does not say where queues begin.
+            let waits = queues.iter().any(|queue| queue.lag() > 0);
+            let ends = if waits { unless_refused(self.topic_stats_on(broker, &topic).await)? } else { None };
+            let begins: BTreeMap<_, _> = ends
+                .into_iter()
+                .flat_map(|it| it.offset_table)
+                .map(|(at, ends)| (at.queue_id, ends.min_offset))
+                .collect();
+            for queue in &mut queues {
+                queue.begin = begins.get(&queue.queue).copied().unwrap_or(0);
+                queue.oldest = queue.resumes_at();
+            }
+            // The broker has one rate for all topics.
+            let per_second = if all.is_empty() { stats.consume_tps } else { 0.0 };
+            all.push(TopicProgress { topic, queues, per_second, ..TopicProgress::default() });
+        }
+        Ok(all)
+    }
+
+    /// All topics, or the one in `only`. `wants_figures` picks those whose figures another kind of broker is asked for.
+    pub(crate) async fn topic_reports(
+        &self,
+        broker: &BrokerData,
+        only: Option<&str>,
+        wants_figures: Option<&dyn Fn(&str) -> bool>,
+    ) -> Result<Rows<TopicReport>, Error> {
+        let header = GetTopicReports { topic: only.map(Into::into), with_figures: Some(wants_figures.is_some()) };
+        let request = Command::request(own_request::GET_TOPIC_REPORTS).with_ext(&header);
+        let own = self.read_with(broker, |address| self.pages_of(address, &request)).await;
+        if !is_unknown(&own) {
+            return own;
+        }
+        let configs = self.topics_on(broker).await?.into_values();
+        let report = async |config: crate::proto::body::TopicConfig| {
+            let figures = match wants_figures.is_some_and(|wants| wants(&config.topic_name)) {
+                true => unless_refused(self.figures_on(broker, &config.topic_name).await)?,
+                false => None,
+            };
+            Ok(TopicReport { config, figures })
+        };
+        let wanted = stream::iter(configs.filter(|config| only.is_none_or(|only| only == config.topic_name)));
+        Ok(Rows { rows: wanted.map(report).buffered(IN_FLIGHT).try_collect::<Vec<_>>().await?, is_partial: false })
+    }
+
+    async fn figures_on(&self, broker: &BrokerData, topic: &str) -> Result<TopicFigures, Error> {
+        let queues: Vec<_> = self.topic_stats_on(broker, topic).await?.offset_table.into_values().collect();
+        let command = Command::request(request::QUERY_TOPIC_CONSUME_BY_WHO)
+            .with_ext(&QueryTopicConsumeByWho { topic: topic.into() });
+        let groups = read_body::<GroupList>(&self.read(broker, &command).await?)?.group_list;
+        let traffic = self.traffic_on(broker, topic, &groups).await?;
+        Ok(TopicFigures {
+            messages: queues.iter().map(|queue| queue.max_offset - queue.min_offset).sum(),
+            newest: queues.iter().map(|queue| queue.last_update_timestamp).max().unwrap_or(0),
+            in_per_second: traffic.in_per_second,
+            out_per_second: traffic.out_per_second,
+            in_day: traffic.in_day,
+            out_day: traffic.out_day,
+            queues,
+            groups: groups.into_iter().collect(),
+        })
+    }
+}

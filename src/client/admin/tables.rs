@@ -1,0 +1,143 @@
+//! Whole tables of one master, and changes of many entries at once.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::client::MessageQueue;
+use crate::proto::body::{
+    permission, to_vec, ConsumerOffsetSerializeWrapper, SubscriptionGroupConfig, SubscriptionGroupList,
+    SubscriptionGroupWrapper, TopicConfig, TopicConfigList, TopicRouteData,
+};
+use crate::proto::message::system::AUTO_CREATE_TOPIC;
+use crate::proto::remoting::requests::{GetRouteInfoByTopic, QueryConsumeQueue, UpdateAndGetGroupForbidden};
+use crate::proto::remoting::{request, response, Command};
+
+/// Topics or groups in one request.
+const ENTRIES_AT_ONCE: usize = 1000;
+/// An append is tried so often, which outlasts an election.
+const APPEND_ATTEMPTS: u32 = 20;
+const APPEND_PAUSE: Duration = Duration::from_millis(500);
+
+impl Admin {
+    pub(crate) async fn group_table(&self, address: &str) -> Result<SubscriptionGroupWrapper, Error> {
+        self.pages(address, request::GET_ALL_SUBSCRIPTIONGROUP_CONFIG).await
+    }
+
+    pub(crate) async fn offset_table(&self, address: &str) -> Result<ConsumerOffsetSerializeWrapper, Error> {
+        self.pages(address, request::GET_ALL_CONSUMER_OFFSET).await
+    }
+
+    /// Their attributes have a sign before each key, here and below.
+    pub(crate) async fn put_topics_on(&self, address: &str, topics: &[TopicConfig]) -> Result<(), Error> {
+        for part in topics.chunks(ENTRIES_AT_ONCE) {
+            let body = to_vec(&TopicConfigList { topic_config_list: part.to_vec() });
+            self.change_with(address, request::UPDATE_AND_CREATE_TOPIC_LIST, body).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn put_groups_on(&self, address: &str, groups: &[SubscriptionGroupConfig]) -> Result<(), Error> {
+        for part in groups.chunks(ENTRIES_AT_ONCE) {
+            let body = to_vec(&SubscriptionGroupList { group_config_list: part.to_vec() });
+            self.change_with(address, request::UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body).await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn set_readable_on(
+        &self,
+        address: &str,
+        group: &str,
+        topic: &str,
+        readable: bool,
+    ) -> Result<(), Error> {
+        let header = UpdateAndGetGroupForbidden { group: group.into(), topic: topic.into(), readable: Some(readable) };
+        self.tell(address, Command::request(request::UPDATE_AND_GET_GROUP_FORBIDDEN).with_ext(&header)).await
+    }
+
+    pub(crate) async fn commit_on(
+        &self,
+        address: &str,
+        group: &str,
+        (topic, queue): (&str, i32),
+        offset: i64,
+    ) -> Result<(), Error> {
+        let command =
+            Command::request(request::UPDATE_CONSUMER_OFFSET).with("consumerGroup", group).with("topic", topic);
+        self.tell(address, command.with("queueId", &queue.to_string()).with("commitOffset", &offset.to_string())).await
+    }
+
+    /// What one NameServer tells clients; `None` for a topic that it does not know.
+    pub(crate) async fn route_at(&self, nameserver: &str, topic: &str) -> Result<Option<TopicRouteData>, Error> {
+        let header = GetRouteInfoByTopic { topic: topic.into(), accept_standard_json_only: Some(true) };
+        match self.ask(nameserver, Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&header)).await {
+            Err(error) if error.code() == Some(response::TOPIC_NOT_EXIST) => Ok(None),
+            answer => read_body(&answer?).map(Some),
+        }
+    }
+
+    /// The timed messages that a broker has taken in and not delivered.
+    pub(crate) async fn timed_messages(&self, address: &str) -> Result<i64, Error> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Metrics {
+            timing_count: BTreeMap<String, Metric>,
+        }
+        #[derive(Deserialize)]
+        struct Metric {
+            count: i64,
+        }
+        let metrics: Metrics = read_body(&self.ask(address, Command::request(request::GET_TIMER_METRICS)).await?)?;
+        Ok(metrics.timing_count.values().map(|metric| metric.count).sum())
+    }
+
+    /// Where a message lies in its broker's log.
+    pub(crate) async fn log_offset(&self, queue: &MessageQueue, offset: i64) -> Result<Option<i64>, Error> {
+        let query = QueryConsumeQueue {
+            topic: queue.topic.as_str().into(),
+            queue_id: queue.queue_id,
+            index: offset,
+            count: 1,
+            consumer_group: None,
+        };
+        let entries = self.queue_entries(&self.client.broker_of(queue).await?, &query).await?;
+        Ok(entries.queue_data.first().map(|entry| entry.physic_offset))
+    }
+
+    /// Stores a message in the first queue of `topic` at the broker of `beside`. That topic needs no route, and is created if it is missing.
+    pub(crate) async fn append_beside(&self, beside: &MessageQueue, topic: &str, body: Vec<u8>) -> Result<(), Error> {
+        let born = self.client.env.clock.now().0.to_string();
+        let fields = [
+            ("producerGroup", "metaq-tools"),
+            ("topic", topic),
+            ("defaultTopic", AUTO_CREATE_TOPIC),
+            ("defaultTopicQueueNums", "1"),
+            ("queueId", "0"),
+            ("sysFlag", "0"),
+            ("bornTimestamp", &born),
+            ("flag", "0"),
+        ];
+        let command = Command::request(request::SEND_MESSAGE).with_body(body);
+        let command = fields.into_iter().fold(command, |command, (name, value)| command.with(name, value));
+        let mut attempts = 0;
+        loop {
+            let Err(error) = self.client.ask_master(beside, command.clone()).await else { return Ok(()) };
+            attempts += 1;
+            if error.code() == Some(response::TOPIC_NOT_EXIST) && attempts == 1 {
+                let config = TopicConfig::new(topic, 1, permission::READ | permission::WRITE);
+                self.put_topic_on(&self.client.master_of(beside).await?, &config).await?;
+            } else if attempts == APPEND_ATTEMPTS || error.code() == Some(response::NO_PERMISSION) || !error.retryable()
+            {
+                return Err(error);
+            } else {
+                self.client.env.clock.sleep(APPEND_PAUSE).await;
+                self.client.refresh_soon(&beside.topic);
+            }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Reports on groups and topics for tools. A list holds what the caller has a right to, so a team sees its own.
+
+use std::sync::Arc;
+
+use super::exports::{asked, page};
+use super::{json, Call, Refused};
+use crate::access::{Actions, Kind, Need};
+use crate::ops::admin::topics::topic_figures;
+use crate::proto::body::reports::{Rows, TopicReport};
+use crate::proto::remoting::requests::{GetGroupReport, GetTopicReports};
+use crate::proto::remoting::Response;
+
+/// About what a row takes, for the size of a page.
+const ROW_BYTES: usize = 512;
+
+fn may(call: &Call, need: &Need<'_>) -> bool {
+    call.ticket.as_ref().is_none_or(|ticket| ticket.seen.rules.permit(&ticket.caller, ticket.code, need).is_ok())
+}
+
+/// The page that was asked for. `names` are sorted, and `row` gives `None` for what the caller may not see.
+fn rows<T: serde::Serialize>(
+    call: &Call,
+    names: &[Arc<str>],
+    mut row: impl FnMut(&str) -> Result<Option<T>, Refused>,
+) -> Result<Response, Refused> {
+    let (after, bytes) = asked(call)?.unwrap_or((None, usize::MAX));
+    let rest = &names[names.partition_point(|name| Some(&**name) <= after.as_deref())..];
+    let (mut rows, mut is_partial) = (Vec::new(), false);
+    for (at, name) in rest.iter().enumerate() {
+        match row(name)? {
+            Some(row) => rows.push(row),
+            None => is_partial = true,
+        }
+        // The key of the next page is a name that the caller has got.
+        if rows.len() > bytes / ROW_BYTES && at + 1 < rest.len() {
+            return Ok(page((Rows { rows, is_partial }, Some(name.to_string()))));
+        }
+    }
+    Ok(page((Rows { rows, is_partial }, None)))
+}
+
+/// 70033
+pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
+    let names: Vec<_> = call.backend.tables.groups().iter().map(|group| Arc::clone(group.name())).collect();
+    let reporter = call.backend.group_reporter();
+    rows(call, &names, |group| Ok(may(call, &Need::group(group, Actions::WATCH)).then(|| reporter.summary(group))))
+}
+
+/// 70034
+pub fn group_report(call: &Call) -> Result<Response, Refused> {
+    let ext = call.ext()?;
+    let (header, reporter) = (GetGroupReport::decode(&ext)?, call.backend.group_reporter());
+    Ok(json(&match header.settings_only {
+        Some(true) => reporter.settings(&header.group),
+        _ => reporter.report(&header.group, header.topic.as_deref())?,
+    }))
+}
+
+/// 70035
+pub fn topic_reports(call: &Call) -> Result<Response, Refused> {
+    let (ext, backend) = (call.ext()?, &call.backend);
+    let GetTopicReports { topic: only, with_figures } = GetTopicReports::decode(&ext)?;
+    let names: Vec<Arc<str>> = match &only {
+        Some(topic) => vec![(**topic).into()],
+        None => backend.tables.topics().iter().map(|topic| Arc::clone(topic.name())).collect(),
+    };
+    let (uses, lists_all) = (Actions::WATCH | Actions::PUB, may(call, &Need::every(Kind::Topic, Actions::LIST)));
+    rows(call, &names, |name| {
+        let has_figures = may(call, &Need::topic(name, uses));
+        let is_listed = has_figures || lists_all || may(call, &Need::topic(name, Actions::CREATE | Actions::UPDATE));
+        let Some(topic) = backend.tables.topic_directory.get(name).filter(|_| is_listed) else { return Ok(None) };
+        let figures = (has_figures && with_figures == Some(true))
+            .then(|| topic_figures((&backend.node, &backend.log, &backend.tables), &topic, only.is_some()));
+        Ok(Some(TopicReport { config: topic.config().clone(), figures: figures.transpose()? }))
+    })
+}

@@ -1,0 +1,179 @@
+//! All that a broker knows of one group, and a summary of each group.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::clients::consumer_connections;
+use super::progress::{progress_of, stored_at, Progress, Wanted};
+use super::retries::RetryCounter;
+use super::unreadable;
+use crate::actors::state::{Log, Node, Peers, Tables};
+use crate::broker::groups::GroupView;
+use crate::broker::offsets::PACE_WINDOW_MS;
+use crate::broker::pop::Holder;
+use crate::broker::topics::TopicView;
+use crate::broker::{BrokerError, QueueKey};
+use crate::proto::body::reports::{Barrier, GroupReport, GroupSummary, QueueProgress, TopicProgress};
+use crate::proto::body::{permission, MessageModel};
+use crate::proto::message::names;
+use crate::store::{Boundary, ConsumeQueue};
+
+/// The parts of a broker that report on groups. Their methods read the disk.
+#[derive(Clone, Copy)]
+pub(crate) struct GroupReporter<'a> {
+    pub node: &'a Node,
+    pub log: &'a Log,
+    pub tables: &'a Tables,
+    pub peers: &'a Peers,
+    pub retries: &'a RetryCounter,
+}
+
+/// The client ids of a group's members, by the name under which each holds POP messages.
+type Members = BTreeMap<Holder, Arc<str>>;
+
+impl GroupReporter<'_> {
+    pub(crate) fn summary(&self, group: &str) -> GroupSummary {
+        let GroupReporter { node, log, tables, .. } = *self;
+        let mut summary =
+            GroupSummary { group: group.to_owned(), topics: self.known_topics(group), ..Default::default() };
+        if let Some(info) = tables.clients().consumers.info(group) {
+            let ids: BTreeSet<_> = info.members.iter().map(|member| member.client.to_string()).collect();
+            summary.members = ids.into_iter().collect();
+            summary.is_broadcasting = info.message_model == MessageModel::Broadcasting;
+        }
+        for progress in progress_of(tables, &log.store, group, Wanted::All) {
+            summary.lag += progress.queues(&log.store).map(|(queue, _)| queue.lag()).sum::<i64>();
+            summary.per_second += node.statistics.get_rate(progress.topic(), group);
+        }
+        summary
+    }
+
+    /// The part of a report that needs no disk.
+    pub(crate) fn settings(&self, group: &str) -> GroupReport {
+        let config = self.tables.group_directory.get(group).map(|view| view.config().clone());
+        let refusal = self.node.access.audit.last_refusal(group);
+        GroupReport { config, known_topics: self.known_topics(group), refusal, ..GroupReport::default() }
+    }
+
+    pub(crate) fn report(&self, group: &str, topic: Option<&str>) -> Result<GroupReport, BrokerError> {
+        let GroupReporter { node, log, tables, .. } = *self;
+        let mut report = self.settings(group);
+        let members = self.add_members(&mut report, group);
+        let mut all = progress_of(tables, &log.store, group, Wanted::of(topic, None));
+        let known = all.len();
+        let sharing =
+            report.members.iter().filter(|it| topic.is_none() && it.message_model == MessageModel::Clustering);
+        for subscribed in sharing.flat_map(|members| members.subscription_table.keys()) {
+            if !names::is_retry_topic(subscribed) && all.iter().all(|it| **it.topic() != **subscribed) {
+                all.extend(progress_of(tables, &log.store, group, Wanted::Topic(subscribed)));
+            }
+        }
+        for (at, progress) in all.iter().enumerate() {
+            report.topics.push(TopicProgress { is_new: at >= known, ..self.topic(group, progress, &members)? });
+        }
+        if !node.role.is_slave() {
+            let waiting = self.retries.count(node, log, tables, Some(group));
+            report.retries_waiting = Some(waiting.into_values().sum::<u64>() as i64);
+            report.failures = Some(all.iter().map(|it| node.statistics.failures(it.topic(), group) as i64).sum());
+        }
+        Ok(report)
+    }
+
+    fn known_topics(&self, group: &str) -> Vec<String> {
+        self.tables.offsets().topics_of(group).map(|topic| topic.to_string()).collect()
+    }
+
+    fn add_members(&self, report: &mut GroupReport, group: &str) -> Members {
+        let clients = self.tables.clients();
+        report.members = consumer_connections(group, &clients).ok();
+        let Some(info) = clients.consumers.info(group) else { return Members::new() };
+        if !info.conflicts.is_empty() {
+            let all = info.members.iter().map(|member| (member.client.to_string(), member.subscribes_to()));
+            report.differing = all.filter(|(_, subscriptions)| !subscriptions.is_empty()).collect();
+        }
+        let members: Vec<_> = info.members.iter().map(|it| (Arc::clone(&it.client), it.connection.id)).collect();
+        drop(clients);
+        let named = |(client, connection): (Arc<str>, _)| {
+            let caller = self.peers.caller(connection);
+            (Holder::of(&client, caller.as_ref().and_then(|caller| caller.name())), client)
+        };
+        members.into_iter().map(named).collect()
+    }
+
+    fn topic(&self, group: &str, progress: &Progress, members: &Members) -> Result<TopicProgress, BrokerError> {
+        let (GroupReporter { node, log, tables, .. }, topic) = (*self, progress.view());
+        let mut queues = Vec::new();
+        for (mut queue, stored) in progress.queues(&log.store) {
+            queue.note_ages(&log.store, stored.as_deref(), node.wall());
+            let last_consumed = stored_at(&log.store, stored.as_deref(), queue.committed - 1)?;
+            queue.last_consumed = last_consumed.map_or(0, |time| time.0);
+            let key = QueueKey::new(Arc::clone(topic.name()), queue.queue);
+            match queue.is_shared {
+                true => self.add_ledger(&mut queue, group, &key, members),
+                false => self.add_owner(&mut queue, group, &key, members),
+            }
+            queue.in_per_second = Some(stored.map_or(Ok(0.0), |stored| self.arrival_rate(&stored))?);
+            queues.push(queue);
+        }
+        let usual_ms = (node.settings().config.file_reserved_time as i64).saturating_mul(3_600_000);
+        Ok(TopicProgress {
+            topic: topic.name().to_string(),
+            is_new: false,
+            per_second: node.statistics.get_rate(topic.name(), group),
+            retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(0))),
+            barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
+            queues,
+        })
+    }
+
+    fn barrier(&self, group: Option<&GroupView>, topic: &TopicView) -> Option<Barrier> {
+        let barriers = [
+            (group.is_some_and(|group| !group.consume_enabled()), Barrier::GroupDisabled),
+            (!topic.is_readable(), Barrier::TopicNotReadable),
+            (group.is_some_and(|group| group.is_read_forbidden(topic.name())), Barrier::TopicForbidden),
+            (!permission::is_readable(self.node.settings().config.broker_permission), Barrier::BrokerNotReadable),
+        ];
+        barriers.into_iter().find_map(|(holds, barrier)| holds.then_some(barrier))
+    }
+
+    fn add_owner(&self, queue: &mut QueueProgress, group: &str, key: &QueueKey, members: &Members) {
+        let now = self.node.now();
+        let holder = self.tables.locks().holder(group, key, now).map(|holder| holder.client);
+        queue.is_ordered = holder.is_some();
+        let offsets = self.tables.offsets();
+        let activity = offsets.activity(group, &key.topic, key.queue_id);
+        let owner = holder.as_ref().or(activity.and_then(|activity| activity.owner(now)));
+        queue.owner = owner.filter(|owner| members.values().any(|member| member == *owner)).map(|it| it.to_string());
+        queue.still_ms = activity.map(|activity| activity.pace.still_ms(now) as i64);
+        queue.out_per_second = activity.and_then(|activity| activity.pace.per_second(now));
+    }
+
+    fn add_ledger(&self, queue: &mut QueueProgress, group: &str, key: &QueueKey, members: &Members) {
+        let (now, wall) = (self.node.now(), self.node.wall());
+        self.tables.ledgers.read(|book| {
+            let Some(ledger) = book.get(group, key) else { return };
+            let oldest = ledger.oldest_delivery(now);
+            queue.is_ordered = ledger.is_ordered();
+            queue.retrying = ledger.retrying(now) as i64;
+            queue.is_oldest_retried = oldest.is_some_and(|it| it.is_retried);
+            queue.owner = oldest.and_then(|it| members.get(&it.holder?)).map(|client| client.to_string());
+            queue.out_per_second = ledger.pace().and_then(|pace| pace.per_second(now));
+            queue.still_ms = match oldest.filter(|it| !it.is_retried && !ledger.is_ordered()) {
+                Some(held) => Some(wall.since(held.at) as i64),
+                None => ledger.pace().map(|pace| pace.still_ms(now) as i64),
+            };
+        });
+    }
+
+    /// Messages a second that a queue has got lately, by the log.
+    fn arrival_rate(&self, queue: &ConsumeQueue) -> Result<f64, BrokerError> {
+        let (store, wall) = (&self.log.store, self.node.wall());
+        let since = wall.plus(-(PACE_WINDOW_MS as i64));
+        let end = queue.max().0;
+        if stored_at(store, Some(queue), end as i64 - 1)?.is_none_or(|newest| newest < since) {
+            return Ok(0.0);
+        }
+        let first = store.offset_by_time(queue, since, Boundary::Lower).map_err(unreadable)?;
+        Ok(end.saturating_sub(first.0) as f64 * 1000.0 / PACE_WINDOW_MS as f64)
+    }
+}

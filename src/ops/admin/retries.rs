@@ -1,0 +1,82 @@
+//! The failed messages of groups that wait for their next delivery.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use crate::actors::broker::delayed;
+use crate::actors::state::{lock, Log, Node, Tables};
+use crate::broker::delay::WaitingRetries;
+use crate::proto::message::{names, parse, properties, system, BodyCrc, DelayLevels, Parsed};
+use crate::proto::QueueOffset;
+use crate::store::{Store, StoreError};
+
+/// Of the delay levels, one report reads no more. The next one goes on there.
+const READ_BYTES_MAX: usize = 64 << 20;
+/// What a record costs besides its bytes.
+const RECORD_BYTES: usize = 256;
+const ENTRIES_AT_ONCE: usize = 1024;
+
+/// The count so far, and the epoch of the log that it was taken from.
+#[derive(Default)]
+pub(crate) struct RetryCounter(Mutex<(Option<i32>, WaitingRetries)>);
+
+impl RetryCounter {
+    /// By group, the retries in the delay levels and the POP messages that have failed. It reads the disk.
+    pub(crate) fn count(&self, node: &Node, log: &Log, tables: &Tables, only: Option<&str>) -> BTreeMap<Arc<str>, u64> {
+        let (levels, epoch) = (delayed::progress(node, log, tables), node.member().map(|it| it.standing().epoch()));
+        let mut counts = {
+            let (known_epoch, retries) = &mut *lock(&self.0);
+            if std::mem::replace(known_epoch, epoch) != epoch {
+                *retries = WaitingRetries::default();
+            }
+            let unread: Vec<_> =
+                levels.iter().map(|it| (it.level, retries.unread(it.level, it.delivered..it.max))).collect();
+            let mut room = READ_BYTES_MAX;
+            for (level, offsets) in unread {
+                if let Err(error) = read(&log.store, retries, level, offsets.start, &mut room) {
+                    tracing::debug!(level, %error, "cannot count the retries of a delay level");
+                }
+            }
+            let wanted = retries.counts().iter().filter(|(group, _)| only.is_none_or(|only| only == &***group));
+            wanted.map(|(group, count)| (Arc::clone(group), *count)).collect::<BTreeMap<_, _>>()
+        };
+        if tables.ledgers.has_any() {
+            tables.ledgers.read(|book| {
+                for ledger in book.iter().filter(|ledger| only.is_none_or(|only| only == &*ledger.group)) {
+                    *counts.entry(Arc::clone(&ledger.group)).or_default() += ledger.retrying(node.now()) as u64;
+                }
+            });
+        }
+        counts
+    }
+}
+
+fn read(
+    store: &Store,
+    retries: &mut WaitingRetries,
+    level: i32,
+    from: u64,
+    room: &mut usize,
+) -> Result<(), StoreError> {
+    let Some(queue) = store.queue(system::SCHEDULE_TOPIC, DelayLevels::queue_id(level) as u32) else { return Ok(()) };
+    let (mut from, mut entries, mut bytes) = (QueueOffset(from).max(queue.min()), Vec::new(), Vec::new());
+    loop {
+        entries.clear();
+        store.entries(&queue, from, ENTRIES_AT_ONCE, &mut entries)?;
+        let Some((last, _)) = entries.last() else { return Ok(()) };
+        from = QueueOffset(last.0 + 1);
+        for (offset, entry) in &entries {
+            if *room == 0 || retries.is_full() {
+                return Ok(());
+            }
+            bytes.clear();
+            let text = match store.record_at(entry.physical, &mut bytes).map(|()| parse(&bytes, BodyCrc::Trust)) {
+                Ok(Ok(Parsed::Record(record))) => record.properties().into_owned(),
+                _ => String::new(),
+            };
+            let group = properties::find(&text, properties::REAL_TOPIC).and_then(names::group_of_retry_topic);
+            retries.note(level, offset.0, group);
+            *room = room.saturating_sub(bytes.len() + RECORD_BYTES);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! What a metaq broker tells tools about groups and topics in one response (70033 to 70035). Durations are in milliseconds.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ConsumerConnection, SubscriptionGroupConfig, TopicConfig, TopicOffset};
+
+/// The rows that the caller has a right to, in pages.
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Rows<T> {
+    pub rows: Vec<T>,
+    /// Others are left out for lack of rights.
+    pub is_partial: bool,
+}
+
+/// One group in GET_GROUP_SUMMARIES.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct GroupSummary {
+    pub group: String,
+    /// Client ids.
+    pub members: Vec<String>,
+    pub is_broadcasting: bool,
+    /// Those with offsets.
+    pub topics: Vec<String>,
+    pub lag: i64,
+    pub per_second: f64,
+}
+
+/// One topic in GET_TOPIC_REPORTS.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct TopicReport {
+    pub config: TopicConfig,
+    /// Absent if they were not asked for, or the caller has no right to them.
+    pub figures: Option<TopicFigures>,
+}
+
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct TopicFigures {
+    pub messages: i64,
+    /// When the newest message was stored; 0 if there is none.
+    pub newest: i64,
+    pub in_per_second: f64,
+    pub out_per_second: f64,
+    pub in_day: i64,
+    pub out_day: i64,
+    /// By queue id. Only of a dead-letter topic, or of one that was asked for by name.
+    pub queues: Vec<TopicOffset>,
+    /// Its consumers. Only of a topic that was asked for by name.
+    pub groups: Vec<String>,
+}
+
+/// The response to GET_GROUP_REPORT.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct GroupReport {
+    pub config: Option<SubscriptionGroupConfig>,
+    pub members: Option<ConsumerConnection>,
+    /// Each member's `TOPIC EXPRESSION`s by client id, if they are not the same for all.
+    pub differing: BTreeMap<String, Vec<String>>,
+    /// The topics with offsets.
+    pub known_topics: Vec<String>,
+    pub topics: Vec<TopicProgress>,
+    /// Failed messages whose next delivery is still to come. Absent if the broker cannot count them.
+    pub retries_waiting: Option<i64>,
+    /// Failed deliveries since the broker's start.
+    pub failures: Option<i64>,
+    pub refusal: Option<ConsumerRefusal>,
+}
+
+/// A group in one topic.
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct TopicProgress {
+    pub topic: String,
+    /// Members subscribe to it, but have committed nothing yet.
+    pub is_new: bool,
+    /// Messages delivered in a second.
+    pub per_second: f64,
+    pub retention_ms: Option<i64>,
+    pub barrier: Option<Barrier>,
+    pub queues: Vec<QueueProgress>,
+}
+
+/// A setting that keeps a group from a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Barrier {
+    GroupDisabled,
+    TopicNotReadable,
+    TopicForbidden,
+    BrokerNotReadable,
+}
+
+/// A group in one queue.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct QueueProgress {
+    pub queue: i32,
+    pub begin: i64,
+    pub end: i64,
+    /// Below `begin` if retention has deleted unread messages.
+    pub committed: i64,
+    pub pulled: i64,
+    /// When the last consumed message was stored; 0 if that is unknown.
+    pub last_consumed: i64,
+    /// The oldest message that is not done, and its age.
+    pub oldest: i64,
+    pub oldest_ms: Option<i64>,
+    /// The age of the oldest message that no member has got.
+    pub unread_ms: Option<i64>,
+    /// The member that reads the queue or, with POP, holds its oldest message.
+    pub owner: Option<String>,
+    /// For how long the group has not got past its oldest message.
+    pub still_ms: Option<i64>,
+    pub in_per_second: Option<f64>,
+    pub out_per_second: Option<f64>,
+    /// The group consumes by POP, so the queue needs no owner.
+    pub is_shared: bool,
+    pub is_ordered: bool,
+    /// With POP: the part of the lag that has failed before, and whether the oldest message is among it.
+    pub retrying: i64,
+    pub is_oldest_retried: bool,
+}
+
+impl QueueProgress {
+    /// Where the group goes on.
+    pub(crate) fn resumes_at(&self) -> i64 {
+        self.committed.max(self.begin.min(self.end))
+    }
+
+    pub(crate) fn lag(&self) -> i64 {
+        (self.end - self.resumes_at()).max(0)
+    }
+
+    pub(crate) fn in_flight(&self) -> i64 {
+        (self.pulled.min(self.end) - self.resumes_at()).max(0)
+    }
+
+    /// Messages that retention deleted before the group read them.
+    pub(crate) fn expired(&self) -> i64 {
+        self.resumes_at() - self.committed
+    }
+}
+
+/// The last request of a group's consumer that lacked a right.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct ConsumerRefusal {
+    pub user: String,
+    /// As in `Topic:Orders`.
+    pub resource: String,
+    pub address: String,
+    pub age_ms: i64,
+}

@@ -1,0 +1,168 @@
+// An operator's daily jobs, in English and in Chinese: explaining a lag, searching, dead letters, and the cluster as a file.
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe } from "node:test";
+
+import { hostile, inTab } from "./browser.mjs";
+import { joinGroup, newDirectory, up } from "./server.mjs";
+
+const NO_TRACE = /^40[49] GET .*\/trace$/;
+const MESSAGES = 100_000;
+
+/** @param {number} count @param {(number: number) => string} line */
+const lines = (count, line) => Array.from({ length: count }, (_, number) => `${line(number)}\n`).join("");
+
+describe("daily jobs", () => {
+  let metaq, members;
+  const test = (name, body, options) => inTab(name, () => metaq, body, options);
+  const downloaded = async (tab, name) => {
+    const [download] = await Promise.all([tab.page.waitForEvent("download"), tab.click(name)]);
+    return readFileSync(await download.path(), "utf8");
+  };
+
+  before(async () => {
+    metaq = await up();
+    await metaq.feed(`topics: [{name: Orders, queues: 2, type: fifo, attributes: {reserve.time: 168}}, {name: Large, queues: 4}]
+groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
+    await metaq.run("group", "reset", "billing", "Orders", "--to", "begin", "--yes");
+    await metaq.run("send", "Orders", hostile("waiting"), "--queue", "1");
+    await metaq.feed(lines(MESSAGES, (number) => (number % 400 ? `order ${number}` : hostile("needle"))), "send", "Large", "--quiet");
+    await metaq.run("topic", "create", "%DLQ%billing", "--queues", "1");
+    await metaq.feed(lines(270, (number) => `letter ${number} ${hostile("dead")}`), "send", "%DLQ%billing", "--quiet");
+    const join = (tags) => joinGroup(metaq.broker, { clientID: hostile(tags), groupName: "mixed", topic: "Orders", subString: tags });
+    members = [await join("paid"), await join("shipped")];
+  });
+  after(() => {
+    members?.forEach((socket) => socket.destroy());
+    return metaq.stop();
+  });
+
+  test("a group's page says why it is behind, and leads to the message", async (tab) => {
+    await tab.open("/groups/mixed");
+    await tab.sees("The members subscribe differently", `Member ${hostile("paid")} subscribes to Orders paid.`);
+    await tab.open("/groups/billing");
+    await tab.sees("No consumer is connected, and the lag is 1 message.", "Next: Start its consumers");
+    await tab.hasTile("Dead letters", "270");
+    await tab.click(/^\d.*s$/, tab.rows("broker-a/1"));
+    await tab.rows(hostile("waiting")).waitFor();
+  });
+
+  test("a whole topic is searched, with a pause, a cancel and paging", async (tab) => {
+    await tab.open("/messages");
+    await tab.click("By content");
+    await tab.submit({ Topic: "Large", "Body contains": hostile("needle") }, "Search");
+    await tab.sees(/^Paused: read [\d,]+ of 100,000 messages, found 100$/, "1–25 of 100");
+    await tab.page.route("**/search?*", () => {}, { times: 1 });
+    await tab.click("Continue");
+    await tab.click("Cancel");
+    await tab.sees(/^Cancelled: .* found 100$/);
+    await tab.click("Continue");
+    await tab.sees(/^Paused: .* found 200$/);
+    await tab.click("Continue");
+    await tab.sees("Finished: read 100,000 of 100,000 messages, found 250", "1–25 of 250");
+  });
+
+  test("og_7: dead letters are paged, marked, discarded and exported", async (tab) => {
+    await tab.open("/dead-letters/billing");
+    await tab.click("Redrive", tab.rows("letter 0 "));
+    await tab.click("Redrive");
+    await tab.sees("sent 1 dead letter");
+    await tab.rows("letter 0 ").waitFor({ state: "detached" });
+    for (const page of ["Page 2", "Page 3"]) {
+      await tab.click("Next");
+      await tab.sees(page);
+    }
+    await tab.hasRows(70);
+    await tab.rows("letter 0 ", /redriven/, "Redrive again").waitFor();
+    await tab.submit({ "Body contains": "letter 26" }, "Filter");
+    await tab.hasRows(11);
+    await tab.click("Discard…");
+    await tab.click("Preview");
+    await tab.sees("This will discard 11 dead letters of group billing.");
+    await tab.click("Discard");
+    await tab.sees("No dead letters match.");
+    await tab.field("State").selectOption("discarded");
+    await tab.click("Filter");
+    await tab.hasRows(11);
+    await metaq.feed(await downloaded(tab, "Export"), "send", "Kept", "--input", "json");
+    assert.equal((await metaq.json("topic", "show", "Kept")).messages, 11);
+    assert.equal((await metaq.json("dlq", "list"))[0].new, 258);
+  });
+
+  test("the cluster's file is downloaded, edited and applied", async (tab) => {
+    const [label, user] = ["Topics, groups and rights", hostile("user")];
+    await tab.open("/definition");
+    await tab.field(label).waitFor();
+    const file = await downloaded(tab, "Download");
+    assert.equal(file, await metaq.run("cluster", "export"));
+    await tab.submit({ [label]: `topics:\n- ${JSON.stringify(hostile("key"))}: 1` }, "Preview");
+    await tab.sees(hostile("key"), "line 2");
+    await tab.click("Close");
+    await tab.submit({ [label]: `${file.replace("queues: 2", "queues: 3")}users: [{name: ${JSON.stringify(user)}}]` }, "Preview");
+    await tab.rows("topic Orders", "queues", "2", "3").first().waitFor();
+    await tab.rows(user).waitFor();
+    await tab.click("Apply");
+    await tab.sees("done: create 1 user, update 1 topic");
+    await tab.open("/topics/Orders");
+    await tab.hasTile("Queues", "3");
+    await tab.sees(/^FIFO$/, "reserve.time=168");
+  }, { refused: /^400 POST .*definition$/ });
+
+  test("a body in GBK is read as text", async (tab) => {
+    const file = join(newDirectory(), "body");
+    writeFileSync(file, Buffer.concat([Buffer.from("b6a9b5a5", "hex"), Buffer.from(hostile("gbk"))]));
+    await metaq.run("send", "Legacy", "--file", file);
+    await tab.open("/messages?topic=Legacy");
+    await tab.click(/^订单/);
+    await tab.top.locator("pre").getByText(`订单${hostile("gbk")}`).waitFor();
+  }, { refused: NO_TRACE });
+
+  test("every page and form speaks Chinese, by the browser's language and by the switch", async (tab) => {
+    const pages = {
+      "": ["每秒消息数"],
+      topics: ["Large", "创建主题"],
+      "topics/Orders": ["reserve.time=168", "修改", "发送消息", "删除"],
+      groups: ["billing", "创建消费组"],
+      "groups/billing": [/^没有在线的消费者，已堆积 \d 条消息。$/, "修改", "重置位点", "删除"],
+      "groups/mixed": [`成员 ${hostile("paid")} 订阅了 Orders paid。`],
+      "messages?topic=Legacy": ["订单", /^订单/],
+      "messages?topic=Large&mode=By+content&contains=needle": ["已暂停"],
+      "dead-letters": ["billing"],
+      "dead-letters/billing": ["第 1 页", "重投…", "丢弃…", "重投"],
+      transactions: ["没有未决事务。"],
+      definition: ["主题、消费组和权限", "预览"],
+      settings: ["第 1–25 条", "停写"],
+      users: ["已启用", "创建用户"],
+    };
+    for (const [route, [text, ...buttons]] of Object.entries(pages)) {
+      await tab.open(`/${route}`);
+      await tab.sees(text);
+      await tab.look(route);
+      for (const name of buttons) {
+        await tab.click(name);
+        await tab.page.locator("dialog[open]").waitFor();
+        await tab.look(`${route} ${buttons.indexOf(name)}`);
+        await tab.page.keyboard.press("Escape");
+      }
+    }
+    assert.deepEqual(await tab.page.evaluate(async () => [...(await import("/assets/language.js")).untranslated]), []);
+    await tab.click("English");
+    await tab.isAt("Users");
+    assert.equal(await tab.page.locator("html").getAttribute("lang"), "en");
+    for (const route of Object.keys(pages)) {
+      await tab.open(`/${route}`);
+      await tab.look(`en ${route}`);
+    }
+  }, { locale: "zh-CN", refused: NO_TRACE });
+
+  test("each sentence of an explanation has its Chinese pattern", async (tab) => {
+    const source = readFileSync("src/admin/groups/explain/causes.rs", "utf8");
+    const sentences = [...source.matchAll(/"([A-Z{][^"\n]* [^"\n]*\.)"/g)].map(([, text]) => text.replace(/\{\w*\}/g, "7"));
+    assert.ok(sentences.length > 40);
+    await tab.open("/");
+    const translate = async (all) => all.map((await import("/assets/language.js")).sentence);
+    assert.deepEqual((await tab.page.evaluate(translate, sentences)).filter((text) => /[a-z]+ [a-z]+ [a-z]+/.test(text)), []);
+  }, { locale: "zh-CN" });
+});

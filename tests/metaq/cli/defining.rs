@@ -1,0 +1,137 @@
+//! `metaq cluster export` and `apply`, `up --apply`, and `broker init`.
+
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::support::{run_command, serve, set_flags, text, Server};
+
+const FILE: &str = "\
+topics:
+- name: Orders
+  queues: 4
+  type: fifo
+  attributes:
+    reserve.time: '168'
+groups:
+- name: billing
+  retries: 3
+  forbiddenTopics:
+  - Secret
+users:
+- name: shop
+  rights:
+  - resource: Topic:Orders
+    allow: Pub
+";
+
+#[test]
+fn og_10_a_file_is_applied_once_read_back_and_deletes_only_with_prune() {
+    let server = Server::with_http(&[]);
+    let apply = |flags: &str, file: &str| server.run_with(&format!("cluster apply - {flags}"), file);
+    let typo = apply("--yes", &FILE.replace("retries", "retry"));
+    assert!(typo.code == Some(2) && typo.says("unknown field `retry`") && typo.says("line 9"), "{typo:?}");
+    assert!(apply("--dry-run", FILE).says("this would create 1 group, create 1 topic, create 1 user"));
+    assert_eq!(server.done("cluster export"), "topics: []\ngroups: []\n");
+    assert!(apply("--yes", FILE).says("user `shop` cannot log in yet"));
+    assert_eq!(server.done("cluster export"), FILE);
+    assert!(apply("", FILE).says("nothing to change"));
+    let shown = server.json("topic show Orders");
+    assert_eq!((&shown["type"], &shown["attributes"]["reserve.time"]), (&json!("fifo"), &json!("168")));
+    assert_eq!(server.rows("topic list", "{type}"), "fifo");
+
+    server.done("send Orders unread --queue 3");
+    server.done("group reset billing Orders --to begin --yes");
+    server.done("send Extra x");
+    let smaller = "topics: [{name: Orders, queues: 2}]";
+    let kept = apply("--yes --format {field}:{old}>{new}", smaller);
+    assert!(
+        kept.out == "queues:4>2\n" && kept.says("stay readable") && kept.says("more than the file names"),
+        "{kept:?}"
+    );
+    let pruned =
+        server.http().data("POST", "/definition", &json!({ "definition": smaller, "prune": true }).to_string());
+    assert!(
+        pruned.as_array().unwrap().iter().any(|row| row["action"] == "delete" && row["old"] == "1 message"),
+        "{pruned}"
+    );
+    let left = server.http().data("GET", "/definition", "");
+    assert!(
+        left.as_str()
+            .unwrap()
+            .starts_with("topics:\n- name: Orders\n  queues: 2\n  readQueues: 4\ngroups:\n- name: billing"),
+        "{left}"
+    );
+    let as_json = json!({ "definition": server.json("cluster export"), "prune": true });
+    assert_eq!(server.http().data("POST", "/definition", &as_json.to_string()), json!([]));
+}
+
+#[test]
+fn mv_2_import_reads_what_export_writes() {
+    let (server, other) = (Server::start(), Server::start());
+    server.run_with("cluster apply - --yes", FILE);
+    for kind in ["topics", "groups"] {
+        let exported = server.done(&format!("cluster export {kind} -b broker-a"));
+        assert_eq!(other.run_with(&format!("cluster import {kind} /dev/stdin --yes"), &exported).code, Some(0));
+        assert_eq!(other.done(&format!("cluster export {kind}")), exported);
+    }
+}
+
+#[test]
+fn an_ordered_topic_is_pinned_follows_its_queues_and_is_freed() {
+    let server = Server::start();
+    for (entry, pinned) in [("queues: 2, ordered: true", "2\n"), ("queues: 3, ordered: true", "3\n"), ("queues: 3", "")]
+    {
+        let file = format!("topics: [{{name: T, {entry}}}]");
+        assert_eq!(server.run_with("cluster apply - --yes", &file).code, Some(0));
+        assert_eq!(server.run("topic order T --format {queues}").out, pinned);
+        assert!(server.run_with("cluster apply -", &file).says("nothing to change"));
+    }
+}
+
+#[test]
+fn og_14_up_applies_a_file_before_it_is_ready_and_a_secure_folder_is_private() {
+    let folder = TempDir::new().unwrap();
+    let [data, file, secrets] = ["data", "file", "secrets"].map(|name| folder.path().join(name));
+    let flags = ["--secure", "--apply", text(&file), "--secrets", text(&secrets)];
+    std::fs::write(&file, "topics: [{name: T, partitions: 1}]").unwrap();
+    let refused = run_command(serve::up(&data, &flags), "");
+    assert!(refused.code == Some(2) && refused.says("partitions") && !data.exists(), "{refused:?}");
+    std::fs::write(&file, FILE).unwrap();
+    let mut server = Server::in_directory(&data, &flags);
+    server.tools.connection =
+        ["--tls-insecure", "--user", "shop", "--secret-file", text(&secrets.join("shop"))].map(String::from).into();
+    server.done("send Orders x --ordered -k key");
+    assert_eq!(std::fs::metadata(&data).unwrap().permissions().mode() & 0o777, 0o700);
+}
+
+#[test]
+fn og_11_a_new_master_gets_topics_groups_offsets_and_users_with_their_secrets() {
+    let settings = set_flags(&[
+        "authenticationEnabled=true",
+        r#"initAuthenticationUser={"username":"admin","password":"secret"}"#,
+        r#"innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"shared"}"#,
+    ]);
+    let mut server = Server::with(&settings);
+    let secrets = server.directory().join("given");
+    std::fs::create_dir(&secrets).unwrap();
+    std::fs::write(secrets.join("admin"), "secret").unwrap();
+    let login = |user: &str| ["--user", user, "--secret-file", text(&secrets.join(user))].map(String::from).to_vec();
+    server.tools.connection = login("admin");
+    assert_eq!(server.run_with(&format!("cluster apply - --yes --secrets {}", text(&secrets)), FILE).code, Some(0));
+    server.done("group reset billing Orders --to begin --yes");
+    let _second = server.start_broker("b", &[&settings[..], &["--set", "brokerName=broker-b"]].concat());
+    server.until("cluster list", |ran| ran.out.contains("broker-b"));
+    server.exits("broker drain broker-a --dry-run", 0, "no other broker takes them: Orders");
+    assert!(server.done("cluster export").contains("brokers:\n  - broker-a"));
+
+    server.exits("broker init broker-b --from broker-a --yes", 0, "move the keys of ordered topics");
+    server.exits("broker init broker-b --from broker-a", 0, "nothing to change");
+    assert!(!server.done("cluster export").contains("brokers:"));
+    assert_eq!(server.rows("group lag billing -b broker-b", "{committed}"), "0|0|0|0");
+    assert!(!server.run("broker drain broker-a --dry-run").says("warning"));
+    assert_eq!(server.run_with("cluster apply - --prune --yes", FILE).code, Some(1), "it would delete its own user");
+    server.tools.connection = login("shop");
+    server.until("send Orders x --queue broker-b/0", |ran| ran.code == Some(0));
+}

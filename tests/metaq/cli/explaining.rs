@@ -1,0 +1,221 @@
+//! `metaq group explain`: each cause with a client that has it.
+
+use std::future::{pending, ready};
+use std::time::Duration;
+
+use metaq::client::{
+    Action, Allocation, Client, ClientOptions, ConsumeFrom, Credentials, OrderlyAction, PushConsumer,
+    PushConsumerBuilder,
+};
+use metaq::env::real;
+use serde_json::Value;
+
+use crate::support::{set_flags, Server, LIMIT};
+
+/// Each group has its name's topic.
+fn prepare(server: &Server, group: &str, queues: u32) {
+    server.done(&format!("topic create {group} -q {queues}"));
+    server.done(&format!("group create {group}"));
+    server.done(&format!("group reset {group} {group} --to begin --yes"));
+}
+
+fn fill(server: &Server, args: &str, messages: usize) {
+    assert_eq!(server.run_with(&format!("send {args}"), "m\n".repeat(messages)).code, Some(0));
+}
+
+fn member(server: &Server, group: &str) -> (Client, PushConsumerBuilder) {
+    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let builder = client.push_consumer(group).subscribe(group, "*").consume_from(ConsumeFrom::First);
+    (client, builder)
+}
+
+/// One that takes 50 ms for a message.
+async fn slow(server: &Server, group: &str) -> (Client, PushConsumer) {
+    let (client, builder) = member(server, group);
+    let work = async |_| {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        Action::Done
+    };
+    (client, builder.concurrency(1).concurrently(work).await.unwrap())
+}
+
+#[track_caller]
+fn finding(server: &Server, group: &str, patience: &str, cause: &str) -> Value {
+    let find = |out: &str| {
+        serde_json::from_str::<Value>(out).ok()?["findings"].as_array()?.iter().find(|it| it["cause"] == cause).cloned()
+    };
+    find(
+        &server
+            .until(&format!("group explain {group} --patience {patience} --json"), |ran| find(&ran.out).is_some())
+            .out,
+    )
+    .unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn og_6_a_stuck_member_is_named_with_its_message_and_a_healthy_group_gets_no_diagnosis() {
+    let server = Server::with_http(&[]);
+    prepare(&server, "g", 2);
+    fill(&server, "g", 20);
+    assert!(finding(&server, "g", "30s", "noMember")["what"].as_str().unwrap().contains("20 messages"));
+    let (_client, builder) = member(&server, "g");
+    let healthy = builder.concurrently(|_| ready(Action::Done)).await.unwrap();
+    server.until("group lag g --json", |ran| ran.out.matches(r#""lag":0"#).count() >= 2);
+    assert_eq!(server.done("group explain g --patience 1s"), "Group g is not behind.\n");
+    healthy.stop(LIMIT).await;
+
+    let (client, builder) = member(&server, "g");
+    let _hanging = builder.concurrently(|_| pending()).await.unwrap();
+    fill(&server, "g --queue 1", 3);
+    let stuck = finding(&server, "g", "1s", "stuckMember");
+    assert_eq!(
+        (&stuck["client"], &stuck["queue"], &stuck["offset"]),
+        (&client.id().into(), &"broker-a/1".into(), &10.into())
+    );
+    let rows = server.http().data("GET", "/groups/g/lag", "");
+    let row = rows.as_array().unwrap().iter().find(|row| row["lag"] == 3).unwrap();
+    assert!(row["client"] == client.id() && row["waitsAt"] == 10 && row["behindMs"].as_i64() >= Some(1_000), "{row}");
+    assert_eq!(
+        server.http().data("GET", "/groups/g/explanation?patience=1s", "")["findings"][0]["client"],
+        client.id()
+    );
+    assert!(server
+        .done("group explain g --patience 1s")
+        .contains("Next: See the message with `metaq tail g --queue broker-a/1 --from offset:10"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn og_6_failures_wait_for_a_retry_or_hold_up_an_ordered_queue() {
+    let server = Server::with_http(&[]);
+    prepare(&server, "failing", 1);
+    fill(&server, "failing", 5);
+    let (_client, builder) = member(&server, "failing");
+    let _failing = builder.concurrently(|_| ready(Action::RetryAtLevel(10))).await.unwrap();
+    server.until("group show failing --json", |ran| ran.out.contains(r#""retriesWaiting":5,"failures":5"#));
+    assert!(finding(&server, "failing", "30s", "retries")["what"].as_str().unwrap().contains("5 messages"));
+    let metrics = server.http().get("/metrics").body;
+    for name in ["metaq_consumer_failures_total", "metaq_consumer_retry_waiting_messages"] {
+        assert!(
+            metrics.lines().any(|line| line.starts_with(name) && line.contains("\"failing\"") && line.ends_with(" 5")),
+            "{name}"
+        );
+    }
+
+    prepare(&server, "ordered", 1);
+    fill(&server, "ordered", 5);
+    let (_client, builder) = member(&server, "ordered");
+    let _ordered = builder
+        .orderly(|message| ready(if message.offset == 2 { OrderlyAction::Suspend } else { OrderlyAction::Done }))
+        .await
+        .unwrap();
+    server.until("group explain ordered --patience 1s", |ran| ran.out.contains("behind the message at offset 2"));
+
+    prepare(&server, "popping", 1);
+    fill(&server, "popping", 1);
+    let client = Client::new(&real::env(), server.nameserver()).unwrap();
+    let popping = client.simple_consumer("popping").subscribe("popping", "*").start().await.unwrap();
+    assert_eq!(popping.receive(LIMIT).await.unwrap().len(), 1);
+    assert_eq!(finding(&server, "popping", "1s", "stuckMember")["offset"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_that_subscribe_differently_or_leave_queues_alone_are_found() {
+    let server = Server::start();
+    prepare(&server, "mixed", 2);
+    let ((_one, first), (_other, second)) = (member(&server, "mixed"), member(&server, "mixed"));
+    let _first = first.concurrently(|_| ready(Action::Done)).await.unwrap();
+    let _second = second.subscribe("Another", "paid").concurrently(|_| ready(Action::Done)).await.unwrap();
+    assert!(finding(&server, "mixed", "30s", "subscriptions")["evidence"].to_string().contains("Another paid"));
+
+    prepare(&server, "partial", 2);
+    fill(&server, "partial", 4);
+    let (client, builder) = member(&server, "partial");
+    let first_only = Allocation::Config(client.admin().queues("partial").await.unwrap()[..1].to_vec());
+    let _partial = builder.allocation(first_only).concurrently(|_| ready(Action::Done)).await.unwrap();
+    server.until("group explain partial --patience 1s", |ran| {
+        ran.out.contains("No member reads 1 queue") && ran.out.contains("broker-a/1")
+    });
+
+    server.done("group update partial --consume false");
+    assert!(finding(&server, "partial", "1s", "switchedOff")["next"].as_str().unwrap().contains("--consume true"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn slow_consumers_idle_members_and_a_hot_queue_are_told_apart() {
+    let server = Server::start();
+    for (group, queues, send) in [("slow", 2, "slow"), ("hot", 4, "hot --queue 2"), ("idle", 1, "idle")] {
+        prepare(&server, group, queues);
+        fill(&server, send, 3_000);
+    }
+    let _members = (
+        slow(&server, "slow").await,
+        slow(&server, "hot").await,
+        slow(&server, "idle").await,
+        slow(&server, "idle").await,
+    );
+    // Members commit every 5 s.
+    assert_eq!(finding(&server, "hot", "7s", "hotQueue")["queue"], "broker-a/2");
+    assert!(finding(&server, "idle", "7s", "idleMembers")["what"]
+        .as_str()
+        .unwrap()
+        .contains("2 members, but topic idle has only 1 queue"));
+    assert!(finding(&server, "slow", "7s", "slowConsumers")["evidence"][0]
+        .as_str()
+        .unwrap()
+        .starts_with("Each second"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn og_12_a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is_named() {
+    let admin = r#"initAuthenticationUser={"username":"admin","password":"secret"}"#;
+    let mut server = Server::with(&set_flags(&["authenticationEnabled=true", "authorizationEnabled=true", admin]));
+    let secret = server.directory().join("secret").display().to_string();
+    std::fs::write(&secret, "secret").unwrap();
+    let log_in = |server: &mut Server, user: &str| {
+        server.tools.connection = ["--user", user, "--secret-file", &secret].map(String::from).into()
+    };
+    log_in(&mut server, "admin");
+    for group in ["billing", "other"] {
+        prepare(&server, group, 1);
+        server.done(&format!("send {group} private -k key"));
+    }
+    for user in ["team", "watcher"] {
+        server.done(&format!("user create {user} --new-secret-file {secret}"));
+    }
+    server.done("acl grant team Sub Group:billing");
+    server.done("acl grant watcher List Topic:* Group:*");
+    let client = Client::with_options(
+        &real::env(),
+        server.nameserver(),
+        ClientOptions::new().credentials(Credentials::new("team", "secret")),
+    )
+    .unwrap();
+    let refused = client.push_consumer("billing").subscribe("billing", "*").concurrently(|_| ready(Action::Done)).await;
+    assert!(finding(&server, "billing", "1s", "missingRight")["next"]
+        .as_str()
+        .unwrap()
+        .contains("acl grant team Sub Topic:billing"));
+    drop(refused);
+    client.close().await;
+    server.done("acl grant team Sub Topic:billing");
+
+    log_in(&mut server, "team");
+    assert_eq!(
+        (server.rows("group list", "{group}"), server.rows("topic list", "{topic}")),
+        ("billing".into(), "billing".into())
+    );
+    assert_eq!(server.rows("topic stats", "{topic} {messages}"), "billing 1");
+    for command in
+        ["group lag billing", "group show billing", "group explain billing", "topic show billing", "dlq list"]
+    {
+        server.done(command);
+    }
+    server.fails("group lag other", 1, &["lacks the right"]);
+
+    log_in(&mut server, "watcher");
+    assert_eq!(server.rows("group lag other", "{lag}"), "1");
+    assert_eq!(server.rows("topic stats", "{topic}"), "billing|other");
+    for command in ["tail other", "message find other -k key", "message search other --contains private"] {
+        assert!(!server.exits(command, 1, "lacks the right").out.contains("private"));
+    }
+}
