@@ -67,7 +67,7 @@ groups: [{name: billing}, {name: mixed}]`, "cluster", "apply", "-", "--yes");
   test("og_7: dead letters are paged, marked, discarded and exported", async (tab) => {
     await tab.open("/dead-letters/billing");
     await tab.click("Redrive", tab.rows("letter 0 "));
-    await tab.click("Redrive");
+    await tab.click("Redrive", tab.page.getByRole("dialog"));
     await tab.sees("sent 1 dead letter");
     await tab.rows("letter 0 ").waitFor({ state: "detached" });
     for (const page of ["Page 2", "Page 3"]) {

@@ -1,6 +1,6 @@
 //! Which dead letters were redriven or discarded.
 //!
-//! Each broker has the marks of its own letters, as messages in the topic `%MARK%group`. So they are replicated and expire like the
+//! Each broker has the marks of its own letters, as messages in the topic `%DLM%group`. So they are replicated and expire like the
 //! letters, and work at Apache's brokers too. A later mark of a letter replaces an earlier one.
 
 use std::collections::BTreeMap;

@@ -72,6 +72,11 @@ fn flattened(entry: &impl Serialize) -> BTreeMap<String, String> {
     fields
 }
 
+/// A null is no name, where YAML would read the text `null`.
+fn name<'de, D: serde::Deserializer<'de>>(input: D) -> Result<String, D::Error> {
+    Option::deserialize(input).map(Option::unwrap_or_default)
+}
+
 fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
     old.into_iter().filter(|_| !prunes).chain(named.clone()).collect()
 }
@@ -79,6 +84,7 @@ fn merged(old: Attributes, named: &Attributes, prunes: bool) -> Attributes {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a topic with `name` and `queues`")]
 pub struct TopicEntry {
+    #[serde(deserialize_with = "name")]
     name: String,
     queues: Option<i32>,
     read_queues: Option<i32>,
@@ -151,6 +157,7 @@ impl Entry for TopicEntry {
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "a group with a `name`")]
 pub struct GroupEntry {
+    #[serde(deserialize_with = "name")]
     name: String,
     retries: i32,
     retry_queues: i32,
@@ -281,6 +288,7 @@ impl GroupEntry {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, expecting = "a user with a `name`")]
 pub struct UserEntry {
+    #[serde(deserialize_with = "name")]
     name: String,
     #[serde(rename = "super")]
     is_super: bool,

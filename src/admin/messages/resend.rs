@@ -89,9 +89,22 @@ pub(super) fn is_brokers(name: &str) -> bool {
         p::INNER_MULTI_QUEUE_OFFSET,
     ];
     // A copy is not delayed or checked again, and recalls nothing.
-    const OF_ITS_WAY: [&str; 4] =
-        ["TIMER_", "__STARTDELIVERTIME", "TRANSACTION_CHECK_TIMES", "TRAN_PREPARED_QUEUE_OFFSET"];
-    OF_ONE_MESSAGE.contains(&name) || OF_ITS_WAY.iter().any(|prefix| name.starts_with(prefix))
+    const OF_ITS_WAY: [&str; 13] = [
+        p::TIMER_DELAY_SEC,
+        p::TIMER_DELAY_MS,
+        p::TIMER_DELIVER_MS,
+        p::TIMER_OUT_MS,
+        p::TIMER_ENQUEUE_MS,
+        p::TIMER_DEQUEUE_MS,
+        p::TIMER_ROLL_TIMES,
+        p::TIMER_QUEUE_OFFSET,
+        p::TIMER_DEL_UNIQKEY,
+        "TIMER_DELAY_LEVEL",
+        "__STARTDELIVERTIME",
+        "TRANSACTION_CHECK_TIMES",
+        "TRAN_PREPARED_QUEUE_OFFSET",
+    ];
+    OF_ONE_MESSAGE.contains(&name) || OF_ITS_WAY.contains(&name)
 }
 
 record! {

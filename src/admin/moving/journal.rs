@@ -51,7 +51,6 @@ pub struct Journal {
     /// Since when the stage's condition has held.
     pub since: Option<Since>,
     pub ordered: Option<Ordered>,
-    pub old_was_writable: bool,
     /// The topics that the new broker took sends for before. An undo leaves them open.
     pub open_before: BTreeSet<String>,
     /// The permissions that the paused topics had.
@@ -71,7 +70,6 @@ impl Journal {
             stage: Stage::Copying,
             since: None,
             ordered,
-            old_was_writable: true,
             open_before: BTreeSet::new(),
             paused: PerBroker::new(),
             pins: PerBroker::new(),

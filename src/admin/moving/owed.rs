@@ -1,5 +1,6 @@
 //! Counts the messages that a broker still has to deliver, with requests that Apache's brokers know too.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
@@ -13,6 +14,7 @@ use crate::admin::Cluster;
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::client::{MessageQueue, Scanner, IN_FLIGHT};
 use crate::env::Millis;
+use crate::proto::body::permission::is_readable;
 use crate::proto::filter::ExpressionType;
 use crate::proto::message::names::group_of_retry_topic;
 use crate::proto::message::system::{is_system_group, revive_topic, SCHEDULE_TOPIC};
@@ -34,10 +36,18 @@ impl Queues {
     pub async fn of<'a>(cluster: &Cluster, side: &Side, topics: impl Iterator<Item = &'a String>) -> Result<Queues> {
         let ask = async |topic: &String| {
             let queues = cluster.admin.topic_stats_on(&side.broker, topic).await?.offset_table;
-            anyhow::Ok((
-                topic.clone(),
-                queues.into_iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset..ends.max_offset)).collect(),
-            ))
+            let mut stored: BTreeMap<_, _> =
+                queues.into_iter().map(|(queue, ends)| (queue.queue_id, ends.min_offset..ends.max_offset)).collect();
+            // Apache's older brokers leave out the queues that are only read.
+            let readable =
+                side.has.topics.get(topic).filter(|it| is_readable(it.perm)).map_or(0, |it| it.read_queue_nums);
+            for queue_id in 0..readable {
+                if let Entry::Vacant(unlisted) = stored.entry(queue_id) {
+                    let queue = MessageQueue { topic: topic.clone(), broker_name: side.name().to_owned(), queue_id };
+                    unlisted.insert(cluster.admin.min_offset(&queue).await?..cluster.admin.max_offset(&queue).await?);
+                }
+            }
+            anyhow::Ok((topic.clone(), stored))
         };
         stream::iter(topics).map(ask).buffered(IN_FLIGHT).try_collect().await.map(Queues)
     }
@@ -77,11 +87,8 @@ pub async fn delayed(cluster: &Cluster, side: &Side, state: &State) -> Scheduled
     let queues = cluster.admin.topic_stats_on(&side.broker, SCHEDULE_TOPIC).await.unwrap_or_default().offset_table;
     let (mut messages, mut until) = (0, None);
     for (level, delay) in (1..).zip(side.delay_levels_ms()) {
-        let ends = queues
-            .iter()
-            .find(|(queue, _)| queue.queue_id + 1 == level)
-            .map(|(_, ends)| ends.clone())
-            .unwrap_or_default();
+        let ends =
+            queues.iter().find(|(queue, _)| queue.queue_id + 1 == level).map(|(_, ends)| *ends).unwrap_or_default();
         let progress = state.get(&format!("scheduleMessageOffset_{level}")).and_then(|pair| pair.split_once(','));
         let [delivered, stored] =
             <[_; 2]>::from(progress.unwrap_or_default()).map(|number| number.trim().parse().unwrap_or(0));

@@ -19,6 +19,7 @@ use crate::admin::transactions::{self, State};
 use crate::admin::{dead_letters, record, Cluster};
 use crate::broker::admin::health::FENCED;
 use crate::env::{Canary, Millis};
+use crate::proto::body::reports::GroupSummary;
 use crate::proto::message::system::is_system_group;
 
 #[derive(Clone, Debug, Args)]
@@ -211,6 +212,7 @@ impl Round<'_> {
         }
         self.transactions().await;
         self.dead_letters().await;
+        self.broadcasts().await;
 
         let queues = Queues::of(cluster, side, side.has.topics.keys()).await?;
         let mut behind = lags(&queues, &offsets);
@@ -251,6 +253,23 @@ impl Round<'_> {
         let given_up = counted.as_ref().map_or(0, |[_, given_up]| *given_up);
         self.add("transactions", "see `metaq txn list`", counted.map(|[open, _]| (open, None)));
         self.push("given up", given_up, !self.patience.abandon, "see `metaq txn list`".to_owned());
+    }
+
+    async fn broadcasts(&mut self) {
+        match self.cluster.admin.group_summaries(&self.side.broker).await {
+            Err(error) => self.add("lag", "", Err(error.into())),
+            Ok(groups) => {
+                let is_awaited =
+                    |it: &GroupSummary| it.is_broadcasting && !self.patience.ignore_group.contains(&it.group);
+                for GroupSummary { group, .. } in groups.rows.into_iter().filter(is_awaited) {
+                    self.add(
+                        "lag",
+                        "",
+                        Err(anyhow::anyhow!("the members of group {group} keep their offsets themselves")),
+                    );
+                }
+            }
+        }
     }
 
     async fn dead_letters(&mut self) {

@@ -182,7 +182,13 @@ async fn prepare(cluster: &Cluster, args: &ReplaceArgs, saved: Option<Journal>) 
         Some(Journal { stage: Stage::Undoing, .. }) => {
             Err(Failure::refused("the plan's undo is unfinished").hint("finish it with `--undo`").into())
         }
-        Some(journal) => {
+        Some(mut journal) => {
+            // Sends may have reached the old broker since.
+            if journal.stage == Stage::Done
+                && cluster.admin.clusters().await?.broker_addr_table.contains_key(&journal.old)
+            {
+                journal.enter(Stage::Watching);
+            }
             let is_unknown =
                 |topic: &String| journal.ordered == Some(Ordered::Pause) && !journal.paused.contains_key(topic);
             match args.ordered.is_some_and(|how| Some(how) != journal.ordered)
@@ -238,7 +244,6 @@ async fn plan(cluster: &Cluster, args: &ReplaceArgs) -> Result<Journal> {
             }
         }
     }
-    journal.old_was_writable = old.is_writable();
     journal.open_before =
         new.has.application_topics().filter(|topic| is_writable(topic.perm)).map(|it| it.topic_name.clone()).collect();
     journal.before = [&old, &new].map(|side| (side.name().to_owned(), written(&[(side.name(), &side.has)]))).into();

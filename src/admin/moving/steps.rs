@@ -176,19 +176,17 @@ impl Step<'_> {
     }
 
     async fn undo(&self) -> Result<Option<String>> {
-        set_broker_writable(self.cluster, self.old.name(), self.journal.old_was_writable).await?;
+        set_broker_writable(self.cluster, self.old.name(), true).await?;
         self.set_paused().await?;
         for (topic, before) in &self.journal.pins {
             self.cluster.admin.fix_queues(topic, before).await?;
         }
         let mut topics = moved(self.journal, &self.old, &self.new);
         topics.retain(|topic| is_writable(topic.perm) && !self.journal.open_before.contains(&topic.topic_name));
-        if self.journal.old_was_writable {
-            let at_old: Vec<_> =
-                topics.iter().filter_map(|topic| self.old.has.topics.get(&topic.topic_name)).cloned().collect();
-            if let awaited @ Some(_) = self.await_routes(&self.old, &at_old, is_writable).await? {
-                return Ok(awaited);
-            }
+        let at_old: Vec<_> =
+            topics.iter().filter_map(|topic| self.old.has.topics.get(&topic.topic_name)).cloned().collect();
+        if let awaited @ Some(_) = self.await_routes(&self.old, &at_old, is_writable).await? {
+            return Ok(awaited);
         }
         let closed: Vec<_> = topics.iter().map(|topic| with_perm(topic, topic.perm & !WRITE)).collect();
         Ok(self.cluster.admin.put_topics_on(&self.new.master, &closed).await.map(|()| None)?)

@@ -121,8 +121,7 @@ impl Kinds {
         } else if is_dlq_topic(topic) {
             "dlq"
         } else if is_system_topic(topic)
-            || topic.ends_with(REPLY_SUFFIX)
-            || self.own.contains(topic)
+            || self.own.contains(topic.strip_suffix(REPLY_SUFFIX).unwrap_or(topic))
             || group_of_marks_topic(topic).is_some()
         {
             "system"

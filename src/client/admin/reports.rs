@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::future::join_all;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use serde::de::IgnoredAny;
 use serde::Deserialize;
@@ -118,7 +117,7 @@ impl Admin {
             let info = self.running_info(group, &member.client_id).await.ok()?;
             Some((member.client_id.clone(), from_slice::<RunningInfo>(&info).ok()?))
         });
-        for (id, info) in join_all(asked).await.into_iter().flatten() {
+        for (id, info) in stream::iter(asked).buffered(IN_FLIGHT).collect::<Vec<_>>().await.into_iter().flatten() {
             for owned in info.mq_table.keys().filter(|queue| queue.broker_name == broker.broker_name) {
                 let queues =
                     report.topics.iter_mut().filter(|it| it.topic == owned.topic).flat_map(|it| &mut it.queues);

@@ -20,7 +20,7 @@ const LETTERS_MAX = 1000;
 const LISTED = 100;
 const EXPORT_BYTES_MAX = 256 << 20;
 /** @type {[string, string][]} */
-const STATES = [["", "All but discarded"], ["open", "not redriven"], ["redriven", "redriven"], ["discarded", "discarded"]];
+const STATES = [["", "not discarded"], ["open", "not redriven"], ["redriven", "redriven"], ["discarded", "discarded"]];
 
 /** @param {"Redrive" | "Discard"} verb @param {string} group @param {Params} params @param {() => void} done */
 const settle = (verb, group, params, done) =>

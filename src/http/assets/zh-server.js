@@ -44,7 +44,7 @@ export const SENTENCES = [
   ["See what is wrong with {}.", "用 {0} 查看原因。"],
   ["{} refused its request from {}, {+} ago.", "{0} 在 {2}前拒绝了来自 {1} 的请求。"],
   ["A consumer's user {} lacks the right Sub on {}.", "消费者所用的用户 {0} 缺少 {1} 的 Sub 权限。"],
-  ["An administrator grants it with {}.", "请管理员用 {0} 授权。"],
+  ["If this user should consume here, an administrator grants it with {}.", "如果该用户应当在此消费，请管理员用 {0} 授权。"],
   ["The group's settings at {} do not allow it to consume.", "该消费组在 {0} 上被设为禁止消费。"],
   ["Topic {} is not readable at {}.", "主题 {0} 在 {1} 上不可读。"],
   ["The group is forbidden to read topic {} at {}.", "该消费组被禁止读取 {1} 上的主题 {0}。"],

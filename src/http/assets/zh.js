@@ -11,7 +11,7 @@ export const TEXTS = new Map([
   ["Actions", "操作"],
   ["Address", "地址"],
   ["All", "全部"],
-  ["All but discarded", "已丢弃的除外"],
+  ["not discarded", "已丢弃的除外"],
   ["All groups", "所有消费组"],
   ["All queues", "所有队列"],
   ["Allow", "允许"],

@@ -11,8 +11,9 @@ pub const GROUP_MAX: usize = 255;
 pub const RETRY_PREFIX: &str = "%RETRY%";
 /// Begins the topic of a group's messages that failed too often.
 pub const DLQ_PREFIX: &str = "%DLQ%";
-/// Begins the topic that says which of a group's dead letters were redriven or discarded.
-const MARKS_PREFIX: &str = "%MARK%";
+/// Begins the topic that says which of a group's dead letters were redriven or discarded. It is no longer than
+/// [`DLQ_PREFIX`], so it fits every group that has dead letters.
+const MARKS_PREFIX: &str = "%DLM%";
 /// Begins a light queue.
 pub const LMQ_PREFIX: &str = "%LMQ%";
 /// Ends a cluster's topic for replies.

@@ -1,4 +1,4 @@
-"""`metaq broker replace`: from three Apache brokers in DLedger mode, at Apache's NameServer, under a Java client's load."""
+"""`metaq broker replace`: from three DLedger brokers at Apache's NameServer, under a Java client's load."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 from . import remoting
 from .cluster import ApacheBroker, ApacheNameServer, MetaqBroker
@@ -116,6 +117,6 @@ def run(report: Report, binary: Path, classpath: str, java: Driver, directory: P
         ("no-send-fails-and-nothing-is-lost", scene.nothing_is_lost),
     ]
     report.run_in_turn("metaq", NAME, checks)
-    for node in [scene.load, scene.new, *scene.old, scene.nameserver]:
-        if node:
-            node.kill()
+    nodes: list[Any] = [scene.load, scene.new, *scene.old, scene.nameserver]
+    for node in filter(None, nodes):
+        node.kill()

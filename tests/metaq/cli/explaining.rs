@@ -211,6 +211,7 @@ async fn og_12_a_team_sees_its_own_a_watcher_sees_no_body_and_a_missing_right_is
         server.done(command);
     }
     server.fails("group lag other", 1, &["lacks the right"]);
+    assert!(!server.run("group lag billing --topic other --json").out.contains("other"));
 
     log_in(&mut server, "watcher");
     assert_eq!(server.rows("group lag other", "{lag}"), "1");

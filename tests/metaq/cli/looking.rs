@@ -26,7 +26,7 @@ fn topics_are_made_shown_changed_and_deleted() {
     );
     assert!(server.done(&["topic", "list", "--all"]).contains("TBW102"));
     assert_eq!(server.done(&["topic", "list", "--format", "{topic}:{queues}"]), "Orders:2\n");
-    server.fails(&["topic", "list", "--format", "{nme}"], 2, &["{topic} {kind} {brokers} {queues} {perm}"]);
+    server.fails(&["topic", "list", "--format", "{nme}"], 2, &["{topic} {kind} {type} {brokers} {queues} {perm}"]);
 
     server.done(&["send", "Orders", "a", "b", "c"]);
     let shown = server.json(&["topic", "show", "Orders"]);

@@ -45,8 +45,11 @@ fn a_broker_is_replaced_and_the_replacement_is_undone() {
         server.rows(&format!("{replace} --dry-run"), "{stage}"),
         "copying|settling|opening|pausing|draining|reopening|watching"
     );
+    server.done("topic create ORDER_REPLY_TOPIC -b broker-a");
+    server.done("broker drain broker-a");
     server.exits(&format!("{replace} --yes"), 0, "nothing is left at broker-a");
-    server.exits(&format!("{replace} --yes"), 0, "nothing is left at broker-a");
+    server.exits(&format!("{replace} --yes"), 0, "watching");
+    server.done("send ORDER_REPLY_TOPIC x");
     let homes = || {
         ["T", "Fifo"].map(|topic| {
             server.done(&format!("send {topic} 1 2 3 4")).lines().map(|line| line[..3].to_owned()).collect::<String>()

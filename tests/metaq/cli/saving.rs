@@ -39,14 +39,17 @@ fn a_search_pages_through_a_topic_and_finds_compressed_bodies() {
 #[test]
 fn saved_messages_keep_their_content_and_a_bad_line_stops_the_load() {
     let server = Server::start();
-    server.run_with("send T -f - -t paid -k a -k b -p region=eu", b"\xff\x00\n");
+    server.run_with("send T -f - -t paid -k a -k b -p region=eu -p TIMER_ID=7", b"\xff\x00\n");
     server.done(&["send", "T", "line\nbreak \"é\""]);
     let saved = server.done("tail T --from begin --json");
     assert_eq!(server.run_with("send Copy --input json", &saved).code, Some(0));
     let content = |text: &str| {
         let mut all: Vec<_> = lines(text)
             .iter()
-            .map(|it| json!([it["body"], it["tag"], it["keys"], it["properties"]["region"]]).to_string())
+            .map(|it| {
+                json!([it["body"], it["tag"], it["keys"], it["properties"]["region"], it["properties"]["TIMER_ID"]])
+                    .to_string()
+            })
             .collect();
         all.sort();
         all

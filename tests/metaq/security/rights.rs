@@ -41,7 +41,10 @@ async fn sec_1_no_request_is_served_without_a_signature_or_a_right() {
         let answer = nobody.ask(full(code)).await;
         // These lists hold what the caller has a right to.
         if matches!(code, 70_033 | 70_035) {
-            assert_eq!(answer.body, br#"{"rows":[],"isPartial":true}"#, "{code}");
+            let list = nobody.ask(Command::request(code)).await.body;
+            assert_eq!(list, br#"{"rows":[],"isPartial":true}"#, "{code}");
+        }
+        if code == 70_033 {
             continue;
         }
         let expected = match code {

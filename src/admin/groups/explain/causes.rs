@@ -133,12 +133,15 @@ impl<'a> Case<'a> {
         let (queues, has_members) = (self.queues(), !self.members().is_empty());
         let open: Vec<_> = queues.iter().filter(|queue| queue.topic.barrier.is_none()).copied().collect();
         let behind: Vec<_> = open.iter().filter(|queue| self.is_behind(queue)).copied().collect();
-        found.extend(self.missing_right(&queues).filter(|_| !has_members || !behind.is_empty()));
-        found.extend(self.switched_off(&queues));
+        let waits = if has_members { !behind.is_empty() } else { queues.is_empty() || lag_of(&queues) > 0 };
+        found.extend(self.missing_right(&queues).filter(|_| waits));
+        let switched_off = self.switched_off(&queues);
+        let is_open = switched_off.is_none();
+        found.extend(switched_off);
         if has_members {
             found.extend(self.subscriptions());
             found.extend(self.of_members(&open, behind));
-        } else if found.is_empty() && lag_of(&queues) > 0 {
+        } else if is_open && lag_of(&queues) > 0 {
             found.push(self.no_member(&queues));
         }
         found.extend(self.retries());
@@ -160,7 +163,7 @@ impl<'a> Case<'a> {
             cause: "missingRight",
             what: format!("A consumer's user {user} lacks the right Sub on {resource}."),
             evidence: [refused].into_iter().chain(waiting_in(queues)).collect(),
-            next: format!("An administrator grants it with {command}."),
+            next: format!("If this user should consume here, an administrator grants it with {command}."),
             ..Finding::default()
         })
     }

@@ -50,10 +50,14 @@ pub fn group_summaries(call: &Call) -> Result<Response, Refused> {
 pub fn group_report(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let (header, reporter) = (GetGroupReport::decode(&ext)?, call.backend.group_reporter());
-    Ok(json(&match header.settings_only {
-        Some(true) => reporter.settings(&header.group),
-        _ => reporter.report(&header.group, header.topic.as_deref())?,
-    }))
+    if header.settings_only == Some(true) {
+        return Ok(json(&reporter.settings(&header.group)));
+    }
+    let mut report = reporter.report(&header.group, header.topic.as_deref())?;
+    // The right on a group shows only the topics that it has read.
+    let read = &report.known_topics;
+    report.topics.retain(|it| read.contains(&it.topic) || may(call, &Need::topic(&*it.topic, Actions::WATCH)));
+    Ok(json(&report))
 }
 
 /// 70035
