@@ -125,6 +125,11 @@ impl Remaining {
     }
 }
 
+/// How long to rest after a round that took `time`. Waiting can last days, and a round asks about every topic.
+pub fn rest_after(time: Duration) -> Duration {
+    (time * 10).min(Duration::from_secs(30))
+}
+
 /// One round.
 pub async fn remaining(cluster: &Cluster, args: &RemainingArgs) -> Result<Remaining> {
     look(cluster, &Side::of(cluster, &args.broker).await?, &args.patience, args.since).await

@@ -10,7 +10,7 @@ use serde_json::{json, Value};
 
 use super::copy::missing;
 use super::journal::{Journal, Ordered, Stage, FILE_BYTES_MAX};
-use super::remaining::Patience;
+use super::remaining::{rest_after, Patience};
 use super::rules::{is_ordered, named, objections};
 use super::side::Side;
 use super::steps::advance;
@@ -120,6 +120,7 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
                 told = None;
             }
         }
+        let began = clock.monotonic();
         let line = match advance(cluster, &mut journal, &args.patience).await {
             Ok(None) if stage == journal.stage => break,
             Ok(awaited) => {
@@ -139,7 +140,8 @@ async fn run(cluster: &Cluster, mut journal: Journal, args: &ReplaceArgs, file: 
             note!(cluster, "{line}");
             told = Some((line, clock.monotonic()));
         }
-        clock.sleep(pause).await;
+        let is_long = stage == Stage::Watching && succeeded >= began;
+        clock.sleep(if is_long { pause.max(rest_after(clock.monotonic() - began)) } else { pause }).await;
     }
     match journal.stage {
         Stage::Done => note!(cluster, "done: nothing is left at {}, so it can be switched off", journal.old),

@@ -13,7 +13,7 @@ use crate::admin::brokers::orders::{self, GroupArgs, MemberArgs};
 use crate::admin::brokers::promote::{self, PromoteArgs};
 use crate::admin::definition::Secrets;
 use crate::admin::moving::init::{init, InitArgs};
-use crate::admin::moving::remaining::{remaining, RemainingArgs};
+use crate::admin::moving::remaining::{remaining, rest_after, RemainingArgs};
 use crate::admin::moving::replace::{replace, ReplaceWithFile};
 use crate::admin::text::span;
 use crate::admin::{Cluster, Failure};
@@ -109,7 +109,9 @@ async fn await_empty(
 ) -> Result<()> {
     let (settle, mut told) = (args.patience.settle, String::new());
     loop {
+        let began = cluster.env.clock.monotonic();
         let found = remaining(&cluster, &args).await?;
+        let rest = settle.clamp(ROUND_PAUSE / 50, ROUND_PAUSE).max(rest_after(cluster.env.clock.monotonic() - began));
         if found.is_done || !wait && found.left.iter().any(|left| left.blocks) {
             list.print(found.left)?;
             if !found.is_done {
@@ -128,10 +130,6 @@ async fn await_empty(
             tell!("{told}");
         }
         args.since = found.since.and_then(|since| since.parse().ok());
-        cluster
-            .env
-            .clock
-            .sleep(if args.since.is_some() { settle } else { settle.clamp(ROUND_PAUSE / 50, ROUND_PAUSE) })
-            .await;
+        cluster.env.clock.sleep(if args.since.is_some() { settle } else { rest }).await;
     }
 }

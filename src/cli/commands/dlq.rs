@@ -87,7 +87,8 @@ async fn show(cluster: Cluster, args: ShowDeadLetters, list: ListArgs) -> Result
             cluster
                 .closing_note(format!("note: there may be more; `--after {cursor}` goes on, and `--max N` shows more"));
         }
-        cluster.closing_hint("redeliver them to the group with", &words!("dlq redrive {} --dry-run", group));
+        let which = if letters[0].state == Some("discarded") { " --discarded" } else { "" };
+        cluster.closing_hint("redeliver them to the group with", &(words!("dlq redrive {} --dry-run", group) + which));
     }
     list.print(table(letters, body, &list))
 }

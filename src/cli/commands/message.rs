@@ -15,7 +15,7 @@ use crate::admin::text::words;
 use crate::admin::{Cluster, Partial};
 use crate::cli::support::command::{Confirm, List, Show};
 use crate::cli::support::output::say;
-use crate::cli::support::show::{message_table, ListArgs};
+use crate::cli::support::show::{message_table, print_json, ListArgs};
 
 #[derive(Debug, Args)]
 pub struct MessageArgs {
@@ -57,7 +57,12 @@ pub fn run(args: MessageArgs) -> Result<ExitCode> {
         MessageCommand::Find(it) => it.run_with(find),
         MessageCommand::Search(it) => it.run_with(async |cluster, args, list| {
             let body = args.body;
-            let SearchPage { messages, read, left, next } = search(cluster.clone(), args).await?;
+            let page = search(cluster.clone(), args).await?;
+            if list.json.json {
+                print_json(&page);
+                return Ok(());
+            }
+            let SearchPage { messages, read, left, next } = page;
             if let Some(next) = next {
                 cluster
                     .closing_note(format!("note: read {read} messages, and {left} are left; `--after {next}` goes on"));

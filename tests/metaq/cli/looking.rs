@@ -33,7 +33,10 @@ fn topics_are_made_shown_changed_and_deleted() {
     assert_eq!((&shown["messages"], shown["queues"].as_array().unwrap().len()), (&3.into(), 2), "{shown}");
     assert!(shown["queues"][0]["newest"].as_i64().unwrap() > 1_600_000_000_000);
     let text = server.done(&["topic", "show", "Orders"]);
-    assert!(text.contains("messages  3\n") && text.contains("BROKER    QUEUE  BEGIN  END  MESSAGES  NEWEST"), "{text}");
+    assert!(
+        text.contains("messages    3\n") && text.contains("BROKER    QUEUE  BEGIN  END  MESSAGES  NEWEST"),
+        "{text}"
+    );
 
     server.done(&["topic", "update", "Orders", "--perm", "r"]);
     let allow = "hint: `metaq topic update Orders --perm rw` changes the permission";

@@ -28,6 +28,7 @@ fn a_search_pages_through_a_topic_and_finds_compressed_bodies() {
         };
         after = format!("&after={next}");
     }
+    assert!(server.json("message search T --contains needle --max 1")["next"].is_string());
     server.done("topic update T -q 9");
     server.fails(
         &format!("message search T --contains x --after {}", &after[7..]),

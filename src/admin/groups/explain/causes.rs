@@ -157,7 +157,8 @@ impl<'a> Case<'a> {
         let refusals = self.reports.iter().filter_map(|(broker, report)| Some((broker, report.refusal.as_ref()?)));
         let (broker, refusal) = refusals.min_by_key(|(_, refusal)| refusal.age_ms)?;
         let (user, resource, address, age) = (&refusal.user, &refusal.resource, &refusal.address, span(refusal.age_ms));
-        let command = (self.command)(&words!("acl grant {} Sub {}", user, resource));
+        // Without the reader's own flags: it is for somebody else.
+        let command = words!("`metaq acl grant {} Sub {}`", user, resource);
         let refused = format!("{broker} refused its request from {address}, {age} ago.");
         Some(Finding {
             cause: "missingRight",
