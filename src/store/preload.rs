@@ -3,6 +3,9 @@
 //! Where much of a stretch of the log is read from the device, a job loads it and the next ones in large pieces, so that the
 //! following pulls find their records in the page cache. For a while those are read through the mapping, like the newest. A
 //! stretch that the device refuses stays with reads from the file. The entries of a queue are loaded ahead of its reader too.
+//!
+//! A backlog yields to producers: while the log grows, the job rests after each stretch for as long as that took, and cold reads wait
+//! with it. A reader that needs less than half of the device's time stays behind the job, and notices nothing.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -27,6 +30,12 @@ const KNOWN_MAX: usize = 64;
 const STAYS: Duration = Duration::from_secs(5);
 /// How long a stretch that could not be loaded is left alone: a device may take seconds over each try at a bad sector.
 const SHUNNED: Duration = Duration::from_secs(600);
+/// The log counts as growing for so long after it has grown.
+const GROWING: Duration = Duration::from_secs(1);
+/// The longest rest, so that a device that stalls once does not stall readers twice.
+const REST_MAX: Duration = Duration::from_millis(50);
+/// A timer would stretch a shorter one to this.
+const REST_MIN: Duration = Duration::from_millis(1);
 /// Whoever reads past a multiple of so many entries gets twice as many loaded.
 const ENTRIES_STEP: u64 = 1 << 15;
 
@@ -40,6 +49,9 @@ pub(crate) struct Preload {
     /// The stretch from which on loading is due.
     due: Option<u64>,
     under_way: bool,
+    /// The log's end at the last load, and until when it counts as growing.
+    growth: Option<(u64, Duration)>,
+    rests_until: Duration,
 }
 
 /// A stretch that a job was at.
@@ -84,6 +96,17 @@ impl Preload {
         missing
     }
 
+    /// A load has taken this `time`, and the log ends at `end`.
+    fn on_loaded(&mut self, time: Range<Duration>, end: u64) {
+        let (known, until) = self.growth.get_or_insert((end, Duration::ZERO));
+        if std::mem::replace(known, end) != end {
+            *until = time.end + GROWING;
+        }
+        if time.end < *until {
+            self.rests_until = time.end + (time.end - time.start).min(REST_MAX);
+        }
+    }
+
     /// Returns the stretch that is forgotten for this one.
     fn on_tried(&mut self, stretch: u64, loaded: bool, now: Duration) -> Option<u64> {
         self.tried.retain(|tried| tried.stretch != stretch);
@@ -109,14 +132,25 @@ impl Store {
         Some(Box::pin(async move {
             for stretch in stretches {
                 store.load(stretch).await;
+                store.yield_to_sends().await;
             }
             store.preload().under_way = false;
         }))
     }
 
+    /// To be awaited before a consumer's read that needs the device.
+    pub(crate) async fn yield_to_sends(&self) {
+        let rest = self.preload().rests_until.saturating_sub(self.env.clock.monotonic());
+        if rest >= REST_MIN {
+            self.env.clock.sleep(rest).await;
+        }
+    }
+
     async fn load(&self, stretch: u64) {
         let Some((mapping, at)) = self.mapping_of(stretch) else { return };
+        let began = self.env.clock.monotonic();
         let loaded = mapping.load(at, STRETCH_BYTES as usize).await.is_ok();
+        self.preload().on_loaded(began..self.env.clock.monotonic(), self.log.end());
         let forgotten = self.preload().on_tried(stretch, loaded, self.env.clock.monotonic());
         // Else the process's page tables would grow with the backlog.
         if let Some((mapping, at)) = forgotten.and_then(|stretch| self.mapping_of(stretch)) {
@@ -152,6 +186,17 @@ mod tests {
         assert_eq!(preload.begin(NOW), [999, 1_000, 1_002, 1_003]);
         preload.on_read(0, DENSE_BYTES);
         assert!(preload.begin(NOW).is_empty(), "one job at a time");
+    }
+
+    #[test]
+    fn loading_rests_as_long_as_it_worked_but_only_while_the_log_grows() {
+        let (mut preload, ms) = (Preload::default(), Duration::from_millis);
+        let mut rest = |began, ended, end| {
+            preload.on_loaded(ms(began)..ms(ended), end);
+            preload.rests_until.saturating_sub(ms(ended)).as_millis()
+        };
+        assert_eq!([rest(0, 4, 7), rest(4, 8, 7)], [0, 0]);
+        assert_eq!([rest(8, 12, 9), rest(16, 19, 9), rest(22, 900, 9), rest(1_100, 1_104, 9)], [4, 3, 50, 0]);
     }
 
     #[test]

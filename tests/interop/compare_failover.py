@@ -19,12 +19,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from compare import LOADS, PAUSE_SECONDS, RATE, Load, tell
+from compare import tell
 from harness import cluster, process, remoting, toolchain
+from harness.compare.loads import PAUSE_SECONDS, SENDS, Load, cpu_seconds
 from harness.failover.trio import QUEUES, WAIT_SECONDS, Trio
 
 TOPIC = "Sent"
-SENDS = [load for load in LOADS if load.name in ("send 1 x 64", "send 64 x 1", "lone send")]
 # Bounds the disk space: six stores keep each turn.
 SENDS_MAX = 100_000
 SIZE = 256
@@ -56,12 +56,6 @@ def by_hand(binary: Path, directory: Path) -> Iterator[tuple[str, list[int]]]:
             node.kill()
 
 
-def cpu_seconds(pid: int) -> float:
-    """Of all threads, also of those that have ended."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def idle_percents(pids: list[int], seconds: float) -> dict[int, float]:
     before = {pid: cpu_seconds(pid) for pid in pids}
     time.sleep(seconds)
@@ -78,7 +72,7 @@ def rate(options: argparse.Namespace, nameservers: str, load: Load) -> float:
     if measured["errors"] or not measured["messages"]:
         raise RuntimeError(f"{load.name}: {measured['messages']} messages, error codes {measured['errors']}")
     time.sleep(PAUSE_SECONDS)
-    return float(measured[RATE])
+    return float(measured["messagesPerSecond"])
 
 
 def compare(options: argparse.Namespace, directory: Path) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import figures, keep, trial
+from . import figures, keep, soak, trial
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
 from .load import Shape
@@ -21,6 +21,7 @@ from .load import Shape
 # The Debian package of each program.
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
 FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
+FOR_SOAK = FOR_HOSTS | FOR_CLIENTS | {"curl": "curl"}
 ROUTE_POLL_SECONDS = 30
 
 
@@ -32,6 +33,8 @@ def main() -> int:
             return 0
         case ["up", *words]:
             options, action, programs = up_parser().parse_args(words), up, FOR_HOSTS
+        case ["soak", *words]:
+            options, action, programs = soak_parser().parse_args(words), play_soak, FOR_SOAK
         case words:
             options, action, programs = parse_for_cases(words), play_cases, FOR_HOSTS | FOR_CLIENTS
     if problem := lacking(options, programs):
@@ -71,6 +74,15 @@ def play_cases(options: argparse.Namespace, folder: Path) -> int:
             outcomes.append(outcome)
     print(f"{figures.by_case(outcomes)}\n")
     print(f"took {time.monotonic() - began:.0f} s", file=sys.stderr)
+    code: int = report.close()
+    return code
+
+
+def play_soak(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    toolchain.python_sdk()
+    extent, report = soak.Extent(options.minutes, options.elect_every, options.audit_rate, options.rate), Report()
+    soak.play(plan(options, options.service_address, None), extent, report, folder)
     code: int = report.close()
     return code
 
@@ -119,6 +131,17 @@ def common_parser(program: str, description: str) -> argparse.ArgumentParser:
 def up_parser() -> argparse.ArgumentParser:
     parser = common_parser("tests/production/run up", "Start the set-up without clients, and keep it until Ctrl-C.")
     parser.add_argument("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    return parser
+
+
+def soak_parser() -> argparse.ArgumentParser:
+    parser = common_parser("tests/production/run soak", "Mixed load and elections; fails if anything grows or is lost.")
+    add = parser.add_argument
+    add("--minutes", type=rate, default=60, metavar="N", help="how long the load lasts (default: 60)")
+    add("--elect-every", type=rate, default=5, metavar="MINUTES", help="the time between elections (default: 5)")
+    add("--audit-rate", type=rate, default=2000, metavar="N", help="the audits' sends a second (default: 2000)")
+    add("--rate", type=rate, default=10, metavar="N", help="sends a second of each foreign producer (default: 10)")
+    add("--service-address", action="store_true", help="put the nodes behind HAProxy")
     return parser
 
 

@@ -71,7 +71,7 @@ def measure(pair: Pair, owed: dict[str, float], timeline: Timeline) -> Row:
 
 def by_client(rows: Iterable[Row]) -> str:
     lines = [[row.pair.library, row.pair.name, row.pair.endpoint, *map(str, row.figures)] for row in rows]
-    return _table(["library", "client", "connects to", *COLUMNS], lines)
+    return table(["library", "client", "connects to", *COLUMNS], lines)
 
 
 def by_case(outcomes: Iterable[Outcome]) -> str:
@@ -80,7 +80,7 @@ def by_case(outcomes: Iterable[Outcome]) -> str:
     for outcome, library in itertools.product(outcomes, AGENTS):
         columns = zip(*(row.figures for row in outcome.rows if row.pair.library == library), strict=True)
         lines.append([outcome.case, library, *map(_range, columns), f"{outcome.lost} of {outcome.acknowledged:,}"])
-    return _table(["case", "library", *COLUMNS, "lost"], lines)
+    return table(["case", "library", *COLUMNS, "lost"], lines)
 
 
 def _range(figures: Sequence[Figure]) -> str:
@@ -88,7 +88,7 @@ def _range(figures: Sequence[Figure]) -> str:
     return least if least == most else f"{least} to {most}"
 
 
-def _table(titles: list[str], lines: list[list[str]]) -> str:
+def table(titles: list[str], lines: list[list[str]]) -> str:
     widths = [max(map(len, column)) for column in zip(titles, *lines, strict=True)]
     rows = [titles, ["-" * width for width in widths], *lines]
     return "\n".join("| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows)

@@ -68,6 +68,31 @@ def label(its_body: str) -> str:
     return its_body.partition(" ")[0]
 
 
+def start_agents(stack: contextlib.ExitStack, deployment: Deployment) -> dict[str, Agent]:
+    """One for each library, on the client host."""
+    verifying = f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
+    tls = {
+        "JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}",
+        "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
+    }
+    host = deployment.client
+    return {
+        library: stack.enter_context(Agent(name, host.home, defaults=True, prefix=host.prefix, environment=tls))
+        for library, name in AGENTS.items()
+    }
+
+
+def start_client(deployment: Deployment, agent: Agent, kind: str, **arguments: object) -> Client:
+    """On a busy machine, a cold JVM can miss its library's timeout of 3 s."""
+    arguments |= {"user": USER, "secret": deployment.secret, "tls": True}
+    for _ in range(START_ATTEMPTS - 1):
+        try:
+            return agent.start(kind, **arguments)
+        except Failed as problem:
+            print(f"note: a {agent.name} client starts again after {str(problem)[:200]}")
+    return agent.start(kind, **arguments)
+
+
 class Load(contextlib.ExitStack):
     def __init__(self, deployment: Deployment, shape: Shape) -> None:
         super().__init__()
@@ -85,18 +110,7 @@ class Load(contextlib.ExitStack):
     def start(self) -> None:
         """Returns once every client works."""
         deployment = self.deployment
-        verifying = (
-            f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
-        )
-        tls = {
-            "JAVA_TOOL_OPTIONS": f"-Dtls.enable=true {verifying}",
-            "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": str(deployment.ca),
-        }
-        host = deployment.client
-        agents = {
-            library: self.enter_context(Agent(name, host.home, defaults=True, prefix=host.prefix, environment=tls))
-            for library, name in AGENTS.items()
-        }
+        agents = start_agents(self, deployment)
         for number, topic in enumerate(self._topics):
             deployment.metaq("topic", "create", topic, "--queues", "4")
             for name in AGENTS.values():
@@ -119,23 +133,15 @@ class Load(contextlib.ExitStack):
             # The producers of one topic begin at different nodes.
             endpoint = endpoints[(number + list(AGENTS).index(library)) % len(endpoints)]
             name = f"{agent.name}-{number}"
-            consumer = self._start_client(agent, "push", endpoint=endpoint, topic=topic, group=name, filter="*")
-            producer = self._start_client(agent, "producer", endpoint=endpoint, topic=topic)
+            consumer = start_client(
+                self.deployment, agent, "push", endpoint=endpoint, topic=topic, group=name, filter="*"
+            )
+            producer = start_client(self.deployment, agent, "producer", endpoint=endpoint, topic=topic)
             pairs.append(Pair(library, name, topic, endpoint, producer, consumer))
             sender = threading.Thread(target=self._send, args=(pairs[-1],), daemon=True)
             sender.start()
             self._senders.append(sender)
         return pairs
-
-    def _start_client(self, agent: Agent, kind: str, **arguments: object) -> Client:
-        """On a busy machine, a cold JVM can miss its library's timeout of 3 s."""
-        arguments |= {"user": USER, "secret": self.deployment.secret, "tls": True}
-        for _ in range(START_ATTEMPTS - 1):
-            try:
-                return agent.start(kind, **arguments)
-            except Failed as problem:
-                print(f"note: a {agent.name} client starts again after {str(problem)[:200]}")
-        return agent.start(kind, **arguments)
 
     def _send(self, pair: Pair) -> None:
         while not self._stopping.wait(1 / self.shape.sends_per_second):
@@ -151,7 +157,7 @@ class Load(contextlib.ExitStack):
         topic = "Backlog"
         self.deployment.metaq("topic", "create", topic)
         pair = next(pair for pair in self.pairs if pair.library == PYTHON_GRPC)
-        producer = self._start_client(pair.producer.agent, "producer", endpoint=pair.endpoint, topic=topic)
+        producer = start_client(self.deployment, pair.producer.agent, "producer", endpoint=pair.endpoint, topic=topic)
         sent = (producer.send(topic, body(f"backlog-{number}", size)) for number in range(count))
         self._backlog[topic] = {label(message["body"]) for message in sent}
 

@@ -1,6 +1,8 @@
 //! Requests encoded once and patched in place, and the few things the bench wants to know of answers. A client that
 //! parses and prints JSON for each message would measure itself.
 
+use std::time::Duration;
+
 use crate::proto::remoting::requests::{PullHeader, QueryMessage, SendHeader, SendNames, UpdateAndCreateTopic};
 use crate::proto::remoting::{request, Command, Serialization, Text};
 
@@ -47,7 +49,13 @@ pub struct Numbers {
 impl Template {
     /// A SEND_MESSAGE_V2 of one message, or a SEND_BATCH_MESSAGE of `batch`, as the Java client writes them.
     pub fn send(topic: &str, broker: &str, size: usize, batch: u32) -> Template {
-        let properties = format!("UNIQ_KEY\u{1}{KEY_PREFIX}{KEY_MARK}\u{2}WAIT\u{1}true\u{2}TAGS\u{1}TagA\u{2}");
+        Template::send_timed(topic, broker, size, batch, None)
+    }
+
+    /// The same for messages that are delivered after `delay`.
+    pub fn send_timed(topic: &str, broker: &str, size: usize, batch: u32, delay: Option<Duration>) -> Template {
+        let mut properties = format!("UNIQ_KEY\u{1}{KEY_PREFIX}{KEY_MARK}\u{2}WAIT\u{1}true\u{2}TAGS\u{1}TagA\u{2}");
+        properties.extend(delay.map(|delay| format!("TIMER_DELAY_MS\u{1}{}\u{2}", delay.as_millis())));
         let body: Vec<u8> = (0..size).map(|at| b' ' + (at % 94) as u8).collect();
         let header = SendHeader {
             producer_group: "metaq_bench_producer".into(),

@@ -50,7 +50,7 @@ use self::table::{Format, Table};
 use self::target::Target;
 use self::wire::Wire;
 use self::work::{Bench, Extent, Pulls, Sends};
-use crate::admin::text::seconds_f64;
+use crate::admin::text::{seconds, seconds_f64};
 use crate::cli::support::login::LoginArgs;
 use crate::cli::support::output::{say, tell};
 use crate::env::real::{self, process};
@@ -80,6 +80,9 @@ enum BenchCommand {
         common: Common,
         #[command(flatten)]
         sends: SendArgs,
+        /// Send timed messages, which the broker delivers after this time
+        #[arg(long, value_name = "DURATION", value_parser = seconds, conflicts_with_all = ["batch", "against_ceiling"])]
+        delay: Option<Duration>,
         /// Alternate between the broker and the ceiling probe, a minimal server, and compare them
         #[arg(long)]
         against_ceiling: bool,
@@ -296,7 +299,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
     process::catch_interrupts();
     let bench = Bench { clock: Arc::clone(&real::env().clock) };
     match args.command {
-        BenchCommand::Produce { common, sends, against_ceiling } => {
+        BenchCommand::Produce { common, sends, delay, against_ceiling } => {
             let (ground, sends) = (common.ground()?, sends.sends(common.size));
             let (target, _broker) = common.target(&bench, &ground, true)?;
             if against_ceiling {
@@ -310,7 +313,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                     Case { name: "send", work: Work::Sends(sends), metrics, is_extra: false },
                 );
             }
-            let measured = bench.produce(&target, sends, common.extent(5.0))?;
+            let measured = bench.produce_timed(&target, sends, delay, common.extent(5.0))?;
             common.show(&[("produce", &measured)]);
         }
         BenchCommand::Consume { common, pulls, against_ceiling } => {

@@ -88,8 +88,20 @@ pub struct Bench {
 impl Bench {
     /// Measures sends.
     pub fn produce(&self, target: &Target, sends: Sends, extent: Extent) -> Result<Measured> {
+        self.produce_timed(target, sends, None, extent)
+    }
+
+    /// The same for messages that are delivered after `delay`.
+    pub fn produce_timed(
+        &self,
+        target: &Target,
+        sends: Sends,
+        delay: Option<Duration>,
+        extent: Extent,
+    ) -> Result<Measured> {
         let mut client = Client::connect(&self.clock, target, sends.connections, in_flight(sends))?;
-        let mut load = producer(target, sends, extent.messages);
+        let template = Template::send_timed(&target.topic, &target.broker, sends.size, sends.batch, delay);
+        let mut load = Produce::new(vec![template], target.queues, sends.rate, extent.messages);
         let (elapsed, server_cpu, client_cpu) = self.measure(&mut client, &mut load, target, extent)?;
         Ok(Measured { elapsed, server_cpu, client_cpu, ..load.measured })
     }

@@ -445,6 +445,7 @@ pub fn run(serving: impl Future<Output = Result<ExitCode>>) -> Result<ExitCode> 
     // One thread for sessions and log writer is the fastest on few cores: an actor message to another thread costs
     // more than the work it asks for. Syncs run on tokio's blocking threads.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.spawn(real::process::keep_trimming_heap());
     let outcome = runtime.block_on(serving);
     // Whatever still waits on the disk may not keep a stopped process alive.
     runtime.shutdown_timeout(Duration::from_secs(1));

@@ -87,6 +87,20 @@ pub fn give_back_large_buffers() {
     }
 }
 
+/// Gives the heap's free pages back to the system once a minute. On its own, the allocator gives back only the heap's end,
+/// so one small allocation there would keep all that a burst has left below it.
+#[cfg(feature = "tokio")]
+pub(crate) async fn keep_trimming_heap() {
+    loop {
+        tokio::time::sleep(std::time::Duration::from_secs(60)).await;
+        // SAFETY: touches only memory that is free.
+        #[cfg(target_env = "gnu")]
+        unsafe {
+            libc::malloc_trim(0);
+        }
+    }
+}
+
 /// Lets this process open as many files as the system allows it to; returns how many that is. Shells and service managers
 /// mostly start programs with 1,024, for the sake of those that use `select`, and allow hundreds of thousands. A broker
 /// has one open for each connection, each gigabyte of its log, and up to a thousand of its queues.

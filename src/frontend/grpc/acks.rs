@@ -142,7 +142,7 @@ pub(super) async fn change(
     request: ChangeInvisibleDurationRequest,
 ) -> Result<ChangeInvisibleDurationResponse, Status> {
     let (status, receipt_handle) = match changed(&mut call, &request).await {
-        Ok(handle) => (Status::ok(), handle.to_string()),
+        Ok(handle) => (Status::ok(), handle.text()),
         Err(status) => (status, request.receipt_handle),
     };
     Ok(ChangeInvisibleDurationResponse { status: Some(status), receipt_handle })

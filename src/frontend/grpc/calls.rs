@@ -11,7 +11,6 @@ use futures::future::{select, BoxFuture, Either};
 use futures::FutureExt;
 use h2::server::SendResponse;
 use h2::RecvStream;
-use http::HeaderMap;
 
 use super::client::{Client, Visit};
 use super::connection::Connection;
@@ -28,7 +27,7 @@ use crate::frontend::Backend;
 use crate::ops::access::Ticket;
 use crate::proto::grpc::code::{self, transport};
 use crate::proto::grpc::frame::{self, FrameError};
-use crate::proto::grpc::headers::{self, Signed};
+use crate::proto::grpc::headers::{self, Known, Signed};
 use crate::proto::grpc::{Method, Resource, Rpc, Status, StatusResponse};
 use crate::proto::remoting::request;
 
@@ -103,8 +102,8 @@ pub(super) async fn serve(
 ) {
     let mut responder = Responder::new(&connection.responses, respond);
     let (head, mut body) = request.into_parts();
-    let is_grpc =
-        head.method == http::Method::POST && text(&head.headers, "content-type").starts_with(headers::CONTENT_TYPE);
+    let known = Known::of(&head.headers);
+    let is_grpc = head.method == http::Method::POST && known.content_type.starts_with(headers::CONTENT_TYPE);
     match Method::of_path(head.uri.path()) {
         _ if !is_grpc => responder.refuse_http(),
         _ if connection.is_draining.load(Ordering::Relaxed) => {
@@ -112,7 +111,7 @@ pub(super) async fn serve(
         }
         None => responder.finish(transport::UNIMPLEMENTED, &format!("unknown method {}", shown(head.uri.path()))),
         Some(method) => {
-            let admitted = admit(&connection, method, &head.headers);
+            let admitted = admit(&connection, method, &known);
             drop(head);
             let stopwatch = Stopwatch::start(&connection.backend.node, Protocol::Grpc, request_code(method));
             let served = match admitted {
@@ -129,10 +128,6 @@ pub(super) async fn serve(
     if !body.is_end_stream() && !connection.is_draining.load(Ordering::Relaxed) {
         select(pin!(discard(&mut body)), connection.backend.node.env.clock.sleep(READ_LIMIT)).await;
     }
-}
-
-fn text<'a>(headers: &'a HeaderMap, name: &'static str) -> &'a str {
-    headers.get(name).and_then(|value| std::str::from_utf8(value.as_bytes()).ok()).unwrap_or_default()
 }
 
 /// The remoting request that stands for a method in the whitelists and in the audit log.
@@ -157,28 +152,28 @@ fn request_code(method: Method) -> i32 {
 }
 
 /// Nothing of the request's body is kept before this has succeeded.
-fn admit(connection: &Arc<Connection>, method: Method, all: &HeaderMap) -> Result<Call, Status> {
-    let (node, id) = (&connection.backend.node, text(all, headers::CLIENT_ID));
+fn admit(connection: &Arc<Connection>, method: Method, all: &Known<'_>) -> Result<Call, Status> {
+    let (node, id) = (&connection.backend.node, all.client_id);
     if id.is_empty() || id.len() > CLIENT_ID_BYTES_MAX {
         let why = format!("the header {} is required, with at most {CLIENT_ID_BYTES_MAX} bytes", headers::CLIENT_ID);
         return Err(Status::refusal(code::CLIENT_ID_REQUIRED, why));
     }
     let ticket = authenticate(connection, request_code(method), all)?;
     let permit = connection.requests.acquire(CALL_BYTES)?;
-    let language = headers::language(text(all, headers::LANGUAGE));
-    connection.backend.note_namespace(text(all, headers::NAMESPACE));
+    let language = headers::language(all.language);
+    connection.backend.note_namespace(all.namespace);
     let visit = Visit::of(connection, id, language, ticket.as_ref().map(|ticket| &ticket.caller))?;
-    let timeout_ms = headers::timeout_ms(text(all, headers::TIMEOUT));
+    let timeout_ms = headers::timeout_ms(all.timeout);
     let deadline = timeout_ms.map(|ms| node.now().plus(i64::try_from(ms).unwrap_or(i64::MAX)));
-    let (client, is_gzip) = (Arc::clone(&visit.0), text(all, headers::ENCODING) == headers::GZIP);
+    let (client, is_gzip) = (Arc::clone(&visit.0), all.encoding == headers::GZIP);
     Ok(Call { connection: Arc::clone(connection), client, ticket, deadline, permit, is_gzip, _visit: visit })
 }
 
-fn authenticate(connection: &Connection, code: i32, all: &HeaderMap) -> Result<Option<Ticket>, Status> {
+fn authenticate(connection: &Connection, code: i32, all: &Known<'_>) -> Result<Option<Ticket>, Status> {
     let Some(mut seen) = connection.seen.as_ref().map(lock) else { return Ok(None) };
     let access = &connection.backend.node.access;
     access.refresh(&mut seen);
-    let signed = Signed::of(text(all, headers::AUTHORIZATION), text(all, headers::DATE_TIME));
+    let signed = Signed::of(all.authorization, all.date_time);
     let name = signed.as_ref().map(|signed| signed.user);
     let is_by = |secret: &_| signed.as_ref().is_some_and(|signed| signed.is_by(secret));
     match seen.rules.authenticate(connection.peer, code, name, is_by) {

@@ -337,7 +337,7 @@ impl Client {
     pub(super) fn check_transaction(&self, handle: TransactionHandle<'_>, record: &[u8]) -> Result<(), CallError> {
         let Ok(Parsed::Record(record)) = parse(record, BodyCrc::Trust) else { return Err(CallError::Closed) };
         let body_bytes_max = self.backend.node.settings().send.body_bytes_max as usize;
-        let message = Some(outbound::message(&record.topic(), &record, body_bytes_max));
+        let message = Some(outbound::message(&record.topic(), &record, body_bytes_max, self.language));
         let recover = RecoverOrphanedTransaction { message, transaction_id: handle.to_string() };
         self.push(&TelemetryCommand { recover_orphaned_transaction: Some(recover), ..TelemetryCommand::default() })
     }

@@ -27,6 +27,8 @@ const MARGIN_MS: u64 = 1_000;
 const ATTEMPT_ID_BYTES_MAX: usize = 255;
 /// Messages are queued in parts of this size, each when there is room: compressed bodies can unpack to far more.
 const PART_BYTES: usize = 256 << 10;
+/// About what a message takes in a response besides its body.
+const MESSAGE_OVERHEAD: usize = 384;
 
 pub(super) async fn receive(mut call: Call, body: &mut RecvStream, responder: &mut Responder) -> Result<(), Status> {
     let request = calls::read(&mut call, body, responder).await?;
@@ -174,8 +176,12 @@ pub(super) async fn deliver(
     }
     let hidden_ms = if let Hide::For(ms) = wanted.hide { ms } else { HELD_AFTER_LOSS_MS };
     let body_bytes_max = node.settings().send.body_bytes_max as usize;
-    let mut out =
-        frame::encode(&ReceiveMessageResponse { status: Some(Status::ok()), ..ReceiveMessageResponse::default() });
+    let bytes: usize = messages.iter().map(|(_, record)| record.body().len() + MESSAGE_OVERHEAD).sum();
+    let mut out = Vec::with_capacity(bytes.min(PART_BYTES));
+    frame::append(
+        &mut out,
+        &ReceiveMessageResponse { status: Some(Status::ok()), ..ReceiveMessageResponse::default() },
+    );
     for (handle, record) in messages {
         if out.len() >= PART_BYTES {
             responder.send(std::mem::take(&mut out)).map_err(|Cancelled| nothing())?;
@@ -184,10 +190,10 @@ pub(super) async fn deliver(
                 .await
                 .inspect_err(|status| responder.finish(transport::UNAVAILABLE, &status.message))?;
         }
-        let mut message = outbound::message(wanted.topic, record, body_bytes_max);
+        let mut message = outbound::message(wanted.topic, record, body_bytes_max, call.client.language);
         if let Some(system) = &mut message.system_properties {
             (system.receipt_handle, system.invisible_duration) =
-                (Some(handle.to_string()), Some(Time::of_ms(hidden_ms as i64)));
+                (Some(handle.text()), Some(Time::of_ms(hidden_ms as i64)));
         }
         frame::append(
             &mut out,

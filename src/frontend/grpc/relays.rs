@@ -77,7 +77,12 @@ async fn consume_directly(client: &Client, group: &str, record: &[u8]) -> Result
         return Ok(Response::error(response::SYSTEM_ERROR, "the request names no message"));
     };
     let (node, began) = (&client.backend.node, client.backend.node.now());
-    let message = Some(outbound::message(&record.topic(), &record, node.settings().send.body_bytes_max as usize));
+    let message = Some(outbound::message(
+        &record.topic(),
+        &record,
+        node.settings().send.body_bytes_max as usize,
+        client.language,
+    ));
     let command = |nonce| TelemetryCommand {
         verify_message: Some(VerifyMessage { nonce, message }),
         ..TelemetryCommand::default()

@@ -72,6 +72,7 @@ impl Reading {
     pub(super) async fn run(self, node: &Arc<Node>, log: &Arc<Log>, lane: &Lane) -> Result<Vec<Found>, BrokerError> {
         let found = match self.read(node, log, Wait::Never) {
             Err(error) if error.is_cold() => {
+                log.store.yield_to_sends().await;
                 let (node, log) = (Arc::clone(node), Arc::clone(log));
                 lane.run(move || self.read(&node, &log, Wait::ForDevice)).await
             }

@@ -19,6 +19,7 @@ impl Pull {
         records: &mut Vec<u8>,
     ) -> Result<(Attempt, Pull), BrokerError> {
         self.deadline = None;
+        reader.log.store.yield_to_sends().await;
         let (node, log, mut bytes) = (Arc::clone(reader.node), Arc::clone(reader.log), std::mem::take(records));
         let read = move || {
             if !node.env.canary(Canary::ColdReadsInTurn) {

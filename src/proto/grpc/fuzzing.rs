@@ -79,7 +79,7 @@ pub fn stored(message: &Message) -> Option<Message> {
     };
     encode_record(&mut bytes, &record).ok()?;
     let Ok(Parsed::Record(record)) = parse(&bytes, BodyCrc::Verify) else { panic!("the record cannot be read") };
-    let got = outbound::message("T", &record, limits.body_bytes_max);
+    let got = outbound::message("T", &record, limits.body_bytes_max, crate::proto::remoting::Language::Java);
     let (sent, system) = (message.system_properties.as_ref()?, got.system_properties.as_ref()?);
     let is_own = |(name, _): &(&String, _)| {
         ![SHARDING_KEY, inbound::TRACE_CONTEXT, CHECK_IMMUNITY_TIME_IN_SECONDS].contains(&name.as_str())
@@ -110,7 +110,7 @@ pub fn streams(bytes: &[u8]) {
 /// A text is a handle or a header's value, or it is none.
 pub fn texts(text: &str) {
     if let Some(handle) = ReceiptHandle::parse(text) {
-        assert_eq!(ReceiptHandle::parse(&handle.to_string()), Some(handle));
+        assert_eq!(ReceiptHandle::parse(&handle.text()), Some(handle));
     }
     if let Some(handle) = TransactionHandle::parse(text) {
         assert_eq!(TransactionHandle::parse(&handle.to_string()), Some(handle));

@@ -16,13 +16,14 @@ pub(crate) struct ReceiptHandle {
 
 impl ReceiptHandle {
     pub(crate) fn parse(text: &str) -> Option<ReceiptHandle> {
-        Some(ReceiptHandle { receipt: Receipt::parse(text)?, position: text.split(' ').nth(8)?.parse().ok()? })
+        let mut words = text.split(' ');
+        Some(ReceiptHandle { receipt: Receipt::of_words(&mut words)?, position: words.next()?.parse().ok()? })
     }
-}
 
-impl fmt::Display for ReceiptHandle {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{} {}", self.receipt, self.position)
+    pub(crate) fn text(&self) -> String {
+        let mut text = self.receipt.text();
+        text.extend([" ", itoa::Buffer::new().format(self.position)]);
+        text
     }
 }
 

@@ -20,6 +20,43 @@ pub(crate) const CONTENT_TYPE: &str = "application/grpc";
 
 const SIGNATURE_LEN: usize = 20;
 
+/// The headers that a broker reads of a call. One that is absent, or no text, is empty.
+#[derive(Default)]
+pub(crate) struct Known<'a> {
+    pub content_type: &'a str,
+    pub client_id: &'a str,
+    pub language: &'a str,
+    pub date_time: &'a str,
+    pub authorization: &'a str,
+    pub timeout: &'a str,
+    pub namespace: &'a str,
+    pub encoding: &'a str,
+}
+
+impl<'a> Known<'a> {
+    /// One pass costs less than two look-ups by name.
+    pub(crate) fn of(all: &'a http::HeaderMap) -> Known<'a> {
+        let mut known = Known::default();
+        for (name, value) in all {
+            let place = match name.as_str() {
+                "content-type" => &mut known.content_type,
+                CLIENT_ID => &mut known.client_id,
+                LANGUAGE => &mut known.language,
+                DATE_TIME => &mut known.date_time,
+                AUTHORIZATION => &mut known.authorization,
+                TIMEOUT => &mut known.timeout,
+                NAMESPACE => &mut known.namespace,
+                ENCODING => &mut known.encoding,
+                _ => continue,
+            };
+            if place.is_empty() {
+                *place = std::str::from_utf8(value.as_bytes()).unwrap_or_default();
+            }
+        }
+        known
+    }
+}
+
 /// `grpc-timeout` in ms, rounded down.
 pub(crate) fn timeout_ms(text: &str) -> Option<u64> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
@@ -62,7 +99,9 @@ fn floor_boundary(text: &str, max: usize) -> usize {
 /// Upper-case hexadecimal digits.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from(b"0123456789ABCDEF"[usize::from(value)]);
-    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
+    let mut text = String::with_capacity(2 * bytes.len());
+    bytes.iter().for_each(|byte| text.extend([digit(byte >> 4), digit(byte & 15)]));
+    text
 }
 
 /// A call that names a user. The signature covers only the text of `x-mq-date-time`, which SDKs write in local time, so its
@@ -85,9 +124,13 @@ impl<'a> Signed<'a> {
 
     /// Whether `secret` signed it. The comparison takes constant time (SEC-3).
     pub(crate) fn is_by(&self, secret: &Secret) -> bool {
-        let digits: Option<Vec<u32>> = self.signature.chars().map(|digit| digit.to_digit(16)).collect();
-        let Some(digits) = digits.filter(|digits| digits.len() == 2 * SIGNATURE_LEN) else { return false };
-        let signature: Vec<u8> = digits.chunks(2).map(|pair| (pair[0] << 4 | pair[1]) as u8).collect();
+        let (digits, mut signature) = (self.signature.as_bytes(), [0; SIGNATURE_LEN]);
+        let value = |at: usize| char::from(digits[at]).to_digit(16).map(|value| value as u8);
+        let mut read =
+            |at: usize| value(2 * at).zip(value(2 * at + 1)).map(|(high, low)| signature[at] = high << 4 | low);
+        if digits.len() != 2 * SIGNATURE_LEN || !(0..SIGNATURE_LEN).all(|at| read(at).is_some()) {
+            return false;
+        }
         !self.date_time.is_empty() && secret.mac().chain_update(self.date_time).verify_slice(&signature).is_ok()
     }
 }

@@ -48,6 +48,7 @@ pub mod filter_type {
 }
 
 pub mod digest_type {
+    pub const CRC32: i32 = 1;
     pub const MD5: i32 = 2;
 }
 

@@ -11,13 +11,13 @@ use super::kinds::{digest_type, encoding, message_type};
 use super::{DeadLetterQueue, Digest, Message, Resource, SystemProperties, Time};
 use crate::proto::message::properties::*;
 use crate::proto::message::{ids, names, packed, sys_flag, RecordView};
+use crate::proto::remoting::Language;
 
 /// The message of a record, without a receipt handle. `topic` is the one that the client named.
-pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usize) -> Message {
+pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usize, reader: Language) -> Message {
     let (body, body_encoding) = body(record, body_bytes_max);
     let mut system = SystemProperties {
-        // No text of a CRC32 suits all SDKs.
-        body_digest: Some(Digest { kind: digest_type::MD5, checksum: hex(&Md5::digest(&body)) }),
+        body_digest: Some(digest(&body, reader)),
         body_encoding,
         born_timestamp: Some(Time::of_ms(record.born_timestamp().0)),
         store_timestamp: Some(Time::of_ms(record.store_timestamp().0)),
@@ -73,6 +73,17 @@ pub(crate) fn message(topic: &str, record: &RecordView<'_>, body_bytes_max: usiz
     Message { topic: Resource::named(topic), user_properties, system_properties: Some(system), body }
 }
 
+/// MD5 takes fifty times as long as CRC32, but SDKs disagree on a CRC32's text: some drop its leading zeros, and Node's wants it in
+/// decimal.
+fn digest(body: &[u8], reader: Language) -> Digest {
+    match crc32fast::hash(body) {
+        crc @ 0x1000_0000.. if reader != Language::NodeJs => {
+            Digest { kind: digest_type::CRC32, checksum: hex(&crc.to_be_bytes()) }
+        }
+        _ => Digest { kind: digest_type::MD5, checksum: hex(&Md5::digest(body)) },
+    }
+}
+
 /// Only Java's SDK reads what remoting clients compress, so it is unpacked. A body that cannot be is passed on as GZIP, and the
 /// consumer treats it as corrupt unless it can read it.
 fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
@@ -83,5 +94,19 @@ fn body(record: &RecordView<'_>, max: usize) -> (Bytes, i32) {
     match packed::unpack_within(flags, stored, max as u64) {
         Ok(body) => (body.into(), encoding::IDENTITY),
         Err(_) => (Bytes::copy_from_slice(stored), encoding::GZIP),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_digest_is_a_crc32_only_where_its_reader_agrees_on_the_text() {
+        let text = |body: &str, reader| digest(body.as_bytes(), reader).checksum;
+        assert_eq!(text("abc", Language::Java), "352441C2");
+        assert_eq!(text("abc", Language::NodeJs), "900150983CD24FB0D6963F7D28E17F72");
+        // Its CRC32 is 06B9DF6F.
+        assert_eq!(text("c", Language::Java), "4A8A08F09D37B73795649038408B5F33");
     }
 }

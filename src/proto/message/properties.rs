@@ -152,7 +152,8 @@ impl DoubleEndedIterator for Pairs<'_> {
 
 /// The value of `name`; of repeated ones the last. Allocates nothing.
 pub fn find<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    iterate(text).rev().find(|(found, _)| *found == name).map(|(_, value)| value)
+    let [value] = find_each(text.as_bytes(), [name]);
+    std::str::from_utf8(value?).ok()
 }
 
 /// [`find`] for several names in one pass, over bytes that need not be text.

@@ -66,7 +66,11 @@ pub(crate) fn epoch_of(revive_queue: i32) -> i32 {
 impl Receipt {
     /// Proxies append the message's position in the log, and the oldest clients leave out the offset.
     pub(crate) fn parse(text: &str) -> Option<Receipt> {
-        let mut words = text.split(' ');
+        Receipt::of_words(&mut text.split(' '))
+    }
+
+    /// Takes eight of them at most.
+    pub(crate) fn of_words<'a>(words: &mut impl Iterator<Item = &'a str>) -> Option<Receipt> {
         let start = words.next()?.parse().ok()?;
         Some(Receipt {
             start,
@@ -79,16 +83,22 @@ impl Receipt {
             offset: words.next().map_or(Ok(start), str::parse).ok()?,
         })
     }
+
+    /// It has room for a position behind it. `format!` would take three times as long.
+    pub(crate) fn text(&self) -> String {
+        let (mut text, mut digits) = (String::with_capacity(80 + self.broker_name.len()), itoa::Buffer::new());
+        text.extend([digits.format(self.start), " "]);
+        for number in [self.pop_time, self.invisible_ms, self.revive_queue.into(), self.origin as i64] {
+            text.extend([digits.format(number), " "]);
+        }
+        text.extend([&self.broker_name, " ", digits.format(self.queue_id), " "]);
+        text + digits.format(self.offset)
+    }
 }
 
 impl fmt::Display for Receipt {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Receipt { start, pop_time, invisible_ms, revive_queue, origin, broker_name, queue_id, offset } = self;
-        write!(
-            out,
-            "{start} {pop_time} {invisible_ms} {revive_queue} {} {broker_name} {queue_id} {offset}",
-            *origin as u8
-        )
+        out.write_str(&self.text())
     }
 }
 

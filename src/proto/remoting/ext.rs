@@ -97,7 +97,7 @@ impl<'a> ExtFields<'a> {
 
     /// The value of `name` as it came; `None` if absent or null.
     pub fn get(&self, name: &str) -> Option<Text<'a>> {
-        self.iter().rev().find(|field| field.name.str() == name).and_then(|field| field.value)
+        self.iter().rev().find(|field| field.name.with(|own| own == name)).and_then(|field| field.value)
     }
 
     /// The text of `name`; `None` if absent or null, the empty text if empty.

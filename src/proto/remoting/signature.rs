@@ -16,8 +16,6 @@ pub(crate) const SIGNATURE: &str = "Signature";
 const SECURITY_TOKEN: &str = "SecurityToken";
 /// Java clients up to 4.9.3 send it without signing it.
 const UNIQUE_KEY_QUERY: &str = "_UNIQUE_KEY_QUERY";
-/// Java adds the zone fields after signing.
-const NEVER_SIGNED: [&str; 3] = [SIGNATURE, "__ZONE_NAME", "__ZONE_MODE"];
 const SIGNATURE_LEN: usize = 20;
 
 thread_local! {
@@ -98,7 +96,8 @@ fn mac<'a>(
     unsigned: Option<&str>,
     body: &[u8],
 ) -> impl Mac {
-    let is_signed = |name: &str| !NEVER_SIGNED.contains(&name) && unsigned != Some(name);
+    // Java adds the zone fields after signing.
+    let is_signed = |name: &str| !matches!(name, SIGNATURE | "__ZONE_NAME" | "__ZONE_MODE") && unsigned != Some(name);
     let mut fields: SmallVec<[_; 20]> = fields.filter(|(name, _)| is_signed(name)).collect();
     // Stable, so that the last of a repeated name stays last: that is the one a handler reads.
     fields.sort_by(|(left, _), (right, _)| left.bytes().cmp(right.bytes()));

@@ -74,8 +74,9 @@ impl<'a> Text<'a> {
     /// `false` only if the text lacks this word of ASCII letters. It allocates nothing.
     pub(crate) fn may_contain(self, word: &str) -> bool {
         // Clients escape only control characters, but a `\u` escape can spell any letter.
-        let spells_letter = |(at, _): (usize, &str)| !self.raw[at..].starts_with("\\u000");
-        self.raw.contains(word) || self.escapes > 0 && self.raw.match_indices('\\').any(spells_letter)
+        let bytes = self.raw.as_bytes();
+        let spells_letter = |at: usize| !bytes[at..].starts_with(b"\\u000");
+        self.raw.contains(word) || self.escapes > 0 && memchr::memchr_iter(b'\\', bytes).any(spells_letter)
     }
 
     /// Whether there is nothing in it.

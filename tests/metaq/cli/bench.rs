@@ -46,7 +46,7 @@ fn each_neighbour_does_its_work() {
     let result: Value = serde_json::from_str(ended.lines_with("\"rows\"").next().unwrap()).unwrap();
     let rows = result["rows"].as_array().unwrap();
     assert_eq!(rows.iter().map(|row| &row["neighbour"]).collect::<Vec<_>>(), ["backlog", "query", "expiry"]);
-    for key in ["p99Micros", "controlP99Micros", "neighbourRate", "controlNeighbourRate"] {
+    for key in ["p99Micros", "aloneP99Micros", "controlP99Micros", "neighbourRate", "controlNeighbourRate"] {
         assert!(rows.iter().all(|row| row[key].as_f64().unwrap() > 0.0), "{key}: {result}");
     }
 }

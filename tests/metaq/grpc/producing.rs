@@ -26,7 +26,7 @@ async fn a_message_reaches_consumers_of_both_protocols_whole() {
         assert_eq!((&got.topic, &got.user_properties, &got.body), (&sent.topic, &sent.user_properties, &sent.body));
         let own = system(got).clone();
         let expected = SystemProperties {
-            body_digest: Some(Digest { kind: 2, checksum: "900150983CD24FB0D6963F7D28E17F72".into() }),
+            body_digest: Some(Digest { kind: 1, checksum: "352441C2".into() }),
             body_encoding: encoding::IDENTITY,
             message_type: message_type::FIFO,
             store_timestamp: own.store_timestamp.clone(),

@@ -50,7 +50,7 @@ pub(crate) struct NeighbourArgs {
     /// How long the consumer and the queries run in a round, unless they reach the end of the backlog
     #[arg(long, value_name = "DURATION", default_value_t = 2.0, value_parser = seconds_f64)]
     seconds: f64,
-    /// How long the producer runs alone before a round, which is not measured
+    /// How long the producer warms up before a round, and how long it is then measured alone
     #[arg(long, value_name = "DURATION", default_value_t = 1.0, value_parser = seconds_f64)]
     warmup: f64,
     /// Comparison rounds
@@ -91,6 +91,8 @@ struct Done {
 /// The producer's sends, and the neighbour's work beside them.
 struct Turn {
     sends: Measured,
+    /// Its sends just before the neighbour began.
+    alone: Measured,
     neighbour: Done,
 }
 
@@ -167,6 +169,8 @@ impl Scene<'_> {
 
     /// Measures the producer for exactly as long as `neighbour` works, which has a thread of its own.
     fn beside(&self, target: &Target, neighbour: impl FnOnce() -> Result<Done> + Send) -> Result<Turn> {
+        let extent = Extent { warmup: Duration::ZERO, span: self.warmup.max(STEP), messages: None };
+        let alone = self.bench.produce(target, self.sends(), extent)?;
         let mut client = Client::connect(&self.bench.clock, target, 1, in_flight(self.sends()))?;
         let mut load = producer(target, self.sends(), None);
         let neighbour = std::thread::scope(|scope| {
@@ -182,6 +186,6 @@ impl Scene<'_> {
         // Sends that fail or never return have no latency, and would make the p99 look better.
         ensure!(client.outstanding() == 0, "the broker did not respond to {} sends", client.outstanding());
         load.measured.refuse_errors().context("the producer failed")?;
-        Ok(Turn { sends: load.measured, neighbour })
+        Ok(Turn { sends: load.measured, alone, neighbour })
     }
 }

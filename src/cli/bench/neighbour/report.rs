@@ -42,6 +42,7 @@ impl Neighbour {
 pub(super) struct Report {
     neighbour: Neighbour,
     p99_micros: [f64; 2],
+    alone_p99_micros: [f64; 2],
     max_micros: [f64; 2],
     rate: [f64; 2],
     read_megabytes: [f64; 2],
@@ -57,6 +58,7 @@ impl Report {
         Report {
             neighbour,
             p99_micros: medians(|turn| turn.sends.micros(0.99)),
+            alone_p99_micros: medians(|turn| turn.alone.micros(0.99)),
             max_micros: medians(|turn| turn.sends.latency.max() as f64 / 1e3),
             rate: medians(|turn| turn.neighbour.rate),
             read_megabytes: medians(|turn| turn.neighbour.read_bytes_per_second / 1e6),
@@ -77,14 +79,22 @@ impl Report {
 
     pub(super) fn print_head() {
         let [rate, control] = ["neighbour's rate", "in the control"];
-        say!("{:<8} {:>10} {:>10} {:>7}  verdict {rate:>21} {control:>21}  disk reads", "", "p99", "control", "ratio");
+        say!(
+            "{:<8} {:>10} {:>10} {:>10} {:>7}  verdict {rate:>21} {control:>21}  disk reads",
+            "",
+            "p99 alone",
+            "p99",
+            "control",
+            "ratio"
+        );
     }
 
     pub(super) fn print(&self) {
         let ([p99, control], [rate, control_rate]) = (self.p99_micros.map(span), self.rates());
         say!(
-            "{:<8} {p99:>10} {control:>10} {:>7.2}  {:<7} {rate:>21} {control_rate:>21} {:>6.0} MB/s",
+            "{:<8} {:>10} {p99:>10} {control:>10} {:>7.2}  {:<7} {rate:>21} {control_rate:>21} {:>6.0} MB/s",
             self.neighbour.name(),
+            span(self.alone_p99_micros[0]),
             self.ratio(),
             if self.is_met() { "ok" } else { "MISSED" },
             self.read_megabytes[0],
@@ -108,6 +118,7 @@ impl Report {
             "neighbour": self.neighbour.name(),
             "p99Micros": self.p99_micros[0],
             "controlP99Micros": self.p99_micros[1],
+            "aloneP99Micros": self.alone_p99_micros[0],
             "ratio": self.ratio(),
             "targetMet": self.is_met(),
             "maxMicros": self.max_micros[0],
@@ -129,8 +140,15 @@ mod tests {
     fn the_target_is_twice_the_control_or_under_10_ms() {
         let is_met = |p99_micros| {
             let none = [0.0; 2];
-            Report { neighbour: Neighbour::Query, p99_micros, max_micros: none, rate: none, read_megabytes: none }
-                .is_met()
+            Report {
+                neighbour: Neighbour::Query,
+                p99_micros,
+                alone_p99_micros: none,
+                max_micros: none,
+                rate: none,
+                read_megabytes: none,
+            }
+            .is_met()
         };
         let cases = [[9_999.0, 100.0], [10_000.0, 100.0], [40_000.0, 20_000.0], [40_001.0, 20_000.0]];
         assert_eq!(cases.map(is_met), [true, false, true, false]);

@@ -1,0 +1,162 @@
+"""The same set-up of both makes, and the loads that it takes."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from .. import cluster, remoting, toolchain
+from ..failover.trio import Trio
+from ..process import free_port, wait_until
+from ..sdk.apache import ApacheProxy
+from ..security.apache import INNER, PROVIDERS
+from ..security.scene import ACL_2, ADMIN, Cli
+from . import loads
+from .loads import Load, Side
+
+SEGMENT = {"mappedFileSizeCommitLog": 1 << 30}  # the default of both brokers
+# The collector of Apache's runbroker.sh. Its heap of 8 GB, all touched at the start, would only inflate the memory row.
+COLLECTOR = ["-XX:+UseG1GC", "-XX:G1HeapRegionSize=16m", "-XX:G1ReservePercent=25"]
+COLLECTOR += ["-XX:InitiatingHeapOccupancyPercent=30", "-XX:SoftRefLRUPolicyMSPerMB=0"]
+USER = "bench"
+TLS = ("--tls-insecure",)
+GET_SYNC_STATE_DATA = 1006
+
+
+class ControllerNameServer(cluster.ApacheNameServer):
+    def __init__(self, classpath: str, directory: Path) -> None:
+        super().__init__(classpath, directory)  # type: ignore[no-untyped-call]
+        self.controller = f"127.0.0.1:{free_port()}"
+
+    def argv(self) -> list[str]:
+        argv: list[str] = super().argv()  # type: ignore[no-untyped-call]
+        with Path(argv[-1]).open("a") as settings:
+            settings.write("enableControllerInNamesrv=true\ncontrollerDLegerGroup=group\ncontrollerDLegerSelfId=n0\n")
+            settings.write(f"controllerDLegerPeers=n0-{self.controller}\n")
+        return argv
+
+    def in_sync(self) -> int:
+        answer = remoting.call(self.controller, GET_SYNC_STATE_DATA, body=b'["broker-a"]')[1]
+        return len(json.loads(answer)["replicasInfoTable"].get("broker-a", {}).get("inSyncReplicas", []))
+
+
+@dataclass(frozen=True)
+class Ground:
+    stack: ExitStack
+    directory: Path
+    metaq: Path
+    heap: str
+    # Of metaq's brokers.
+    settings: dict[str, str]
+
+    def start(self, node: Any) -> int:
+        self.stack.callback(node.kill)
+        pid: int = node.start().child.pid
+        return pid
+
+    def start_optimized(self, node: Any) -> int:
+        """With the optimizing compiler and G1. The functional tests turn both off for a quick start."""
+        own, quick_start = node.argv, ("-Xmx", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel")
+
+        def argv() -> list[str]:
+            java, *rest = (word for word in own() if not word.startswith(quick_start))
+            return [java, "-server", f"-Xmx{self.heap}", *COLLECTOR, "-XX:-UseDynamicNumberOfCompilerThreads", *rest]
+
+        node.argv = argv
+        return self.start(node)
+
+
+def create_topics(cli: Cli) -> None:
+    for topic in loads.TOPICS:
+        cli.run("topic", "create", topic, "--queues", str(loads.QUEUES), "--type", "normal")
+    wait_until(lambda: not any(cli.attempt("topic", "show", it).returncode for it in loads.TOPICS), 60, "the routes")
+    cli.run("group", "create", "metaq_bench_pop")
+
+
+def one_node(ground: Ground, with_proxy: bool = False, **settings: str) -> tuple[Side, Side]:
+    """Each broker has a NameServer of its own, which takes no part in the loads."""
+    first, second = (cluster.MetaqNameServer(ground.metaq, ground.directory / f"nameserver-{n}") for n in (1, 2))
+    for nameserver in (first, second):
+        ground.start(nameserver)
+    port, classpath = free_port(), toolchain.apache()
+    metaq = cluster.MetaqBroker(ground.metaq, ground.directory / "metaq", [first.address], bindAddress="127.0.0.1")
+    metaq.settings.update(settings, grpcServerPort=port, **ground.settings)
+    ours = Side("metaq", Cli(ground.metaq, first.address), [ground.start(metaq)], metaq.address, f"127.0.0.1:{port}")
+    apache = cluster.ApacheBroker(classpath, ground.directory / "apache", [second.address], **SEGMENT, **settings)
+    theirs = Side("Apache", Cli(ground.metaq, second.address), [ground.start_optimized(apache)], apache.address)
+    if with_proxy:
+        proxy = ApacheProxy(classpath, ground.directory / "proxy", second.address)
+        theirs = replace(theirs, servers=[*theirs.servers, ground.start_optimized(proxy)], grpc=proxy.endpoint)
+    for side in (ours, theirs):
+        create_topics(side.cli)
+    return ours, theirs
+
+
+def metaq_trio(ground: Ground) -> tuple[Cli, list[int]]:
+    secure = ground.directory / "secure"
+    init = [str(ground.metaq), "secure", "init", "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3", str(secure)]
+    subprocess.run(init, check=True, capture_output=True)
+    trio = Trio(ground.metaq, ground.directory / "metaq", {**SEGMENT, **ground.settings})
+    for member in trio.members:
+        member.argv += ["--secure-dir", str(secure / "127.0.0.1")]
+        ground.stack.callback(member.kill)
+        member.start()
+    admin = Cli(ground.metaq, trio.peers, "admin", (secure / "admin.secret").read_text().strip(), TLS)
+
+    def is_whole() -> bool:
+        return admin.attempt("cluster", "list", "--format", "{inSet} {doubted}").stdout.count("yes no") == 3
+
+    wait_until(is_whole, cluster.START_SECONDS, "metaq's in-sync set")
+    return admin, [member.process.pid for member in trio.members]
+
+
+def apache_trio(ground: Ground) -> tuple[Cli, list[int]]:
+    """Like metaq's, a send waits for the whole in-sync set. Apache has no TLS between master and slaves."""
+    classpath = toolchain.apache()
+    nameserver = ControllerNameServer(classpath, ground.directory / "namesrv")
+    first = ground.start_optimized(nameserver)
+    settings = {"enableControllerMode": "true", "controllerAddr": nameserver.controller, "allAckInSyncStateSet": "true"}
+    settings |= {"brokerId": "-1", "brokerRole": "SLAVE", **ACL_2, **INNER, **PROVIDERS}
+    brokers = [
+        cluster.ApacheBroker(classpath, ground.directory / f"apache-{n}", [nameserver.address], **SEGMENT, **settings)
+        for n in range(3)
+    ]
+    for broker in brokers:
+        broker.settings["haListenPort"] = free_port()
+    with ThreadPoolExecutor() as pool:
+        pids = list(pool.map(ground.start_optimized, brokers))
+    wait_until(lambda: nameserver.in_sync() == 3, cluster.START_SECONDS, "Apache's in-sync set")
+    return Cli(ground.metaq, nameserver.address, ADMIN, tls=TLS), [first, *pids]
+
+
+def three_nodes(ground: Ground) -> tuple[Side, Side]:
+    """With TLS, and a user whose rights are looked up. NameServers and controllers count as servers."""
+
+    def side(name: str, admin: Cli, servers: list[int]) -> Side:
+        create_topics(admin)
+        admin.create_user(USER)
+        admin.run("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
+        return Side(name, Cli(ground.metaq, admin.flags[1], USER, tls=TLS), servers)
+
+    return side("metaq", *metaq_trio(ground)), side("Apache", *apache_trio(ground))
+
+
+@dataclass(frozen=True)
+class Setup:
+    start: Callable[[Ground], tuple[Side, Side]]
+    loads: list[Load]
+
+
+SETUPS = {
+    "node": Setup(one_node, [loads.PIPELINED, loads.PARALLEL, loads.BATCH, loads.PULL, loads.LONE]),
+    "kinds": Setup(one_node, [loads.SMALL, loads.LARGE, loads.TIMED, loads.TRANSACTIONS]),
+    "sync": Setup(lambda ground: one_node(ground, flushDiskType="SYNC_FLUSH"), loads.SENDS),
+    "pop": Setup(lambda ground: one_node(ground, with_proxy=True), [loads.POP, loads.GRPC]),
+    "cluster": Setup(three_nodes, [*(replace(load, sends_max=100_000) for load in loads.SENDS), loads.PULL]),
+}
