@@ -113,7 +113,7 @@ impl Client {
         let mut links = Vec::with_capacity(connections);
         for number in 0..connections {
             links.push(Link {
-                socket: target.wire.connect(&**clock, target.address, &poller, number as u64)?,
+                socket: target.wire.connect(&**clock, &target.address, &poller, number as u64)?,
                 wire: target.wire.clone(),
                 unsigned: Vec::new(),
                 out: Vec::new(),

@@ -304,7 +304,7 @@ impl Probe {
     pub fn target(&self, topic: &str) -> Target {
         Target {
             wire: Wire::default(),
-            address: self.serve,
+            address: self.serve.to_string(),
             broker: "probe".to_owned(),
             topic: topic.to_owned(),
             queues: 4,
@@ -314,7 +314,7 @@ impl Probe {
 
     /// The port that only echoes.
     pub fn echo(&self, topic: &str) -> Target {
-        Target { address: self.echo, ..self.target(topic) }
+        Target { address: self.echo.to_string(), ..self.target(topic) }
     }
 }
 

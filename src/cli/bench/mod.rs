@@ -166,7 +166,7 @@ enum BenchCommand {
 pub(super) struct Common {
     #[command(flatten)]
     login: LoginArgs,
-    /// Topic; created by the first message if missing
+    /// Topic; created by the first message if missing. Sends and pulls use its first four queues on one broker
     #[arg(long, default_value = "metaq_bench")]
     topic: String,
     /// Message body size
@@ -278,13 +278,16 @@ impl Common {
         Ok((broker.target(&bench.clock, &self.topic)?, Some(broker)))
     }
 
-    fn show(&self, results: &[(&str, &Measured)]) {
+    /// Prints the results. Fails if the server refused all of a load.
+    fn show(&self, results: &[(&str, &Measured)]) -> Result<()> {
         if self.json {
             let values = results.iter().map(|(name, measured)| ((*name).to_owned(), measured.to_json()));
             say!("{}", Value::Object(values.collect()));
         } else {
             results.iter().for_each(|(name, measured)| measured.print(name));
         }
+        let refused = results.iter().find(|(_, measured)| measured.messages == 0 && !measured.errors.is_empty());
+        refused.map_or(Ok(()), |(name, _)| anyhow::bail!("{name}: every request was refused"))
     }
 }
 
@@ -314,7 +317,7 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                 );
             }
             let measured = bench.produce_timed(&target, sends, delay, common.extent(5.0))?;
-            common.show(&[("produce", &measured)]);
+            common.show(&[("produce", &measured)])?;
         }
         BenchCommand::Consume { common, pulls, against_ceiling } => {
             let (ground, pulls) = (common.ground()?, pulls.pulls());
@@ -332,20 +335,20 @@ pub fn run(args: BenchArgs) -> Result<ExitCode> {
                 ceiling::preload(&bench, &target, common.size)?;
             }
             let measured = bench.consume(&target, pulls, common.extent(5.0))?;
-            common.show(&[("consume", &measured)]);
+            common.show(&[("consume", &measured)])?;
         }
         BenchCommand::Mixed { common, sends } => {
             let ground = common.ground()?;
             let (target, _broker) = common.target(&bench, &ground, true)?;
             let pulls = Pulls { connections: 1, in_flight: 4, groups: 1, records: 32, at_end: AtEnd::Wait };
             let (produced, consumed) = bench.mixed(&target, sends.sends(common.size), pulls, common.extent(5.0))?;
-            common.show(&[("produce", &produced), ("consume", &consumed)]);
+            common.show(&[("produce", &produced), ("consume", &consumed)])?;
         }
         BenchCommand::Roundtrip { common, rate } => {
             let ground = common.ground()?;
             let (target, _broker) = common.target(&bench, &ground, true)?;
             let delivered = bench.roundtrip(&target, common.size, rate, common.extent(5.0))?;
-            common.show(&[("acknowledge", &delivered.acknowledged), ("deliver", &delivered.delivery)]);
+            common.show(&[("acknowledge", &delivered.acknowledged), ("deliver", &delivered.delivery)])?;
             if let Some(shortfall) = delivered.delivery.shortfall(rate) {
                 tell!("note: {shortfall}");
             }

@@ -1,7 +1,6 @@
 //! `metaq bench replication`: how fast a fresh slave copies its master's log, beside a plain copy of the same bytes over
 //! TCP, and what waiting for a slave adds to a send, beside the loopback's round trip.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -137,7 +136,7 @@ impl Run<'_> {
         let sends = Sends { connections: 1, in_flight: 8, size: self.args.size, batch: 32, rate: None };
         let wanted = self.args.log << 20;
         loop {
-            let end = self.log_end(target.address)?;
+            let end = self.log_end(&target.address)?;
             if end >= wanted {
                 return Ok(end);
             }
@@ -161,14 +160,18 @@ impl Run<'_> {
         Ok(Copied { bytes: end - at, took, cpu })
     }
 
-    fn log_end(&self, address: SocketAddr) -> Result<u64> {
+    fn log_end(&self, address: impl ToString) -> Result<u64> {
         self.number(address, "commitLogMaxOffset")
     }
 
     /// A number of what a broker tells of itself.
-    fn number(&self, address: SocketAddr, key: &str) -> Result<u64> {
-        let answer =
-            call(&self.bench.clock, &Wire::default(), address, &Command::request(request::GET_BROKER_RUNTIME_INFO))?;
+    fn number(&self, address: impl ToString, key: &str) -> Result<u64> {
+        let answer = call(
+            &self.bench.clock,
+            &Wire::default(),
+            &address.to_string(),
+            &Command::request(request::GET_BROKER_RUNTIME_INFO),
+        )?;
         let table = from_slice::<KvTable>(&answer.body)?.table;
         let number = table.get(key).with_context(|| format!("the broker does not report its {key}"))?;
         Ok(number.parse()?)

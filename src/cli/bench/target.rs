@@ -24,8 +24,8 @@ const DEFAULT_TOPIC: &str = "TBW102";
 /// A server and the topic used there.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// Where it serves.
-    pub address: SocketAddr,
+    /// Where it serves, by the name that its certificate has.
+    pub address: String,
     /// The broker's name.
     pub broker: String,
     /// The topic.
@@ -57,13 +57,13 @@ impl Target {
         let data = route.broker_datas.first().context("the route names no broker")?;
         let queues = route.queue_datas.iter().find(|queues| queues.broker_name == data.broker_name);
         let address = data.broker_addrs.get(&0).context("the broker has no master")?;
-        let address = resolve(address)?;
+        let socket = resolve(address)?;
         Ok(Target {
-            address,
+            address: address.clone(),
             broker: data.broker_name.clone(),
             topic: topic.to_owned(),
             queues: queues.map_or(4, |queues| queues.write_queue_nums.clamp(1, 4) as u32),
-            process: address.ip().is_loopback().then(|| process::listening_on(address.port())).flatten(),
+            process: socket.ip().is_loopback().then(|| process::listening_on(socket.port())).flatten(),
             wire: wire.clone(),
         })
     }
@@ -74,7 +74,7 @@ impl Target {
             .map(|queue| {
                 let ask = GetMaxOffset { topic: self.topic.as_str().into(), queue_id: queue, committed: true };
                 let answer =
-                    call(clock, &self.wire, self.address, &Command::request(request::GET_MAX_OFFSET).with_ext(&ask))?;
+                    call(clock, &self.wire, &self.address, &Command::request(request::GET_MAX_OFFSET).with_ext(&ask))?;
                 anyhow::ensure!(answer.code == response::SUCCESS, "{}", answer.remark.unwrap_or_default());
                 let ext = answer.ext_fields()?;
                 Ok(OffsetResponse::decode(&ext)?.offset.max(0) as u64)
@@ -94,8 +94,7 @@ fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) ->
     let command = Command::request(request::GET_ROUTEINFO_BY_TOPIC).with_ext(&ask).with(MEMBER_ADDRESSES, "true");
     let mut failure = None;
     for nameserver in nameservers.split(';').filter(|address| !address.is_empty()) {
-        let answer = resolve(nameserver).and_then(|address| call(clock, wire, address, &command));
-        match answer {
+        match call(clock, wire, nameserver, &command) {
             Ok(answer) if answer.code == response::SUCCESS => {
                 let route: TopicRouteData = body::from_slice(&answer.body).context("the route cannot be read")?;
                 return Ok(Some(route.without_standbys()));
@@ -113,7 +112,7 @@ fn route(clock: &Arc<dyn Clock>, wire: &Wire, nameservers: &str, topic: &str) ->
 /// Sends a first message: the broker makes the topic.
 fn make_topic(clock: &Arc<dyn Clock>, wire: &Wire, route: &TopicRouteData, topic: &str) -> Result<()> {
     let data = route.broker_datas.first().context("the route names no broker")?;
-    let address = resolve(data.broker_addrs.get(&0).context("the broker has no master")?)?;
+    let address = data.broker_addrs.get(&0).context("the broker has no master")?;
     let mut frame = Vec::new();
     Template::send(topic, &data.broker_name, 16, 1).write(&mut frame, Numbers::default());
     let answer = exchange(clock, wire, address, &frame)?;
@@ -130,13 +129,13 @@ pub fn resolve(address: &str) -> Result<SocketAddr> {
 }
 
 /// Asks one question over a connection of its own.
-pub(super) fn call(clock: &Arc<dyn Clock>, wire: &Wire, address: SocketAddr, command: &Command) -> Result<Command> {
+pub(super) fn call(clock: &Arc<dyn Clock>, wire: &Wire, address: &str, command: &Command) -> Result<Command> {
     let mut request = Vec::new();
     command.encode(Serialization::Json, &mut request)?;
     exchange(clock, wire, address, &request)
 }
 
-fn exchange(clock: &Arc<dyn Clock>, wire: &Wire, address: SocketAddr, unsigned: &[u8]) -> Result<Command> {
+fn exchange(clock: &Arc<dyn Clock>, wire: &Wire, address: &str, unsigned: &[u8]) -> Result<Command> {
     let mut request = Vec::new();
     wire.sign(unsigned, &mut request)?;
     let end = clock.monotonic() + LIMIT;

@@ -1,6 +1,5 @@
 //! TLS and signatures for the bench's own client.
 
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -10,6 +9,7 @@ use std::{fmt, io};
 use anyhow::{anyhow, ensure, Context as _, Result};
 use futures::FutureExt;
 
+use super::target::resolve;
 use crate::client::ClientOptions;
 use crate::env::real::poll::{Poller, Socket};
 use crate::env::Credentials;
@@ -44,13 +44,14 @@ impl Wire {
     }
 
     /// Opens a connection that `poller` watches under `token`.
-    pub fn connect(&self, clock: &dyn Clock, address: SocketAddr, poller: &Poller, token: u64) -> Result<Channel> {
-        let socket = Socket::connect(address, CONNECT_LIMIT).with_context(|| format!("cannot connect to {address}"))?;
+    pub fn connect(&self, clock: &dyn Clock, address: &str, poller: &Poller, token: u64) -> Result<Channel> {
+        let socket = Socket::connect(resolve(address)?, CONNECT_LIMIT)
+            .with_context(|| format!("cannot connect to {address}"))?;
         poller.watch(&socket, token)?;
         let Some(tls) = &self.tls else { return Ok(Channel { stream: Box::new(socket), is_tls: false }) };
-        let (mut waiting, name, end) = (Poller::new()?, address.to_string(), clock.monotonic() + CONNECT_LIMIT);
+        let (mut waiting, end) = (Poller::new()?, clock.monotonic() + CONNECT_LIMIT);
         waiting.watch(&socket, 0)?;
-        let mut handshake = pin!(tls.connect(Box::new(socket), &name));
+        let mut handshake = pin!(tls.connect(Box::new(socket), address));
         loop {
             if let Some(stream) = handshake.as_mut().now_or_never() {
                 return Ok(Channel {

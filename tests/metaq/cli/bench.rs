@@ -39,6 +39,12 @@ fn pop_acknowledges_messages_over_both_protocols() {
 }
 
 #[test]
+fn produce_fails_if_every_send_is_refused() {
+    let ended = bench(ON_DISK, "produce --start --delay 400d --seconds 1 --in-flight 1");
+    assert!(ended.code == Some(1) && ended.says("code 13") && ended.says("every request was refused"), "{ended:?}");
+}
+
+#[test]
 fn each_neighbour_does_its_work() {
     // The backlog ends long before the time does.
     let ended = bench(ON_DISK, "neighbour --messages 4000 --size 8192 --seconds 20 --json");

@@ -61,6 +61,7 @@ fn cu_8_the_printed_lines_start_a_secure_cluster_that_fails_over() {
     };
     send("before");
     let old = master();
+    tools.until(&["bench", "produce", "--messages", "9", "--warmup", "0"], |ran| ran.out.contains("msg/s"));
     nodes[old] = None;
     send("after");
 

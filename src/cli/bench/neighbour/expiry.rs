@@ -56,7 +56,7 @@ impl FullSegment {
             let answer = call(
                 clock,
                 &Wire::default(),
-                self.broker.address(),
+                &self.broker.address().to_string(),
                 &Command::request(request::DELETE_EXPIRED_COMMITLOG),
             )?;
             ensure!(answer.code == response::SUCCESS, "the deletion was refused with code {}", answer.code);

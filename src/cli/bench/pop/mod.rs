@@ -105,8 +105,7 @@ pub(super) fn run(bench: &Bench, args: &PopArgs) -> Result<()> {
         client.close().await;
         anyhow::Ok(results)
     })?;
-    common.show(&results.iter().map(|(name, measured)| (*name, measured)).collect::<Vec<_>>());
-    Ok(())
+    common.show(&results.iter().map(|(name, measured)| (*name, measured)).collect::<Vec<_>>())
 }
 
 /// The processes that listen on these addresses; none unless all are on this machine.
