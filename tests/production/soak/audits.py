@@ -31,7 +31,7 @@ class Audits:
             name = f"Audit{number}"
             self._insist("topic", "create", name, "--queues", "4")
             self._audit(name, kind)
-            self._insist("group", "delete", name, "--yes")
+            self._insist("group", "delete", name, "--with-topics", "--yes")
             self._insist("topic", "delete", name, "--yes")
 
     def _audit(self, name: str, kind: list[str]) -> None:

@@ -42,13 +42,13 @@ def disk_percent(node: Node) -> float:
     return 100 * usage.used / usage.total
 
 
-def beside_log(node: Node) -> list[int]:
+def beside_log(node: Node) -> dict[Path, int]:
     """The bytes of each file outside the commit log. Retention would hide their growth by deleting more of the log."""
-    sizes = []
+    sizes = {}
     for folder, _, files in os.walk(node.host.outside(node.disk)):
         for file in files if not folder.endswith("commitlog") else []:
             with contextlib.suppress(FileNotFoundError):
-                sizes.append(Path(folder, file).stat().st_blocks * 512)
+                sizes[Path(folder, file)] = Path(folder, file).stat().st_blocks * 512
     return sizes
 
 
@@ -58,7 +58,7 @@ GAUGES = [
     Gauge("threads", 2, lambda node: status(node, "Threads")),
     Gauge("mappings", 4, lambda node: (process(node) / "maps").read_text().count("\n")),
     Gauge("disk, %", 0, disk_percent),
-    Gauge("beside the log, MB", 2, lambda node: sum(beside_log(node)) / 1e6),
+    Gauge("beside the log, MB", 2, lambda node: sum(beside_log(node).values()) / 1e6),
     Gauge("beside the log, files", 4, lambda node: len(beside_log(node))),
 ]
 SERIES = Gauge("metric series", 50, lambda _: 0)
@@ -79,6 +79,8 @@ class Gauges:
                 for node, row in zip(nodes, rows, strict=True):
                     print(len(self.samples), node.name, *(f"{value:.1f}" for value in row), sep="\t", file=log)
                 self.samples.append(rows)
+        files = sorted(f"{path}\t{size}\n" for node in nodes for path, size in beside_log(node).items())
+        (self.deployment.directory / "files.tsv").write_text("".join(files))
 
     def _scrape(self, node: Node) -> int:
         """The number of series; 0 from a node that is silent."""

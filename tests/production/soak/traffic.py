@@ -26,11 +26,13 @@ STAY_SECONDS, AWAY_SECONDS = (30, 90), (0, 15)
 DRAIN_SECONDS = 2 * LIMIT_SECONDS
 PROBLEMS = (Failed, OSError, TimeoutError)
 
-# The agents fail a body that begins with `once` at its first delivery, and one that begins with `refuse` at each.
+# The agents fail a body that begins with `once` at its first delivery, and one that begins with `refuse` at each. Their
+# back-checks roll back the latter and commit all else. An election can cause a back-check of any transaction.
+ROLLBACK = "refused_transaction"
 COMMON = ["plain"] * 8 + ["tagged", "tagged", "large", "once"]
-OF_GRPC = ["ordered", "ordered", "timed", "timed", "recalled", "commit", "rollback", "open", "priority", "refuse"]
+OF_GRPC = ["ordered", "ordered", "timed", "timed", "recalled", "commit", ROLLBACK, "open", "priority", "refuse"]
 KINDS = {JAVA_REMOTING: COMMON, JAVA_GRPC: COMMON + OF_GRPC, PYTHON_GRPC: COMMON + OF_GRPC[:-1]}
-NEVER_DELIVERED = ("recalled", "rollback")
+NEVER_DELIVERED = ("recalled", ROLLBACK)
 
 
 @dataclass
@@ -112,7 +114,7 @@ class Traffic(contextlib.ExitStack):
             "recalled": {"at": due},
             "priority": {"priority": random.randrange(4)},
         }
-        transaction = kind if kind in ("commit", "rollback", "open") else ""
+        transaction = {"commit": "commit", ROLLBACK: "rollback", "open": "open"}.get(kind, "")
         producer, size = self._producers[library, topic], LARGE_BYTES if kind == "large" else SMALL_BYTES
         sent = producer.send(topic, body(its_label, size), transaction, **by_kind.get(kind, {}))
         if kind == "recalled":
