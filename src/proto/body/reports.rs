@@ -142,6 +142,7 @@ impl QueueProgress {
     }
 
     /// Messages that retention deleted before the group read them.
+    #[cfg(feature = "operations")]
     pub(crate) fn expired(&self) -> i64 {
         self.resumes_at() - self.committed
     }
