@@ -71,6 +71,9 @@ mod sync;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
 pub use admin::moving::simulated;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub use server::restore::{Backups, FoundBackup};
 pub use server::Embedded;
 #[doc(hidden)]
 pub use server::PopProbe;

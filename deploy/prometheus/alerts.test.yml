@@ -263,3 +263,18 @@ tests:
             exp_annotations:
               summary: a refuses many requests for wrong credentials
               description: The log names users and addresses under `refused a request`.
+
+  # The first broker's bucket fails from the start.
+  - interval: 1m
+    input_series:
+      - {series: 'metaq_tier_backup_age_seconds{instance="a"}', values: 0+60x30}
+      - {series: 'metaq_tier_backup_age_seconds{instance="b"}', values: 60x30}
+    alert_rule_test:
+      - {alertname: MetaqBackupOld, eval_time: 9m, exp_alerts: []}
+      - alertname: MetaqBackupOld
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: The backup of a is over 10 minutes behind
+              description: "`metaq tier status` names the cause. The disk fills until the bucket works again."

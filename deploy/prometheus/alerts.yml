@@ -112,6 +112,16 @@ groups:
           summary: "{{ $labels.instance }} refuses work: its budget {{ $labels.budget }} is used up"
           description: Find the client that uses it, or raise its setting (docs/limits.md).
 
+  - name: metaq-backups
+    rules:
+      # Only a master with a bucket has this series. It is 0 while nothing changes.
+      - alert: MetaqBackupOld
+        expr: max by (instance) (metaq_tier_backup_age_seconds) > 600
+        labels: {severity: warning}
+        annotations:
+          summary: The backup of {{ $labels.instance }} is over 10 minutes behind
+          description: "`metaq tier status` names the cause. The disk fills until the bucket works again."
+
   - name: metaq-consumers
     rules:
       # The metric is in milliseconds. Retry topics and the broker's own groups are left out.

@@ -210,6 +210,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | GET_TIMER_METRICS
         | GET_RESUMED_TRANSACTIONS
         | GET_STANDING
+        | GET_TIER_STATUS
         | AUTH_GET_USER
         | AUTH_LIST_USER
         | AUTH_GET_ACL
@@ -218,6 +219,7 @@ pub(crate) fn needs<'a>(code: i32, ext: &ExtFields<'a>, body: &[u8]) -> Result<N
         | CLEAN_EXPIRED_CONSUMEQUEUE
         | DELETE_EXPIRED_COMMITLOG
         | CLEAN_UNUSED_TOPIC
+        | ORDER_TIER
         | PROMOTE_BROKER
         | CHANGE_CONTROLLERS
         | ORDER_GROUP

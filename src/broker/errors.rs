@@ -238,6 +238,8 @@ pub enum BrokerError {
     TableFull { what: &'static str, setting: &'static str, limit: usize },
 
     // Messages.
+    #[error("{what}")]
+    BucketBusy { what: String },
     #[error("can not find message, maybe time range not correct")]
     NoMessageByKey,
     #[error("can not find message by the offset, {offset}")]
@@ -298,6 +300,7 @@ impl BrokerError {
             | TopicBeingDeleted { .. }
             | TableFull { .. }
             | NotOnThisSlave { .. }
+            | BucketBusy { .. }
             | NotSyncedYet => code::SYSTEM_BUSY,
             TransactionEnded { .. }
             | TransactionEndedBefore { .. }

@@ -12,7 +12,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use self::commands::{
-    acl, audit, broker, cluster, context, dlq, generate, group, message, offset, send, store, tail, topic, txn, user,
+    acl, audit, broker, cluster, context, dlq, generate, group, message, offset, send, store, tail, tier, topic, txn,
+    user,
 };
 use self::serve::addresses::AddressArgs;
 use self::serve::apply::ApplyAtStart;
@@ -138,7 +139,9 @@ enum Command {
     Context(context::ContextArgs),
     Audit(audit::AuditArgs),
     Bench(bench::BenchArgs),
-    /// Inspect a store's files: check, parked
+    /// Tiered storage in a bucket: status, flush, check
+    Tier(tier::TierArgs),
+    /// A stopped broker's files: check, parked, restore
     Store(store::StoreArgs),
     Mqadmin(mqadmin::MqadminArgs),
     Completions(generate::CompletionsArgs),
@@ -189,6 +192,7 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Context(args) => context::run(args),
         Command::Audit(args) => audit::run(args),
         Command::Bench(args) => bench::run(args),
+        Command::Tier(args) => tier::run(args),
         Command::Store(args) => store::run(args),
         Command::Mqadmin(args) => {
             let words = mqadmin::translate(args)?;

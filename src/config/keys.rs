@@ -62,7 +62,8 @@ impl SetError {
 
 /// The value, unless it is a secret.
 pub(crate) fn hidden<'a>(key: &str, value: &'a str) -> &'a str {
-    if security::is_secret(key) && !value.is_empty() {
+    let may_hold_one = key == "tieredStoreUrl" && value.contains(['@', '?', '#']);
+    if may_hold_one || security::is_secret(key) && !value.is_empty() {
         security::HIDDEN
     } else {
         value

@@ -37,6 +37,7 @@ macro_rules! settings {
 
 mod apache;
 pub mod broker;
+pub(crate) mod bucket_url;
 pub mod controller;
 pub(crate) mod encoding;
 pub mod keys;

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use super::bucket_url::BucketUrl;
 use super::rows;
 
 /// The longest value. With it, all keys together fit a settings file.
@@ -54,6 +55,12 @@ pub(crate) fn check(key: &str, value: &str) -> Result<(), String> {
         }
         "defaultMessageRequestMode" if !["PULL", "POP"].contains(&&*value.to_uppercase()) => "PULL or POP is expected",
         "diskSpaceEnoughBytes" if number.is_none() && value != "auto" => "a number of bytes or `auto` is expected",
+        "tieredStoreUrl" => return BucketUrl::parse(value).map(drop).map_err(str::to_owned),
+        "tieredStoreRegion"
+            if value.is_empty() || !value.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) =>
+        {
+            "letters, digits, `-` and `_` are expected"
+        }
         "sessionThreads" if !is_thread_count(value) => THREAD_COUNT,
         _ => return super::security::check_value(key, value),
     };

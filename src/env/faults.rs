@@ -375,6 +375,18 @@ pub enum Canary {
     RemainingSkipsTimers,
     /// A replacement drains the old broker without opening the topics at the new one.
     MoveOpensNothing,
+    /// Retention deletes segments that the bucket does not have.
+    UnpackedSegmentsDeleted,
+    /// Ranges and backups take the log up to its end, confirmed or not.
+    UnconfirmedUploaded,
+    /// A pull that the bucket fails is told that its messages have expired.
+    BucketFailureMovesOffset,
+    /// Dropped objects are deleted although kept backups need them.
+    ObjectsDeletedEarly,
+    /// A backup takes the offsets after the log's end.
+    BackupOffsetsLate,
+    /// A broker's start waits until the bucket responds.
+    StartWaitsForBucket,
 }
 
 /// The planted bugs of an environment, for rules that have no doors. In the shipped build it says no to everything.

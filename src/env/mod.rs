@@ -4,6 +4,7 @@
 //! The simulator hands down another one, so the same source runs over TCP and in simulated clusters. [`LogLimit`] keeps
 //! what is written to the log within bounds.
 
+mod bucket;
 mod clock;
 mod descriptors;
 mod dial;
@@ -22,6 +23,10 @@ mod rng;
 
 use std::sync::Arc;
 
+#[cfg(feature = "sim")]
+pub use bucket::{Bucket, BucketCall, BucketError, Listed};
+#[cfg(not(feature = "sim"))]
+pub(crate) use bucket::{Bucket, BucketCall, BucketError, Listed};
 pub use clock::{Clock, Millis};
 pub(crate) use descriptors::{Descriptors, QueueDescriptors, SocketUse};
 pub(crate) use disk::offload;
@@ -50,6 +55,8 @@ pub struct Env {
     /// Random numbers of this node.
     pub rng: Arc<dyn Rng>,
     faults: Option<Arc<dyn Faults>>,
+    /// Stands in for the server that `tieredStoreUrl` names.
+    bucket: Option<Arc<dyn Bucket>>,
     /// What fails at present. Each broker has a list of its own.
     pub(crate) failures: Failures,
     descriptors: Arc<Descriptors>,
@@ -67,6 +74,7 @@ impl Env {
             disk,
             rng,
             faults: None,
+            bucket: None,
             failures: Failures::default(),
             descriptors: Descriptors::new(|| usize::MAX),
             names: Arc::default(),
@@ -89,6 +97,17 @@ impl Env {
     pub fn with_faults(mut self, faults: Arc<dyn Faults>) -> Self {
         self.faults = Some(faults);
         self
+    }
+
+    /// The same environment with a bucket in place of any S3 server.
+    #[cfg(feature = "sim")]
+    pub fn with_bucket(mut self, bucket: Arc<dyn Bucket>) -> Self {
+        self.bucket = Some(bucket);
+        self
+    }
+
+    pub(crate) fn bucket(&self) -> Option<Arc<dyn Bucket>> {
+        self.bucket.clone()
     }
 
     /// The same environment with an empty list of failures, for one of several brokers in a process.

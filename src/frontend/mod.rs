@@ -12,9 +12,11 @@ use std::time::Duration;
 use crate::access::shown;
 use crate::actors::broker::handle::RoleHandle;
 use crate::actors::broker::role::RoleOwner;
+use crate::actors::broker::tier::TierParts;
 use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::{HalfMessages, TransactionHandle};
 use crate::actors::log_maintenance::MaintenanceHandle;
+use crate::actors::state::tier::TierHandle;
 use crate::actors::state::{lock, Log, LongPolls, Node, Peers, Replication, Tables};
 use crate::env::{ConnectionId, LogLimit};
 use crate::net::{Budget, ConnectionHandle};
@@ -42,6 +44,7 @@ pub(crate) struct Backend {
     pub timer: Arc<TimerStatus>,
     pub transactions: TransactionHandle,
     pub maintenance: MaintenanceHandle,
+    pub tier: TierHandle,
     pub role: RoleHandle,
     /// The connections of the remoting protocol.
     remoting: Arc<remoting::Connections>,
@@ -69,6 +72,7 @@ impl Backend {
             timer: Arc::default(),
             transactions: TransactionHandle::default(),
             maintenance: MaintenanceHandle::default(),
+            tier: TierHandle::default(),
             role: RoleHandle::default(),
             peers: Peers::new(vec![Arc::clone(&remoting) as _, Arc::clone(&grpc) as _]),
             grpc,
@@ -105,6 +109,12 @@ impl Backend {
     pub(crate) fn status(&self) -> Status<'_> {
         let Backend { node, log, tables, replication, long_polls, half_messages, timer, .. } = self;
         Status { node, log, tables, replication, long_polls, half_messages, timer }
+    }
+
+    /// The parts that tiered storage uses.
+    pub(crate) fn tier_parts(&self) -> TierParts {
+        let Backend { node, log, tables, replication, .. } = self;
+        TierParts { node: node.clone(), log: log.clone(), tables: tables.clone(), replication: replication.clone() }
     }
 
     /// The parts that report on groups.

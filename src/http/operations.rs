@@ -10,7 +10,7 @@ use clap::Args;
 use super::data::JsonArray;
 use super::operation::Operation;
 use super::parameters::JSON;
-use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats};
+use crate::admin::brokers::{controllers, drain, health, list, orders, promote, settings, stats, tier};
 use crate::admin::definition::{self, ApplyArgs, Definition, Secrets};
 use crate::admin::messages::records::Message;
 use crate::admin::messages::saved::{decode_body, properties_of, Content};
@@ -38,6 +38,7 @@ pub(super) static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| vec![
     Operation::planned("POST /brokers/{name}/init", "broker init", "Give a new master the topics, groups and users of another broker", |cluster, args| moving::init::init(cluster, args, Secrets::default())),
     Operation::planned("POST /brokers/{name}/replace", "broker replace", "Plan the replacement of a broker, or take its next step", |cluster, ReplaceStep { args, plan }| moving::replace::step(cluster, args, plan)),
     Operation::new("GET /brokers/{name}/remaining", "broker remaining", "Show what a drained broker still has to deliver", async |cluster, args| moving::remaining::remaining(&cluster, &args).await),
+    Operation::new("GET /tier", "tier status", "Show each master's bytes in its bucket, and the age of its backup", tier::status),
     Operation::new("GET /definition", "cluster export", "Return the topics, groups and users' rights as the text of a file", definition::export::export),
     Operation::planned("POST /definition", "cluster apply", "Make the topics, groups and users' rights as a file says", async |cluster, ApplyText { definition, args }| {
         definition::apply(cluster, Definition::parse("`definition`", definition.as_bytes())?, args, Secrets::default()).await

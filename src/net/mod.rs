@@ -14,6 +14,8 @@ mod output;
 mod prefixed;
 mod remote;
 mod room;
+#[cfg(feature = "tokio")]
+pub(crate) mod s3;
 mod session;
 mod threads;
 pub(crate) mod tls;

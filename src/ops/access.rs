@@ -91,6 +91,7 @@ async fn listed_record(log: &Log, lane: &Lane, offset: i64) -> Result<Vec<u8>, B
         Err(error) if error.is_cold() => lane.run(move || read(Wait::ForDevice)).await,
         record => record,
     };
+    let record = log.or_from_bucket(lane, record).await;
     record.map_err(|error| if matches!(error, StoreError::NoRecord { .. }) { missing } else { store_failure(&error) })
 }
 

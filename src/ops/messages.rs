@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::admin::runtime::earliest_store_time;
 use crate::actors::state::{store_failure, Lane, Log};
 use crate::broker::BrokerError;
 use crate::proto::PhysicalOffset;
@@ -25,6 +26,15 @@ pub(crate) fn by_unique_key(
     found(log.store.query_by_key(&KeyQuery { max: UNIQUE_KEY_RECORDS_MAX, ..*query }, records))
 }
 
+/// For the remark of a query that found nothing, if the bucket has messages that it has not looked at.
+pub(crate) fn reach_of_keys(log: &Log) -> Option<String> {
+    log.store
+        .tier
+        .catalog(|catalog| catalog.ranges.front().filter(|oldest| oldest.from < log.store.min().0).map(drop))??;
+    let minutes = log.store.env.clock.now().since(earliest_store_time(&log.store)?) / 60_000;
+    Some(format!("; keys are indexed only in the local log, which goes back {minutes} minutes"))
+}
+
 fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerError> {
     let answer = answer.map_err(|error| store_failure(&error))?;
     (answer.records > 0).then_some(answer).ok_or(BrokerError::NoMessageByKey)
@@ -46,7 +56,7 @@ pub(crate) async fn record_at(
         }
         read => read.map(|()| record),
     };
-    read.map_err(|error| match error {
+    log.or_from_bucket(lane, read).await.map_err(|error| match error {
         StoreError::NoRecord { .. } => missing,
         error => store_failure(&error),
     })

@@ -99,15 +99,15 @@ fn check(tables: &Tables, group: &str, topic: &str, queue: (i32, Option<i64>), o
 }
 
 /// The messages of a queue from the group's offset on, or all if it has none.
-pub(crate) fn owed(offsets: &OffsetTable, group: &str, queue: &ConsumeQueue) -> Range<u64> {
+pub(crate) fn owed(store: &Store, offsets: &OffsetTable, group: &str, queue: &ConsumeQueue) -> Range<u64> {
     let committed = offsets.committed_offset(group, queue.topic(), queue.id() as i32).unwrap_or(0);
-    (committed as u64).max(queue.min().0)..queue.max().0
+    (committed as u64).max(store.oldest(queue).0)..queue.max().0
 }
 
 /// The queues that a topic has lost before the group had finished them.
 pub(crate) fn owed_in_removed_queues(store: &Store, offsets: &OffsetTable, group: &str, topic: &TopicView) -> Vec<i32> {
     let is_owed =
-        |id: i32| store.queue(topic.name(), id as u32).is_some_and(|it| !owed(offsets, group, &it).is_empty());
+        |id: i32| store.queue(topic.name(), id as u32).is_some_and(|it| !owed(store, offsets, group, &it).is_empty());
     offsets
         .offsets(group, topic.name())
         .map(|(id, _)| id)
@@ -122,23 +122,29 @@ pub(crate) fn max(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
 
 /// The offset of the oldest message.
 pub(crate) fn min(log: &Log, topic: &str, queue_id: i32) -> QueueOffset {
-    log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| queue.min())
+    log.queue(topic, queue_id).map_or(QueueOffset(0), |queue| log.store.oldest(&queue))
 }
 
 /// The offset of the message stored at `time`, or of its neighbour on the side of `boundary`.
-pub(crate) fn at_time(
+pub(crate) async fn at_time(
     log: &Log,
+    lane: &Lane,
     topic: &str,
     queue_id: i32,
     time: Millis,
     boundary: Boundary,
 ) -> Result<QueueOffset, BrokerError> {
     let Some(queue) = log.queue(topic, queue_id) else { return Ok(QueueOffset(0)) };
-    log.store.offset_by_time(&queue, time, boundary).map_err(|error| store_failure(&error))
+    log.offset_by_time(lane, &queue, time, boundary).await.map_err(|error| store_failure(&error))
 }
 
 /// When the oldest message of a queue was stored.
-pub(crate) fn earliest_store_time(log: &Log, topic: &str, queue_id: i32) -> Result<Option<Millis>, BrokerError> {
+pub(crate) async fn earliest_store_time(
+    log: &Log,
+    lane: &Lane,
+    topic: &str,
+    queue_id: i32,
+) -> Result<Option<Millis>, BrokerError> {
     let Some(queue) = log.queue(topic, queue_id) else { return Ok(None) };
-    log.store.earliest_store_time(&queue).map_err(|error| store_failure(&error))
+    log.earliest_store_time(lane, &queue).await.map_err(|error| store_failure(&error))
 }

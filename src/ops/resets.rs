@@ -115,8 +115,7 @@ impl Reset<'_> {
             Target::Offset(offset) => ResetRequest::Offset(offset),
             Target::Latest => ResetRequest::Latest,
             Target::Time(time) => {
-                let (log, topic) = (Arc::clone(log), self.topic.to_owned());
-                let found = lane.run(move || offsets::at_time(&log, &topic, queue_id, time, Boundary::Lower)).await?;
+                let found = offsets::at_time(log, lane, self.topic, queue_id, time, Boundary::Lower).await?;
                 ResetRequest::AtTime { found: found.0 as i64 }
             }
         };

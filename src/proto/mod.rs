@@ -14,6 +14,7 @@ pub mod message;
 pub mod pages;
 pub(crate) mod proxy;
 pub mod remoting;
+pub(crate) mod tier;
 mod units;
 mod words;
 

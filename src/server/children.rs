@@ -12,11 +12,13 @@ use crate::actors::broker::registration::{Registrar, RegistrarArguments};
 use crate::actors::broker::role::promotion::{PromotionActor, PromotionArguments};
 use crate::actors::broker::role::RoleOwner;
 use crate::actors::broker::slave_sync::{MetadataSync, MetadataSyncArguments};
+use crate::actors::broker::tier::TierActor;
 use crate::actors::broker::timed::{TimerActor, TimerArguments};
 use crate::actors::broker::transaction_checker::{TransactionArguments, TransactionChecker};
 use crate::actors::settings_file::SettingsFile;
 use crate::actors::state::{NotApplied, Saved};
 use crate::frontend::Backend;
+use crate::store::tier::Follower;
 
 /// The files that the `MetadataFlusher` saves.
 pub(super) struct TableFiles {
@@ -116,8 +118,15 @@ impl Children {
         self.owner.promotion.spawn(PromotionActor, arguments, supervisor()).await
     }
 
+    /// The last writer. A store that has nothing to do with a bucket needs none.
+    pub(super) async fn start_tier(&self, follower: Follower) -> Result<(), SpawnErr> {
+        let arguments = (self.backend.tier_parts(), follower, self.backend.maintenance.clone());
+        self.backend.tier.spawn(TierActor, arguments, self.supervisor.clone()).await
+    }
+
     /// Stops the writers, saves the tables and completes the index. The error is the first thing that was not saved.
     pub(super) async fn stop(&self) -> Result<(), NotApplied> {
+        let _ = self.backend.tier.stop().await;
         // What it could not save is read from the log at the next start.
         let _ = self.backend.transactions.stop().await;
         let _ = self.backend.tables.ledgers.stop().await;

@@ -10,9 +10,12 @@ mod modules;
 mod opening;
 mod probe;
 pub(crate) mod replication;
+#[cfg(feature = "operations")]
+pub(crate) mod restore;
 mod run;
 mod runs;
 mod security;
+mod tier;
 
 pub use broker::BrokerHandle;
 pub use embedded::Embedded;

@@ -49,6 +49,18 @@ pub(super) enum Start {
     LeftBehind(PhysicalOffset),
 }
 
+/// Such a store lacks a part of its log or its tables.
+pub(super) fn refuse_unfinished_restore(env: &Env, config: &BrokerConfig) -> Result<()> {
+    let root = Path::new(&config.store_path_root_dir);
+    let is_unfinished = env.disk.exists(&paths::restoring(root));
+    anyhow::ensure!(
+        !is_unfinished,
+        "the restore into {} was not finished: empty it, and restore again",
+        root.display()
+    );
+    Ok(())
+}
+
 /// Reads the tables and recovers the store of the broker that clients reach at `advertised`.
 pub(super) async fn open(
     env: &Env,

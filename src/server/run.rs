@@ -13,7 +13,7 @@ use super::children::{Children, TableFiles};
 use super::identity::{ha_port, role_of, OwnHosts};
 use super::opening::Start;
 use super::replication::{OpenedReplication, RunningReplication};
-use super::{membership, modules, opening};
+use super::{membership, modules, opening, tier};
 use crate::actors::broker::delayed;
 use crate::actors::broker::failover_agent::member_file::MemberFile;
 use crate::actors::broker::failover_agent::{AgentHandle, FailoverAgent, Parts};
@@ -25,6 +25,7 @@ use crate::actors::ha::SlaveAuthentication;
 use crate::actors::log_maintenance::{LogMaintenance, MaintenanceArguments};
 use crate::actors::log_writer::LogWriterHandle;
 use crate::actors::state::options::{boot_options, disk_guard, group_rules, topic_rules, writer_options};
+use crate::actors::state::tier::Tier;
 use crate::actors::state::{
     as_written, LoadedTables, Log, Node, NodeArguments, Protection, Replication, Settings, Tables,
 };
@@ -71,6 +72,8 @@ impl Run {
         let (env, address, advertised) = (&setup.env.with_own_failures(), *address, *advertised);
         let (modules, protection) =
             (modules::load(&*env.disk, &settings.config.filter_modules_dir)?, setup.protection.clone());
+        opening::refuse_unfinished_restore(env, &settings.config)?;
+        let objects = tier::open_objects(env, &settings)?;
         let (file, stage) = membership::settle(env, &mut settings).await?;
         let is_member = membership::is_member(stage);
         if !is_member {
@@ -101,6 +104,8 @@ impl Run {
             _ => opening::open(env, config, advertised, start).await?,
         };
         let (files, Opened { store, mut writer, dispatcher, .. }) = opened;
+        let follower = tier::open_catalog(env, &settings, &mut writer, !role.is_slave()).await?;
+        let bucket = objects.map(|objects| Tier::new(env, &store, objects, extra.tiered_store_url.trim()));
         protection.access.add_configured_users(&settings.access).await?;
         if role.is_slave() {
             PromotionRecord::of(env, config).remove().await?;
@@ -163,6 +168,9 @@ impl Run {
             failover: setup.failover.clone(),
         });
         let (log, tables) = (Log::new(&node, store, writer), Tables::new(&node, loaded));
+        if let Some(bucket) = bucket {
+            log.tier.get_or_init(|| bucket);
+        }
         let known = Replication::new(&node, replication.ha.clone(), replication.replica.clone(), files.replica_group);
         let backend = Backend::new(node, log, tables, known);
         backend.maintenance.bind(maintenance);
@@ -184,6 +192,9 @@ impl Run {
             master.open(!backend.node.role.is_fenced());
         }
         children.start_writers(files.delays.0).await?;
+        if let Some(follower) = follower {
+            children.start_tier(follower).await?;
+        }
 
         Ok((Run { backend, children, replication, agent: AgentHandle::default(), root }, file))
     }

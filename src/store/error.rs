@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::index::IndexError;
-use crate::proto::PhysicalOffset;
+use crate::proto::{PhysicalOffset, QueueOffset};
 
 /// Whether an error says that there is no space: on the disk, or within a quota.
 pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
@@ -227,6 +227,22 @@ pub enum StoreError {
         /// The position asked for.
         at: PhysicalOffset,
     },
+    /// The message has left the local log, and has to be loaded from the bucket first.
+    #[error("message {} of queue {queue_id} of topic {topic} is being loaded from the bucket; try again", .offset.0)]
+    InBucket {
+        /// The topic.
+        topic: Arc<str>,
+        /// The queue.
+        queue_id: u32,
+        /// The first offset that the read needs.
+        offset: QueueOffset,
+    },
+    /// The message has left the local log, and the bucket does not give it at present.
+    #[error("cannot read from the bucket: {what}")]
+    Bucket {
+        /// Why not.
+        what: Arc<str>,
+    },
     /// The disk refused to read or to write.
     #[error("cannot {action}: {error}")]
     Io {
@@ -248,7 +264,12 @@ impl StoreError {
 
     /// Whether the same request may succeed later without anybody changing it.
     pub fn retryable(&self) -> bool {
-        matches!(self, StoreError::Refused { refusal: Refusal::DiskFull | Refusal::NoSegment, .. })
+        matches!(
+            self,
+            StoreError::Refused { refusal: Refusal::DiskFull | Refusal::NoSegment, .. }
+                | StoreError::InBucket { .. }
+                | StoreError::Bucket { .. }
+        )
     }
 }
 

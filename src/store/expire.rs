@@ -10,6 +10,7 @@ use super::handle::Store;
 use super::retention::{local_hour, DiskGuard, Observation, RetentionEffect, Segment};
 use crate::env::{Canary, Millis};
 use crate::proto::body::ExpiredQueues;
+use crate::proto::message::system::is_internal_topic;
 use crate::proto::PhysicalOffset;
 
 impl Store {
@@ -45,7 +46,14 @@ impl Store {
             Some(RetentionEffect::StopWrites(refusal)) => {
                 let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
                 let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
-                self.set_disk_full(Some(format!("{refusal}{or_enough}")));
+                let waits =
+                    self.tier.has_bucket() && segments.get(1).is_some_and(|next| self.tier.hold() < next.base.0);
+                let waits = if waits {
+                    "; no segment is deleted before the bucket has it, see `metaq tier status`"
+                } else {
+                    ""
+                };
+                self.set_disk_full(Some(format!("{refusal}{or_enough}{waits}")));
             }
             Some(_) if !self.env.canary(Canary::FullForEver) => self.set_disk_full(None),
             _ => {}
@@ -72,7 +80,12 @@ impl Store {
 
     /// Queues that had messages and have no record left: a copy of the log does not tell how their numbers go on.
     pub fn expired_queues(&self) -> ExpiredQueues {
-        let (mut expired, log_min) = (ExpiredQueues::default(), self.log.min());
+        self.queues_below(self.log.min())
+    }
+
+    /// The same for a log that begins at `log_min`.
+    pub(crate) fn queues_below(&self, log_min: u64) -> ExpiredQueues {
+        let mut expired = ExpiredQueues::default();
         for queue in self.queues.all() {
             let extent = queue.extent();
             if extent.next > 0 && extent.last_end <= log_min {
@@ -123,8 +136,21 @@ impl Store {
             true => u64::MAX,
             false => self.kept_from(),
         };
-        let oldest = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= deletable.min(pinned));
-        let Some(oldest) = oldest else { return Ok(()) };
+        let packed = if self.env.canary(Canary::UnpackedSegmentsDeleted) { u64::MAX } else { self.tier.hold() };
+        let limit = deletable.min(pinned).min(packed);
+        let Some(oldest) = segments.first().filter(|oldest| segments.len() > 1 && oldest.end() <= limit) else {
+            return Ok(());
+        };
+        if self.tier.has_bucket() {
+            // First, so that a reader who misses a record knows that the bucket has it.
+            for queue in
+                self.queues.all().iter().filter(|queue| !queue.is_deleted() && !is_internal_topic(queue.topic()))
+            {
+                queue.raise_min(
+                    self.first_at_or_above(queue, oldest.end()).map_err(StoreError::io("read a consume queue"))?,
+                );
+            }
+        }
         // Readers finish in the open file. One that cannot be opened is removed all the same.
         let _ = oldest.pin();
         match self.env.disk.remove_file(oldest.path()) {
@@ -145,8 +171,7 @@ impl Store {
     fn correct_queues(&self) -> io::Result<()> {
         for queue in &self.queues.all() {
             if !queue.is_deleted() {
-                let (min, max) = (queue.min().0, queue.max().0);
-                let min = first_living(min, max, self.log.min(), |number| queue.entry(&self.files, number))?;
+                let (min, max) = (self.first_at_or_above(queue, self.log.min())?, queue.max().0);
                 let of_file = self.files.file_size() / CQ_UNIT_SIZE as u64;
                 let is_hasty = self.env.canary(Canary::QueueFileExpiresEarly);
                 queue.raise_min(if is_hasty { min.next_multiple_of(of_file).min(max) } else { min });
@@ -154,6 +179,10 @@ impl Store {
             }
         }
         Ok(())
+    }
+
+    fn first_at_or_above(&self, queue: &ConsumeQueue, position: u64) -> io::Result<u64> {
+        first_living(queue.min().0, queue.max().0, position, |number| queue.entry(&self.files, number))
     }
 
     /// Deletes the files that end at or below the queue's minimum, but never the last one: it keeps the numbers going.

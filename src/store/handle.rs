@@ -17,6 +17,7 @@ use super::preload::Preload;
 use super::queues::Queues;
 use super::seldom::Seldom;
 use super::state::WriteState;
+use super::tier::Tiering;
 use super::{derive, paths};
 use crate::env::{Env, FileLock};
 use crate::proto::controller::Fitness;
@@ -52,6 +53,7 @@ pub struct Store {
     pub(crate) unwanted: AtomicU64,
     /// What else keeps expired segments.
     pub(crate) holds: Holds,
+    pub(crate) tier: Tiering,
     /// The disk refused the space for a segment; for the next pass of retention.
     pub(crate) no_space: AtomicBool,
     /// See [`Store::await_successor`].

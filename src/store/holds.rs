@@ -140,7 +140,8 @@ impl Store {
 
     /// The position of the oldest message within its topic's reserve time, of the topics that ask for more than `usual_ms`.
     fn reserved_from(&self, now: Millis, usual_ms: i64) -> Option<PhysicalOffset> {
-        let topics = self.holds.promises.get()?.reserve_times();
+        // With a bucket, that keeps them.
+        let topics = self.holds.promises.get().filter(|_| self.tier.catalog(|_| ()).is_none())?.reserve_times();
         let mut from = None;
         for (topic, reserve_ms) in topics.into_iter().filter(|(_, reserve_ms)| *reserve_ms > usual_ms) {
             for queue in self.queues_of(&topic) {

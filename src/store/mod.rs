@@ -51,6 +51,7 @@ mod segment;
 mod seldom;
 pub mod snapshot;
 mod state;
+pub(crate) mod tier;
 mod time_search;
 pub mod timer;
 mod transfer;

@@ -56,6 +56,11 @@ pub fn abort(root: &Path) -> PathBuf {
     root.join("abort")
 }
 
+/// The marker that stands until a restore is finished.
+pub fn restoring(root: &Path) -> PathBuf {
+    root.join("restoring")
+}
+
 /// The file that carries the lock.
 pub fn lock(root: &Path) -> PathBuf {
     root.join("lock")

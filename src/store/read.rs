@@ -143,7 +143,30 @@ impl Store {
     }
 
     /// [`Store::read`], which also says whether records may have come from the device: see [`Store::preload_job`].
+    #[inline]
     pub(crate) fn read_as(
+        &self,
+        wait: Wait,
+        queue: &ConsumeQueue,
+        from: QueueOffset,
+        limits: &ReadLimits,
+        filter: &mut dyn MessageFilter,
+        out: &mut Vec<u8>,
+    ) -> Result<(ReadOutcome, bool), StoreError> {
+        let start = out.len();
+        let read = self.read_local(wait, queue, from, limits, filter, out);
+        if !self.tier.has_bucket() {
+            return read;
+        }
+        // Only now: a read that retention has overtaken may have passed over records.
+        if from < queue.min() {
+            out.truncate(start);
+            return self.read_below_min(queue, from, limits, filter, out);
+        }
+        read.map(|(outcome, is_from_device)| (ReadOutcome { min: self.oldest(queue), ..outcome }, is_from_device))
+    }
+
+    fn read_local(
         &self,
         wait: Wait,
         queue: &ConsumeQueue,

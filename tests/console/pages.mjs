@@ -337,3 +337,19 @@ describe("pages", () => {
     }
   }, { width: 400 });
 });
+
+describe("a broker with a bucket", () => {
+  let metaq;
+
+  before(async () => {
+    metaq = await up({ settings: [`tieredStoreUrl=file://${newDirectory()}`] });
+  });
+  after(() => metaq?.stop());
+
+  inTab("the overview has its bytes and the backup's age", () => metaq, async (tab) => {
+    await metaq.run("tier", "flush");
+    await tab.open("/");
+    await tab.hasTile("Backup age", "0 s");
+    await tab.sees("In the bucket");
+  });
+});

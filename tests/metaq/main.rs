@@ -46,5 +46,7 @@ mod store_check;
 mod support;
 #[path = "../tidy.rs"]
 mod tidy;
+#[cfg(feature = "tokio")]
+mod tier;
 mod vectors;
 mod wire;

@@ -17,6 +17,7 @@ pub(crate) mod registration;
 mod restore;
 pub(crate) mod role;
 pub(crate) mod slave_sync;
+pub(crate) mod tier;
 pub(crate) mod timed;
 pub(crate) mod transaction_checker;
 

@@ -255,9 +255,11 @@ impl Following {
             };
             let (state, pause) = match &end {
                 End::Refused(why) => (FollowState::Refusing(why.clone()), REFUSED_AGAIN_AFTER),
-                End::Replicate(error @ (ReplicateError::Damaged { .. } | ReplicateError::FileSize { .. })) => {
-                    (FollowState::Refusing(error.to_string()), REFUSED_AGAIN_AFTER)
-                }
+                End::Replicate(
+                    error @ (ReplicateError::Damaged { .. }
+                    | ReplicateError::FileSize { .. }
+                    | ReplicateError::NeedsBucket),
+                ) => (FollowState::Refusing(error.to_string()), REFUSED_AGAIN_AFTER),
                 // The master may be in its promotion, and sends wait for this slave.
                 _ if self.followed.is_some() => {
                     let waited = Duration::from_millis(self.now().since(began));

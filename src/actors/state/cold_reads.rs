@@ -30,6 +30,8 @@ pub(crate) struct Lane {
     disk: Arc<dyn Disk>,
     readers: Arc<Semaphore>,
     own: Arc<Semaphore>,
+    /// Its turns at the bucket. They are apart, so that no local read waits for one.
+    pub(super) fetches: Arc<Semaphore>,
     /// The broker's memory for unwritten responses.
     responses: Option<Arc<Gauge>>,
 }
@@ -43,7 +45,13 @@ impl ColdReads {
     pub(crate) fn lane(&self, responses: Option<Arc<Gauge>>) -> Lane {
         let width = if self.env.canary(Canary::ColdReadsUnfair) { Semaphore::MAX_PERMITS } else { LANE_WIDTH };
         let (disk, readers) = (Arc::clone(&self.env.disk), Arc::clone(&self.readers));
-        Lane { disk, readers, own: Arc::new(Semaphore::new(width)), responses }
+        Lane {
+            disk,
+            readers,
+            own: Arc::new(Semaphore::new(width)),
+            fetches: Arc::new(Semaphore::new(LANE_WIDTH)),
+            responses,
+        }
     }
 }
 

@@ -1,9 +1,10 @@
 //! The commit log and its queues, as the rest of a broker uses them.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::cold_reads::ColdReads;
+use super::tier::Tier;
 use super::Node;
 use crate::actors::log_writer::{Durability, LogWriterHandle};
 use crate::broker::flow::SessionFlow;
@@ -23,6 +24,8 @@ pub(crate) struct Log {
     /// This slave's master reports where its log ended when it deleted a topic. An Apache master does not.
     pub knows_deletions: Arc<AtomicBool>,
     pub cold_reads: ColdReads,
+    /// Set at the start, if the broker has a bucket.
+    pub tier: OnceLock<Arc<Tier>>,
     pub(super) node: Arc<Node>,
 }
 
@@ -33,6 +36,7 @@ impl Log {
             writer,
             knows_deletions: Arc::default(),
             cold_reads: ColdReads::new(&node.env),
+            tier: OnceLock::new(),
             node: Arc::clone(node),
         })
     }
@@ -105,6 +109,7 @@ pub fn store_failure(error: &StoreError) -> BrokerError {
         StoreError::Refused { .. } => BrokerError::ServiceNotAvailable { disk: what },
         // The request was on its way while its topic was deleted: clients ask for the route again on this code.
         StoreError::QueueDeleted { topic, .. } => BrokerError::TopicNotExist { topic: topic.to_string() },
+        StoreError::InBucket { .. } | StoreError::Bucket { .. } => BrokerError::BucketBusy { what },
         _ => BrokerError::StoreFailed { what },
     }
 }

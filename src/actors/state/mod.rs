@@ -25,6 +25,7 @@ mod replication;
 mod saved;
 mod settings;
 mod tables;
+pub(crate) mod tier;
 
 pub(crate) use super::locking::lock;
 pub(crate) use cold_reads::Lane;

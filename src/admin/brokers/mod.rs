@@ -15,6 +15,7 @@ mod seats;
 pub mod settings;
 pub mod stats;
 pub mod target;
+pub mod tier;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

@@ -6,6 +6,7 @@ use super::{survey, Broker, SyncState};
 use crate::admin::record::known_time;
 use crate::admin::text::{size, span};
 use crate::admin::{record, Cluster, NoArgs};
+use crate::broker::admin::health::{TIER_BACKUP_AGE, TIER_BYTES};
 use crate::env::Millis;
 
 record! {
@@ -38,6 +39,10 @@ record! {
     index_behind_bytes: Option<i64>, "INDEX BEHIND";
     waiting_pulls: Option<i64>, "LONG POLLS";
     oldest: Option<Millis>, "OLDEST";
+    /// With a bucket: the bytes there.
+    tier_bytes: Option<i64>, "";
+    /// At a master that writes to a bucket: how long ago a backup last held everything.
+    backup_age_millis: Option<i64>, "";
 }
 
 pub async fn stats(cluster: Cluster, _: NoArgs) -> Result<Vec<BrokerStats>> {
@@ -76,5 +81,7 @@ fn stats_of(broker: &Broker, all: &[Broker], now: Millis) -> BrokerStats {
         index_behind_bytes: whole("dispatchBehindBytes"),
         waiting_pulls: whole("parkedPulls"),
         oldest: whole("earliestMessageTimeStamp").and_then(known_time),
+        tier_bytes: whole(TIER_BYTES),
+        backup_age_millis: whole(TIER_BACKUP_AGE),
     }
 }

@@ -13,6 +13,10 @@ pub(crate) const KNOWN_SLAVES: &str = "haKnownSlaves";
 /// With `diskSpaceEnoughBytes`: the free bytes of the log's disk as a multiple of it. From 1 on, no disk ratio applies.
 pub(crate) const FREE_OF_ENOUGH: &str = "commitLogDiskFreeOfEnough";
 
+/// With a bucket: the bytes there. At a master that writes to it also how many ms ago a backup last held everything.
+pub(crate) const TIER_BYTES: &str = "tierBytes";
+pub(crate) const TIER_BACKUP_AGE: &str = "tierBackupAgeMillis";
+
 /// What a broker knows to be wrong with itself.
 #[derive(Debug, Default)]
 pub(crate) struct Health {

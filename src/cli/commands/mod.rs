@@ -13,6 +13,7 @@ pub mod offset;
 pub mod send;
 pub mod store;
 pub mod tail;
+pub mod tier;
 pub mod topic;
 pub mod txn;
 pub mod user;

@@ -14,6 +14,7 @@ mod reports;
 mod servers;
 mod statistics;
 mod tables;
+mod tier;
 mod topics;
 mod transactions;
 mod users;

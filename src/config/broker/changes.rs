@@ -189,7 +189,10 @@ fn set<T: Table>(table: &mut T, key: &str, value: &str) -> Result<Option<T>, Set
 }
 
 fn is_about_security(key: &str) -> bool {
-    security::default_of(key).is_some() || key == "metricsPlainText"
+    // These say where the messages go, and whether a copy of the store may delete them.
+    let bucket = ["Url", "PathStyle", "Region", "TrustCertPath", "CredentialsFile", "ReadOnly"];
+    let is_about_bucket = key.strip_prefix("tieredStore").is_some_and(|rest| bucket.contains(&rest));
+    security::default_of(key).is_some() || key == "metricsPlainText" || is_about_bucket
 }
 
 /// Whether the pair only repeats a security setting, as tools do that send a whole file. A secret never counts: the response

@@ -117,6 +117,28 @@ settings! {
 
     /// With failover, this broker copies the log, but never joins the in-sync set and is never elected.
     async_learner: bool = false;
+    /// The bucket for old messages and backups: `https://HOST/BUCKET/PREFIX`, `http://…` or `file:///FOLDER`. Empty: none.
+    /// `forget` gives up the bucket that the store had. metaq only.
+    tiered_store_url: String = String::new();
+    /// The first part of the URL's path names the bucket. If false, its host does. metaq only.
+    tiered_store_path_style: bool = true;
+    /// The region that requests to the bucket are signed for. metaq only.
+    tiered_store_region: String = "us-east-1".to_owned();
+    /// PEM file with the CAs or the certificate of the bucket's server. Without one, the system's CAs are trusted. metaq only.
+    tiered_store_trust_cert_path: String = String::new(), path;
+    /// File with the bucket's key, its secret and an optional session token, a line each. It is read again when it changes.
+    /// Without one, requests are not signed. metaq only.
+    tiered_store_credentials_file: String = String::new(), path;
+    /// Hours that messages stay in the bucket, unless their topic has the attribute `reserve.time`.
+    tiered_store_file_reserved_time: u32 = 72, live;
+    /// Time between two backups, in ms. None is made while nothing changes. metaq only.
+    tiered_backup_interval: u64 = 60_000, live, min(100);
+    /// One backup of each hour stays for this many hours. The newest always does. metaq only.
+    tiered_backup_hours: u32 = 24, live, max(8_760, "a year");
+    /// Memory for what was read from the bucket, in bytes. metaq only.
+    tiered_store_cache_bytes: usize = 64 << 20, min(1);
+    /// For a copy of a store: the broker neither writes nor deletes objects. metaq only.
+    tiered_store_read_only: bool = false;
 }
 
 impl ExtraConfig {

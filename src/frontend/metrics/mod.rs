@@ -6,6 +6,7 @@ mod failover;
 mod report;
 mod security;
 mod stopwatch;
+mod tier;
 
 pub(crate) use self::report::Report;
 pub(crate) use self::security::add_security;
@@ -25,6 +26,9 @@ pub(crate) fn add_broker(report: &mut Report, backend: &Backend) {
     broker::add(report, backend);
     if let Some(entrance) = &backend.node.entrance {
         add_security(report, entrance, Some(&backend.node.access.audit));
+    }
+    if let Some(bucket) = backend.log.tier.get() {
+        tier::add(report, &bucket.status());
     }
     if let Some(member) = backend.node.member() {
         failover::add(report, &member.standing());

@@ -82,7 +82,7 @@ fn serve(
     let start = out.len();
     // The header comes first but tells what was found. One is written that is nearly always as long as the right
     // one, so that records go straight behind it and need no copy on the way.
-    let (next, min, max) = pull.expected_offsets();
+    let (next, min, max) = pull.expected_offsets(&backend.log);
     let answer = pull::Answer { code: response::SUCCESS, remark: ReadStatus::Found.name(), next, min, max };
     let frame = begin(out, reply, &Pulled { answer, suggested_broker_id: 0 });
     let body_at = out.len();

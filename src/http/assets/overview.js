@@ -17,7 +17,8 @@ import { heading, POLL_MS, SLOW_POLL_MS } from "./view.js";
  *   memberId: number | null, epoch: number | null, inSync: string | null, isInSync: boolean | null, slaves: number | null,
  *   lag: string | null, version: string | null, state: string}} Broker */
 /** @typedef {{broker: string, id: number, up: string, inPerSecond: number | null, outPerSecond: number | null,
- *   inToday: number | null, outToday: number | null, logBytes: number | null, diskRatio: number | null}} Stats */
+ *   inToday: number | null, outToday: number | null, logBytes: number | null, diskRatio: number | null,
+ *   tierBytes: number | null, backupAgeMillis: number | null}} Stats */
 /** @typedef {Pick<Broker, "broker" | "address" | "state"> & Partial<Broker & Omit<Stats, "id">>} BrokerRow */
 
 const LAGGING_MAX = 5;
@@ -146,6 +147,16 @@ function withHealth(registered, checks) {
   ];
 }
 
+/** The age is that of the master whose backup is furthest behind.
+ * @param {BrokerRow[]} masters Those that have a bucket. */
+function bucketTiles(masters) {
+  const ages = masters.flatMap((row) => row.backupAgeMillis ?? []);
+  return masters.length === 0 ? [] : [
+    tile("In the bucket", bytes(sum(masters, (row) => row.tierBytes ?? 0))),
+    tile("Backup age", ages.length ? t("{0} s", number(Math.max(...ages) / 1000)) : "–"),
+  ];
+}
+
 /** @param {BrokerRow[]} rows */
 function summary(rows) {
   const up = rows.filter(({ state }) => state === "up");
@@ -157,6 +168,7 @@ function summary(rows) {
     tile("Messages in today", known(number(sum(masters, (row) => row.inToday ?? 0)))),
     tile("Messages out today", known(number(sum(up, (row) => row.outToday ?? 0)))),
     tile("Commit logs", known(bytes(sum(masters, (row) => row.logBytes ?? 0)))),
+    ...bucketTiles(masters.filter((row) => typeof row.tierBytes === "number")),
   ];
 }
 

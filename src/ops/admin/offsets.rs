@@ -27,7 +27,7 @@ pub(crate) fn correction_offsets(
     let mut smallest: BTreeMap<i32, i64> = BTreeMap::new();
     for group in offsets.groups_of(topic).filter(|group| !filtered(group)) {
         for (queue, offset) in offsets.offsets(group, topic) {
-            let min = store.queue(topic, queue as u32).map_or(0, |queue| queue.min().0 as i64);
+            let min = store.queue(topic, queue as u32).map_or(0, |queue| store.oldest(&queue).0 as i64);
             if offset >= min {
                 smallest.entry(queue).and_modify(|known| *known = offset.min(*known)).or_insert(offset);
             }

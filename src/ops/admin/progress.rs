@@ -16,6 +16,7 @@ use crate::proto::body::{ConsumeStats, MessageQueue};
 use crate::proto::QueueOffset;
 use crate::store::{ConsumeQueue, Store};
 
+use super::runtime::earliest_store_time;
 use super::unreadable;
 use crate::actors::state::Tables;
 use crate::broker::admin::statistics::Statistics;
@@ -112,7 +113,8 @@ impl Progress {
     ) -> impl Iterator<Item = (QueueProgress, Option<Arc<ConsumeQueue>>)> + 'a {
         self.rows(self.topic.read_queues()).map(|(id, &(committed, pulled))| {
             let stored = store.queue(self.topic.name(), id as u32);
-            let (begin, end) = stored.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+            let (begin, end) =
+                stored.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
             let open = self.oldest.get(&id);
             let (oldest, is_shared) = (begin.max(*open.unwrap_or(&committed)), open.is_some());
             (
@@ -193,7 +195,7 @@ pub(crate) fn progress_of(tables: &Tables, store: &Store, group: &str, wanted: W
         all.extend(topics.map(|topic| Progress::of(topic, group, &offsets)));
         let received = offsets.topics_of(group).flat_map(|topic| received_topics(tables, group, topic));
         for name in received.map(|(_, name)| name).chain([names::retry_topic(group)]) {
-            let is_owed = store.queues_of(&name).iter().any(|queue| !owed(&offsets, group, queue).is_empty());
+            let is_owed = store.queues_of(&name).iter().any(|queue| !owed(store, &offsets, group, queue).is_empty());
             if is_owed && all.iter().all(|one| **one.topic() != name) {
                 all.extend(tables.topic_directory.get(&name).map(|topic| Progress::of(topic, group, &offsets)));
             }
@@ -281,7 +283,7 @@ pub(crate) fn consume_time_span(
         let queue = store.queue(topic, id as u32);
         let stored = |offset: i64| stored_at(store, queue.as_deref(), offset);
         let time = |offset: i64| stored(offset).map(|time| time.map_or(-1, |time| time.0));
-        let (min, max) = queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+        let (min, max) = queue.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
         let min_time_stamp = time(min)?;
         let waiting_since = stored((*committed).max(min))?;
         body.consume_time_span_set.push(QueueTimeSpan {
@@ -295,13 +297,17 @@ pub(crate) fn consume_time_span(
     Ok(body)
 }
 
-/// When the message `offset` of a queue was stored; nothing if it is not there.
+/// When the message `offset` of a queue was stored; nothing if it is not there. Reports never wait for the bucket, so a
+/// message there counts as being as old as the local log.
 pub(super) fn stored_at(
     store: &Store,
     queue: Option<&ConsumeQueue>,
     offset: i64,
 ) -> Result<Option<Millis>, BrokerError> {
     match (queue, u64::try_from(offset)) {
+        (Some(queue), Ok(offset)) if offset < queue.min().0 && offset >= store.oldest(queue).0 => {
+            Ok(earliest_store_time(store))
+        }
         (Some(queue), Ok(offset)) => store.store_time(queue, QueueOffset(offset)).map_err(unreadable),
         _ => Ok(None),
     }

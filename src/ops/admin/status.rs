@@ -8,7 +8,7 @@ use crate::actors::broker::timed::TimerStatus;
 use crate::actors::broker::transaction_checker::HalfMessages;
 use crate::actors::state::{Log, LongPolls, Node, Replication, Tables};
 use crate::broker::admin::digests;
-use crate::broker::admin::health::Health;
+use crate::broker::admin::health::{Health, TIER_BACKUP_AGE, TIER_BYTES};
 use crate::broker::admin::timers::TIMER_LAST_DUE;
 use crate::broker::timer::record::TIMER_QUEUE;
 use crate::broker::BrokerError;
@@ -51,6 +51,10 @@ impl Status<'_> {
         };
         let mut table = runtime_info(&facts, &log.store, &node.statistics, &self.health());
         table.extend(self.timer.last_due().map(|time| (TIMER_LAST_DUE.to_owned(), time.0.to_string())));
+        if let Some(status) = log.tier.get().map(|tier| tier.status()) {
+            table.insert(TIER_BYTES.to_owned(), status.bytes.to_string());
+            table.extend(status.backup_age_ms.map(|age| (TIER_BACKUP_AGE.to_owned(), age.to_string())));
+        }
         table
     }
 
@@ -94,6 +98,10 @@ impl Status<'_> {
         }
         // No error, even once expired: replicas would stop being ready together, also for clients that do not verify.
         health.warnings.extend(node.entrance.iter().flat_map(|entrance| entrance.expiry().warnings()));
+        // No error: sends and local reads go on, until the disk is full.
+        health.warnings.extend(
+            log.tier.get().iter().flat_map(|tier| tier.errors()).map(|error| format!("tiered storage: {error}")),
+        );
         health.errors.extend(node.env.failures.current());
         health
     }

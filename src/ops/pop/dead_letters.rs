@@ -143,7 +143,7 @@ impl Mover {
         let Mover { node, log, tables, lane, group } = self;
         let Some(queue) = log.queue(&from.topic, from.queue_id) else { return Ok(Copied::Never) };
         let store = Arc::clone(&log.store);
-        let read = lane.run(move || {
+        let read = log.read(lane, move || {
             let mut bytes = Vec::new();
             store.read_one(Wait::ForDevice, &queue, QueueOffset(burial.offset), &mut bytes).map(|read| (read, bytes))
         });

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures::future::{select_ok, FutureExt};
+
 use super::sources::Source;
 use crate::actors::state::{store_failure, Lane, Log, Node};
 use crate::broker::pop::{Number, Offer, Pick, SPAN_MAX};
@@ -16,6 +18,8 @@ use crate::store::{EntryForFilter, MessageFilter, Portion, Presence, ReadLimits,
 
 /// A record of this size shares no response with others: if it is too large for an SDK, the whole response fails.
 const LARGE_BYTES: usize = 1 << 20;
+/// Queues for which one read begins to load a block of the bucket.
+const LOADS_MAX: usize = 4;
 
 /// A subscription. Unlike a pull's, it compares tags as text: a message that only shares a tag's hash would stay open.
 pub(super) struct Subscription {
@@ -68,25 +72,46 @@ pub(super) struct Reading {
 }
 
 impl Reading {
-    /// It goes to a thread that may block if the records are not in the page cache.
+    /// It waits for the bucket only if there is nothing else to deliver.
     pub(super) async fn run(self, node: &Arc<Node>, log: &Arc<Log>, lane: &Lane) -> Result<Vec<Found>, BrokerError> {
-        let found = match self.read(node, log, Wait::Never) {
-            Err(error) if error.is_cold() => {
-                log.store.yield_to_sends().await;
-                let (node, log) = (Arc::clone(node), Arc::clone(log));
-                lane.run(move || self.read(&node, &log, Wait::ForDevice)).await
-            }
-            found => found,
-        };
-        found.map_err(|error| store_failure(&error))
+        let (reading, mut failures) = (Arc::new(self), Vec::new());
+        let mut found = reading.read_local(node, log, lane, &mut failures).await;
+        let loads: Vec<_> = failures.iter().filter_map(|error| log.begin_load(lane, error)).take(LOADS_MAX).collect();
+        if let Some(tier) = log.tier.get().filter(|_| found.is_empty() && !loads.is_empty()) {
+            let first = select_ok(loads.into_iter().map(|load| tier.wait(load).boxed())).await;
+            let _block = first.map_err(|error| store_failure(&error))?;
+            found = reading.read_local(node, log, lane, &mut failures).await;
+        }
+        match failures.iter().rfind(|error| found.is_empty() && !matches!(error, StoreError::InBucket { .. })) {
+            Some(error) => Err(store_failure(error)),
+            None => Ok(found),
+        }
+    }
+
+    /// It goes to a thread that may block if the records are not in the page cache.
+    async fn read_local(
+        self: &Arc<Self>,
+        node: &Arc<Node>,
+        log: &Arc<Log>,
+        lane: &Lane,
+        failures: &mut Vec<StoreError>,
+    ) -> Vec<Found> {
+        let mut found;
+        (found, *failures) = self.read(node, log, Wait::Never);
+        if found.is_empty() && failures.last().is_some_and(StoreError::is_cold) {
+            log.store.yield_to_sends().await;
+            let (reading, node, log) = (Arc::clone(self), Arc::clone(node), Arc::clone(log));
+            (found, *failures) = lane.run(move || reading.read(&node, &log, Wait::ForDevice)).await;
+        }
+        found
     }
 
     /// A queue that cannot be read does not keep the others' messages back.
-    fn read(&self, node: &Node, log: &Log, wait: Wait) -> Result<Vec<Found>, StoreError> {
+    fn read(&self, node: &Node, log: &Log, wait: Wait) -> (Vec<Found>, Vec<StoreError>) {
         let bytes = node.settings().config.max_transfer_bytes_on_message_in_memory as usize;
         let mut room =
             Room { messages: self.messages_max, due: self.due_max, new: self.new_max, bytes, is_empty: true };
-        let (mut all, mut failure) = (Vec::new(), None);
+        let (mut all, mut failures) = (Vec::new(), Vec::new());
         for candidate in &self.candidates {
             if room.is_full() {
                 break;
@@ -98,13 +123,12 @@ impl Reading {
             if found.pick.to > from || !found.records.is_empty() || !found.lost.is_empty() {
                 all.push(found);
             }
-            match read {
-                Err(error) if error.is_cold() && all.is_empty() => return Err(error),
-                Err(error) => failure = Some(error),
-                Ok(()) => {}
+            failures.extend(read.err());
+            if all.is_empty() && failures.last().is_some_and(StoreError::is_cold) {
+                break;
             }
         }
-        failure.filter(|_| all.is_empty()).map_or(Ok(all), Err)
+        (all, failures)
     }
 
     fn read_queue(
@@ -146,9 +170,8 @@ impl Reading {
         let (before, mut filter) = (records.len(), ExactTags { chosen, tags: &self.subscription.tags });
         let (outcome, is_from_device) =
             log.store.read_as(wait, &source.queue, QueueOffset(from), &limits, &mut filter, records)?;
-        if let Some(job) = is_from_device.then(|| log.store.preload_job(&source.queue, from..outcome.next.0)).flatten()
-        {
-            ractor::concurrency::spawn(job);
+        if is_from_device {
+            log.read_ahead(&source.queue, from..outcome.next.0);
         }
         if room.refuses(records.len() - before) {
             records.truncate(before);

@@ -135,7 +135,7 @@ impl<'a> Receive<'a> {
                 let (group, queue) = (Arc::clone(group), source.key.clone());
                 if !lost.is_empty() {
                     effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count: lost.len() }));
-                } else if pick.from < pick.to && pick.from < source.queue.min().0 {
+                } else if pick.from < pick.to && pick.from < self.popper.log.store.oldest(&source.queue).0 {
                     effects.push(Effect::Report(Report::OffsetMoved {
                         group,
                         queue,
@@ -250,7 +250,7 @@ pub(crate) async fn peek(popper: Popper<'_>, lane: &Lane, wanted: &Wanted<'_>) -
             Some(next) => next,
             None => sources.first_offset(popper, lane, source, true).await?,
         };
-        let next = next.max(source.queue.min().0);
+        let next = next.max(popper.log.store.oldest(&source.queue).0);
         unread += source.queue.max().0.saturating_sub(next);
         candidates.push(Candidate { source: source.clone(), number: 0, offer: Offer::default(), new_from: Some(next) });
     }

@@ -20,7 +20,7 @@ use crate::proto::message::properties::{self, Edit};
 use crate::proto::message::receipt::Origin;
 use crate::proto::message::{encode_record, names, parse, record, BodyCrc, NewRecord, Parsed, RecordView};
 use crate::proto::QueueOffset;
-use crate::store::{AppendBatch, ConsumeQueue, Presence, Wait};
+use crate::store::{AppendBatch, ConsumeQueue, Presence, StoreError, Wait};
 
 /// A round reads no more records once it has so many bytes.
 const ROUND_BYTES: usize = 1 << 20;
@@ -56,8 +56,8 @@ pub(crate) fn move_to_pullers(popper: Popper<'_>, lane: &Lane, group: &str) {
 }
 
 /// Whether a retry queue has messages that the group will not read there.
-fn is_stranded(tables: &Tables, group: &str, queue: &ConsumeQueue) -> bool {
-    if !tables.is_master() || queue.is_deleted() || owed(&tables.offsets(), group, queue).is_empty() {
+fn is_stranded(log: &Log, tables: &Tables, group: &str, queue: &ConsumeQueue) -> bool {
+    if !tables.is_master() || queue.is_deleted() || owed(&log.store, &tables.offsets(), group, queue).is_empty() {
         return false;
     }
     let pulled = names::retry_topic(group);
@@ -82,7 +82,7 @@ impl Mover {
         group: &str,
         queues: impl Iterator<Item = Arc<ConsumeQueue>>,
     ) -> Option<oneshot::Receiver<()>> {
-        let queues: Vec<_> = queues.filter(|queue| is_stranded(tables, group, queue)).collect();
+        let queues: Vec<_> = queues.filter(|queue| is_stranded(log, tables, group, queue)).collect();
         if queues.is_empty() || node.env.canary(Canary::RetriesStayBehind) {
             return None;
         }
@@ -103,8 +103,8 @@ impl Mover {
 
     /// It drops `first` after one round.
     async fn run(self, queues: Vec<Arc<ConsumeQueue>>, mut first: Option<oneshot::Sender<()>>) {
-        let Mover { node, tables, group, .. } = &self;
-        while let Some(queue) = queues.iter().find(|queue| is_stranded(tables, group, queue)) {
+        let Mover { node, log, tables, group, .. } = &self;
+        while let Some(queue) = queues.iter().find(|queue| is_stranded(log, tables, group, queue)) {
             if let Err(error) = self.round(queue).await {
                 tracing::warn!(%group, topic = %queue.topic(), %error, "cannot move retries to where their group reads them; trying again later");
                 lock(&tables.ledgers.moving_retries)
@@ -144,16 +144,17 @@ impl Mover {
 
     /// The next records, and the offset behind them.
     async fn read(&self, queue: &Arc<ConsumeQueue>) -> Result<(Vec<u8>, u64), BrokerError> {
-        let offsets = owed(&self.tables.offsets(), &self.group, queue);
+        let offsets = owed(&self.log.store, &self.tables.offsets(), &self.group, queue);
         let (store, queue) = (Arc::clone(&self.log.store), Arc::clone(queue));
         let read = move || {
             let (mut records, mut end) = (Vec::new(), offsets.start);
-            for offset in offsets.take(BATCH_MAX) {
+            for offset in offsets.clone().take(BATCH_MAX) {
                 let before = records.len();
                 match store.read_one(Wait::ForDevice, &queue, QueueOffset(offset), &mut records) {
                     Ok(Presence::Found | Presence::Gone) => end += 1,
-                    Ok(Presence::Unconfirmed) => return Err(BrokerError::NotSyncedYet),
-                    Err(error) => return Err(store_failure(&error)),
+                    Ok(Presence::Unconfirmed) => return Ok(None),
+                    Err(StoreError::InBucket { .. }) if end > offsets.start => break,
+                    Err(error) => return Err(error),
                 }
                 // A damaged body must not be copied under a checksum that fits.
                 if !matches!(parse(&records[before..], BodyCrc::Verify), Ok(Parsed::Record(_))) {
@@ -164,9 +165,9 @@ impl Mover {
                     break;
                 }
             }
-            Ok((records, end))
+            Ok(Some((records, end)))
         };
-        self.lane.run(read).await
+        self.log.read(&self.lane, read).await.map_err(|error| store_failure(&error))?.ok_or(BrokerError::NotSyncedYet)
     }
 
     /// A message's offset and its copy. No receive can get a message whose topic is not here: it becomes a dead letter.

@@ -152,7 +152,7 @@ impl Sources {
         match offsets::query(popper.log, popper.tables, lane, of, true).await {
             Ok(offset) => Ok(offset as u64),
             Err(BrokerError::OffsetNotFound) if from_first || source.origin != Origin::Topic => {
-                Ok(source.queue.min().0)
+                Ok(popper.log.store.oldest(&source.queue).0)
             }
             Err(BrokerError::OffsetNotFound) => Ok(source.queue.max().0),
             Err(error) => Err(error),

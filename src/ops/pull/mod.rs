@@ -4,6 +4,7 @@
 //! It never blocks. If it says so, [`Pull::finish`] goes on: as a long poll, or on a thread that waits for the device.
 
 mod begin;
+mod bucket;
 mod cold;
 mod consumed;
 mod wait;
@@ -22,7 +23,7 @@ use crate::broker::{BrokerError, QueueKey};
 use crate::env::{Canary, ConnectionId, Millis};
 use crate::proto::filter::Filter;
 use crate::proto::QueueOffset;
-use crate::store::{self, ConsumeQueue, ReadLimits, Wait};
+use crate::store::{self, ConsumeQueue, ReadLimits, StoreError, Wait};
 
 /// The parts of a broker that pulls use.
 #[derive(Clone, Copy)]
@@ -69,14 +70,15 @@ pub(crate) enum Attempt {
     Done(Pulled),
     /// There is nothing to deliver yet: go on with [`Pull::finish`].
     Wait,
-    /// What there is to deliver is not in the page cache: go on with [`Pull::finish`].
+    /// What there is to deliver is in the bucket, or not in the page cache: go on with [`Pull::finish`].
     Cold,
 }
 
 impl Pull {
     /// The next, first and last offset if the read finds all that is wanted. A front end can size its header by them.
-    pub(crate) fn expected_offsets(&self) -> (i64, i64, i64) {
-        let (min, max) = self.queue.as_ref().map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+    pub(crate) fn expected_offsets(&self, log: &Log) -> (i64, i64, i64) {
+        let (min, max) =
+            self.queue.as_ref().map_or((0, 0), |queue| (log.store.oldest(queue).0 as i64, queue.max().0 as i64));
         (self.from.saturating_add(i64::from(self.limits.records)).min(max), min, max)
     }
 
@@ -98,6 +100,9 @@ impl Pull {
             (attempt, self) = match attempt {
                 Attempt::Done(pulled) => return Ok(pulled),
                 Attempt::Wait => (self.wait(reader, records).await?, self),
+                Attempt::Cold if self.is_in_bucket(reader.log) => {
+                    (self.read_bucket(reader, lane, records).await?, self)
+                }
                 Attempt::Cold => self.read_cold(reader, lane, records).await?,
             };
         }
@@ -106,7 +111,8 @@ impl Pull {
     fn attempt(&mut self, reader: Reader<'_>, records: &mut Vec<u8>, woken: bool) -> Result<Attempt, BrokerError> {
         if let Some(target) = self.reset {
             let queue = reader.log.queue(self.topic.name(), self.queue_id);
-            let (min, max) = queue.map_or((0, 0), |queue| (queue.min().0 as i64, queue.max().0 as i64));
+            let (min, max) =
+                queue.map_or((0, 0), |queue| (reader.log.store.oldest(&queue).0 as i64, queue.max().0 as i64));
             let read = self.outcome(ReadStatus::OffsetReset, target, min, max, false);
             return Ok(self.conclude(reader, read, pull::verdict(&read, false, false)));
         }
@@ -161,7 +167,7 @@ impl Pull {
             },
         };
         let Ok(from) = u64::try_from(self.from) else {
-            let (min, max) = (queue.min().0 as i64, queue.max().0 as i64);
+            let (min, max) = (log.store.oldest(queue).0 as i64, queue.max().0 as i64);
             let status = if max == 0 { ReadStatus::NoMessageInQueue } else { ReadStatus::OffsetTooSmall };
             return Ok(Some(self.outcome(status, self.from, min, max, false)));
         };
@@ -175,10 +181,11 @@ impl Pull {
         let (outcome, is_from_device) =
             match log.store.read_as(wait, queue, QueueOffset(from), &self.limits, &mut matches, records) {
                 Err(error) if wait == Wait::Never && error.is_cold() => return Ok(None),
+                Err(StoreError::InBucket { .. }) => return Ok(None),
                 read => read.map_err(|error| store_failure(&error))?,
             };
-        if let Some(job) = is_from_device.then(|| log.store.preload_job(queue, from..outcome.next.0)).flatten() {
-            ractor::concurrency::spawn(job);
+        if is_from_device {
+            log.read_ahead(queue, from..outcome.next.0);
         }
         let broker = &node.statistics.broker;
         if outcome.records > 0 {

@@ -273,6 +273,10 @@ pub mod own_request {
         GET_TOPIC_REPORTS = 70035;
         /// Tool to master: take users that it lacks, with their secrets, from the master of another broker name.
         COPY_USERS = 70036;
+        /// Tool to broker: what it has in its bucket, and what fails there.
+        GET_TIER_STATUS = 70037;
+        /// Tool to master: make a backup now, or check the bucket.
+        ORDER_TIER = 70038;
     }
 }
 

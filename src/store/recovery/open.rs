@@ -153,6 +153,7 @@ async fn recover(env: &Env, options: StoreOptions, mut locks: Locks) -> Result<O
         journal_pinned: AtomicU64::new(u64::MAX),
         unwanted: AtomicU64::new(0),
         holds: Default::default(),
+        tier: Default::default(),
         no_space: AtomicBool::new(false),
         successor: Default::default(),
         has_ballast: AtomicBool::new(false),

@@ -274,7 +274,7 @@ impl LogWriter {
 }
 
 /// Errors for the items that have no result yet.
-fn is_disk_full(refusal: &StoreError) -> bool {
+pub(super) fn is_disk_full(refusal: &StoreError) -> bool {
     matches!(refusal, StoreError::Refused { refusal: Refusal::DiskFull, .. })
 }
 

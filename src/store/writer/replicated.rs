@@ -10,6 +10,7 @@ use super::LogWriter;
 use crate::proto::body::ExpiredQueues;
 use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
+use crate::proto::message::system::TIER_TOPIC;
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
@@ -51,6 +52,11 @@ pub enum ReplicateError {
         /// Where the log ends.
         end: PhysicalOffset,
     },
+    /// The master keeps messages in a bucket that this broker does not know. Once promoted, it would let groups skip them.
+    #[error(
+        "the master's log has a catalog of tiered storage: give this broker the master's tieredStoreUrl, or `forget`"
+    )]
+    NeedsBucket,
     /// The store takes nothing.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -78,7 +84,9 @@ impl LogWriter {
         }
         let mut done = 0;
         while done < bytes.len() {
-            if let Some(refusal) = self.store.state.refusal() {
+            // With a bucket, only the catalog's records that are still to come can make room.
+            let goes_on = |refusal: &StoreError| self.store.tier.has_bucket() && super::append::is_disk_full(refusal);
+            if let Some(refusal) = self.store.state.refusal().filter(|refusal| !goes_on(refusal)) {
                 return Err(refusal.into());
             }
             self.make_segment().await?;
@@ -133,6 +141,10 @@ impl LogWriter {
                     if at.0 + u64::from(record.total_size()) > segment.end() {
                         let segment_size = segment.end() - segment.base();
                         wrong = Some(ReplicateError::FileSize { at: PhysicalOffset(segment.end()), segment_size });
+                        break;
+                    }
+                    if record.topic_bytes() == TIER_TOPIC.as_bytes() && self.store.tier.mode().is_none() {
+                        wrong = Some(ReplicateError::NeedsBucket);
                         break;
                     }
                     len += record.bytes().len();

@@ -49,8 +49,8 @@ pub(crate) struct State {
     is_safe: bool,
     published: FlushedProgress<Published>,
     pinned: Option<PhysicalOffset>,
-    /// Where the log began when expired messages were last looked for.
-    log_min: PhysicalOffset,
+    /// Where the log began when expired messages were last looked for, and what the bucket had.
+    begins: (PhysicalOffset, u64),
     is_ticking: bool,
     is_stopped: bool,
     writing: Trouble,
@@ -71,7 +71,7 @@ impl Actor for PopJournal {
             is_safe: false,
             published: FlushedProgress::new(),
             pinned: None,
-            log_min: PhysicalOffset(0),
+            begins: (PhysicalOffset(0), 0),
             is_ticking: false,
             is_stopped: false,
             writing: Trouble::default(),
@@ -273,7 +273,8 @@ impl State {
     /// Forgets open messages that retention has deleted.
     fn expire(&mut self) {
         let JournalArguments { node, log, tables, .. } = &self.parts;
-        if std::mem::replace(&mut self.log_min, log.store.min()) == self.log_min {
+        let begins = (log.store.min(), log.store.tier.catalog(|catalog| catalog.bytes).unwrap_or(0));
+        if std::mem::replace(&mut self.begins, begins) == begins {
             return;
         }
         let mut effects = Vec::new();
@@ -284,7 +285,7 @@ impl State {
                 .map(|ledger| (ledger.number, Arc::clone(&ledger.group), ledger.queue.clone()))
                 .collect();
             for (number, group, queue) in open {
-                let min = log.queue(&queue.topic, queue.queue_id).map_or(0, |queue| queue.min().0);
+                let min = log.queue(&queue.topic, queue.queue_id).map_or(0, |queue| log.store.oldest(&queue).0);
                 if let count @ 1.. = book.expire(number, min, node.now()) {
                     effects.push(Effect::Report(Report::OpenMessagesLost { group, queue, count }));
                 }

@@ -1,6 +1,7 @@
 //! `metaq store check`: every byte of a store that nobody writes to, ours or Apache's.
 
 mod parked;
+mod restore;
 mod settings;
 
 use std::path::{Path, PathBuf};
@@ -52,6 +53,7 @@ enum StoreCommand {
     #[command(verbatim_doc_comment)]
     Check(CheckArgs),
     Parked(parked::ParkedArgs),
+    Restore(restore::RestoreArgs),
 }
 
 #[derive(Debug, Args)]
@@ -84,6 +86,7 @@ pub fn run(args: StoreArgs) -> Result<ExitCode> {
     match args.command {
         StoreCommand::Check(args) => check(args),
         StoreCommand::Parked(args) => parked::run(&args),
+        StoreCommand::Restore(args) => restore::run(args),
     }
 }
 

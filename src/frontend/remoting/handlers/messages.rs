@@ -45,7 +45,15 @@ pub fn query(call: &Call) -> Result<Response, Refused> {
             Ok(Response::success().with_ext(&index).with_body(records))
         }
         // Clients read both fields from this response too.
-        Err(error @ BrokerError::NoMessageByKey) => Err(Refused(refusal(&error).with_ext(&index(0, 0)))),
+        Err(error @ BrokerError::NoMessageByKey) => {
+            let mut refused = refusal(&error).with_ext(&index(0, 0));
+            refused
+                .remark
+                .iter_mut()
+                .zip(messages::reach_of_keys(&call.backend.log))
+                .for_each(|(remark, reach)| *remark += &reach);
+            Err(Refused(refused))
+        }
         Err(error) => Err(error.into()),
     }
 }

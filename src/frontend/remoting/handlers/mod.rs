@@ -16,6 +16,7 @@ mod resets;
 mod slaves;
 pub(crate) mod statistics;
 mod tables;
+mod tier;
 mod timers;
 mod transactions;
 mod users;
@@ -165,6 +166,8 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::GET_BROKER_HA_STATUS => Ok(slaves::ha_status(&call)),
         request::GET_BROKER_EPOCH_CACHE if call.backend.node.failover.is_some() => Ok(epochs::list(&call)),
         request::EXCHANGE_BROKER_HA_INFO => slaves::ha_info(&call),
+        own_request::GET_TIER_STATUS => Ok(tier::status(&call)),
+        own_request::ORDER_TIER => tier::order(&call),
         request::GET_TIMER_CHECK_POINT => Ok(timers::checkpoint(&call)),
         request::GET_TIMER_METRICS => Ok(timers::metrics(&call)),
         request::QUERY_ASSIGNMENT => Box::pin(modes::assign(&call)).await,
@@ -180,8 +183,8 @@ pub(crate) async fn handle(call: Call) -> Response {
         request::UPDATE_CONSUMER_OFFSET => offsets::update(&call),
         request::GET_MAX_OFFSET => offsets::max(&call),
         request::GET_MIN_OFFSET => offsets::min(&call),
-        request::SEARCH_OFFSET_BY_TIMESTAMP => blocking(call, offsets::search).await,
-        request::GET_EARLIEST_MSG_STORETIME => blocking(call, offsets::earliest_store_time).await,
+        request::SEARCH_OFFSET_BY_TIMESTAMP => Box::pin(offsets::search(&call)).await,
+        request::GET_EARLIEST_MSG_STORETIME => Box::pin(offsets::earliest_store_time(&call)).await,
         request::UPDATE_AND_CREATE_TOPIC => admin::update_topic(&call).await,
         request::UPDATE_AND_CREATE_TOPIC_LIST => admin::update_topic_list(&call).await,
         request::DELETE_TOPIC_IN_BROKER => admin::delete_topic(&call).await,

@@ -53,21 +53,22 @@ pub fn min(call: &Call) -> Result<Response, Refused> {
 }
 
 /// 29
-pub fn search(call: &Call) -> Result<Response, Refused> {
+pub async fn search(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = SearchOffsetByTimestamp::decode(&ext)?;
     let boundary = match header.boundary_type {
         BoundaryType::Lower => Boundary::Lower,
         BoundaryType::Upper => Boundary::Upper,
     };
-    Ok(offset(offsets::at_time(&call.backend.log, &header.topic, header.queue_id, Millis(header.timestamp), boundary)?))
+    let (log, time) = (&call.backend.log, Millis(header.timestamp));
+    Ok(offset(offsets::at_time(log, &call.lane, &header.topic, header.queue_id, time, boundary).await?))
 }
 
 /// 32
-pub fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
+pub async fn earliest_store_time(call: &Call) -> Result<Response, Refused> {
     let ext = call.ext()?;
     let header = GetEarliestMsgStoretime::decode(&ext)?;
-    let earliest = offsets::earliest_store_time(&call.backend.log, &header.topic, header.queue_id)?;
+    let earliest = offsets::earliest_store_time(&call.backend.log, &call.lane, &header.topic, header.queue_id).await?;
     Ok(Response::success().with_ext(&StoretimeResponse { timestamp: earliest.map_or(-1, |time| time.0) }))
 }
 

@@ -1,0 +1,151 @@
+//! `tier check`: compares the catalog with the bucket, beside the broker's other work.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::{stream, StreamExt};
+
+use super::rebuild::rebuild;
+use super::TierParts;
+use crate::actors::broker::role::serving::check_master;
+use crate::actors::state::tier::{Concern, Tier, TierHandle};
+use crate::broker::tier::HOUR_MS;
+use crate::env::Listed;
+use crate::proto::tier::{Catalog, CheckReport, Name, Object};
+use crate::store::tier::{verify, Follower, Objects, TierError};
+
+const FINDINGS_MAX: usize = 100;
+const READS_MAX: usize = 4;
+/// A younger object may belong to an upload that is not in the catalog yet.
+const ORPHAN_AGE_MS: u64 = 24 * HOUR_MS as u64;
+
+pub(crate) struct Check {
+    pub parts: TierParts,
+    pub tier: Arc<Tier>,
+    pub actor: TierHandle,
+    pub is_deep: bool,
+    pub deletes_orphans: bool,
+}
+
+impl Check {
+    /// The status has its progress and its result.
+    pub(crate) fn start(self) -> Result<(), &'static str> {
+        let mut status = self.tier.report();
+        if status.check.as_ref().is_some_and(|check| !check.is_done) {
+            return Err("a check is running");
+        }
+        status.check = Some(CheckReport::default());
+        drop(status);
+        ractor::concurrency::spawn(Box::pin(async move {
+            let error = self.run().await.err().map(|error| error.to_string());
+            self.report(|report| (report.error, report.is_done) = (error, true));
+        }));
+        Ok(())
+    }
+
+    fn report(&self, change: impl FnOnce(&mut CheckReport)) {
+        self.tier.report().check.as_mut().map(change);
+    }
+
+    fn catalog<T>(&self, look: impl FnOnce(&Catalog) -> T) -> Result<T, TierError> {
+        self.parts
+            .log
+            .store
+            .tier
+            .catalog(look)
+            .ok_or_else(|| TierError::Other("the store has no catalog yet".to_owned()))
+    }
+
+    async fn run(&self) -> Result<(), TierError> {
+        if self.tier.fails(Concern::Catalog) {
+            self.rebuild().await?;
+        }
+        let (id, needed) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>()))?;
+        let objects = self.tier.objects.of(id);
+        self.report(|report| report.objects = needed.len() as u64);
+        let listed = objects.list("").await?;
+        let listed = BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it))));
+        let examine = |object: Object| {
+            let (objects, len) = (&objects, listed.get(&object.name).map(|it| it.len));
+            async move { (object.name, self.examine(objects, object, len).await) }
+        };
+        let (mut results, mut damaged) =
+            (stream::iter(needed).map(examine).buffer_unordered(READS_MAX), BTreeMap::new());
+        while let Some((name, result)) = results.next().await {
+            match result {
+                Err(error) if error.is_damage() => drop(damaged.insert(name, error)),
+                result => result?,
+            }
+            self.report(|report| report.checked += 1);
+        }
+        // Some may have been deleted by right meanwhile.
+        let findings =
+            self.catalog(|it| self::needed(it).filter_map(|it| damaged.remove(&it.name)).collect::<Vec<_>>())?;
+        self.tier.note(Concern::Damage, findings.first());
+        self.report(|report| {
+            report.damaged = findings.len() as u64;
+            report.findings = findings.iter().take(FINDINGS_MAX).map(ToString::to_string).collect();
+        });
+        self.sweep(&objects, &listed).await
+    }
+
+    async fn examine(
+        &self,
+        objects: &Objects,
+        Object { name, len }: Object,
+        listed: Option<u64>,
+    ) -> Result<(), TierError> {
+        match self.is_deep {
+            true => objects.read(name, 0..len, |bytes: Bytes| verify(&bytes)).await,
+            false if listed == Some(len) => Ok(()),
+            // A listing can be late.
+            false => objects.read(name, len.saturating_sub(1)..len, |_| Ok(())).await,
+        }
+    }
+
+    /// Counts the orphans, and deletes the old ones if asked to. Backups go first, so none is left without its objects.
+    async fn sweep(&self, objects: &Objects, listed: &BTreeMap<Name, Listed>) -> Result<(), TierError> {
+        let TierParts { node, tables, replication, .. } = &self.parts;
+        let (known, packed_to) = self.catalog(|catalog| {
+            let trash = catalog.trash.iter().chain(&catalog.backup_trash).map(|it| it.object);
+            (catalog.objects().chain(trash).map(|object| object.name).collect::<BTreeSet<_>>(), catalog.to)
+        })?;
+        let orphans: Vec<_> = listed.iter().filter(|(name, _)| !known.contains(name)).collect();
+        self.report(|report| {
+            (report.orphans, report.orphan_bytes) = (orphans.len() as u64, orphans.iter().map(|(_, it)| it.len).sum());
+        });
+        if !self.deletes_orphans {
+            return Ok(());
+        }
+        // To a master that was replaced, all that its successor has written looks like an orphan.
+        check_master(node, tables, replication).await.map_err(|error| TierError::Other(error.to_string()))?;
+        for (name, listed) in orphans {
+            // An outage can hold up a range for longer than a day.
+            let is_open = matches!(name, Name::Pack { from, .. } | Name::Index { from, .. } if *from >= packed_to);
+            if !is_open && node.wall().since(listed.modified) >= ORPHAN_AGE_MS {
+                objects.delete(*name).await?;
+                self.report(|report| report.orphans_deleted += 1);
+            }
+        }
+        Ok(())
+    }
+
+    async fn rebuild(&self) -> Result<(), TierError> {
+        let (node, store) = (&self.parts.node, Arc::clone(&self.parts.log.store));
+        let id = crate::env::offload(&*node.env.disk, async move { Follower::last_id(&store) }).await?;
+        let id = id
+            .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;
+        let progress = |checked, objects| self.report(|report| (report.checked, report.objects) = (checked, objects));
+        let catalog = rebuild(&self.parts.log.store, &self.tier.objects.of(id), id, progress).await?;
+        self.actor.adopt(catalog).await?;
+        self.report(|report| (report.is_rebuilt, report.checked) = (true, 0));
+        Ok(())
+    }
+}
+
+/// The objects that a reader or a kept backup may need.
+fn needed(catalog: &Catalog) -> impl Iterator<Item = Object> + '_ {
+    let oldest_end = catalog.backups.iter().map(|backup| backup.end).min().unwrap_or(u64::MAX);
+    catalog.objects().chain(catalog.trash.iter().filter(move |it| it.dropped_at > oldest_end).map(|it| it.object))
+}

@@ -1,0 +1,220 @@
+//! The `TierActor` follows the catalog. At a master it also starts the jobs that talk to the bucket, and writes their changes.
+//!
+//! The actor itself never waits for the bucket (INV-TIER-6): in an outage, it still lets go of the segments that are uploaded.
+
+pub(crate) mod check;
+mod jobs;
+mod rebuild;
+mod work;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+
+use self::work::Worker;
+use crate::actors::log_maintenance::MaintenanceHandle;
+use crate::actors::offloaded::Offloaded;
+use crate::actors::state::tier::{Concern, TierMessage};
+use crate::actors::state::{Log, Node, Replication, Tables};
+use crate::broker::tier::{must_rewrite_state, LogFacts};
+use crate::env::{Canary, Millis};
+use crate::proto::tier::{Catalog, Change};
+use crate::store::tier::{journal, Follower, TierError};
+
+const TICK_MS: u64 = 1_000;
+/// While something waits for an fsync or for slaves.
+const SHORT_TICK_MS: u64 = 200;
+/// How often a corrupt catalog is read again, since a record may have been repaired.
+const REREAD_MS: u64 = 10_000;
+
+pub(crate) struct TierActor;
+
+#[derive(Clone)]
+pub(crate) struct TierParts {
+    pub node: Arc<Node>,
+    pub log: Arc<Log>,
+    pub tables: Arc<Tables>,
+    pub replication: Arc<Replication>,
+}
+
+pub(crate) struct State {
+    parts: TierParts,
+    maintenance: MaintenanceHandle,
+    follower: Follower,
+    read_at: Millis,
+    /// `None` with `tieredStoreUrl=forget`.
+    worker: Option<Worker>,
+    /// Changes that the log has refused so far.
+    unwritten: VecDeque<Change>,
+    is_stopped: bool,
+}
+
+impl Actor for TierActor {
+    type Msg = TierMessage;
+    type State = Offloaded<State>;
+    type Arguments = (TierParts, Follower, MaintenanceHandle);
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<TierMessage>,
+        (parts, follower, maintenance): Self::Arguments,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        let (env, tier) = (parts.node.env.clone(), parts.log.tier.get().cloned());
+        if let Some(tier) = tier.as_ref().filter(|_| env.canary(Canary::StartWaitsForBucket)) {
+            while tier.objects.list("none/").await.is_err() {}
+        }
+        let (worker, read_at) = (tier.map(|tier| Worker::new(&parts, tier, myself.clone())), parts.node.now());
+        myself.cast(TierMessage::Tick)?;
+        let state =
+            State { parts, maintenance, follower, read_at, worker, unwritten: VecDeque::new(), is_stopped: false };
+        Ok(Offloaded::new(env.disk, state))
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<TierMessage>,
+        message: TierMessage,
+        state: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        if state.here().is_stopped {
+            return Ok(());
+        }
+        let is_tick = matches!(message, TierMessage::Tick);
+        match message {
+            TierMessage::Tick | TierMessage::Wake => {}
+            TierMessage::Ended { work, changes, result } => {
+                let State { worker, unwritten, .. } = state.here();
+                unwritten.extend(changes);
+                worker.iter_mut().for_each(|worker| worker.on_ended(work, &result));
+            }
+            TierMessage::Rebuilt { catalog, done } => {
+                let _ = done.send(state.run(|state| Box::pin(state.adopt(catalog))).await);
+            }
+            TierMessage::Stop { done } => {
+                (state.here().is_stopped, state.here().worker) = (true, None);
+                let _ = done.send(());
+                return Ok(());
+            }
+        }
+        let pause = state.run(|state| Box::pin(state.step())).await;
+        if is_tick {
+            myself.send_after(Duration::from_millis(pause), || TierMessage::Tick);
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    /// Returns the time until the next one.
+    async fn step(&mut self) -> u64 {
+        let TierParts { node, log, .. } = self.parts.clone();
+        if self.follower.flaw().is_some() && node.now().since(self.read_at) >= REREAD_MS {
+            (self.follower, self.read_at) = (Follower::default(), node.now());
+        }
+        let result = self.advance().await;
+        let (held, is_master) = (log.store.tier.hold(), node.role.takes_writes());
+        self.follower.publish(&log.store, is_master, is_master && self.writes());
+        // Retention has tried in vain, and its next pass is seconds away.
+        let free = |hold: u64| hold.min(log.store.unwanted().0) / log.store.options().segment_size;
+        if free(log.store.tier.hold()) > free(held) {
+            self.maintenance.clean(false);
+        }
+        let (facts, writes) = (self.facts(), is_master && self.writes());
+        let Some(worker) = &mut self.worker else { return TICK_MS };
+        worker.tier.note(Concern::Journal, result.err().map(|error| format!("cannot update the catalog: {error}")));
+        let flaw = self.follower.flaw();
+        let cure =
+            "no segment and no object is deleted until a replica has repaired it, or `metaq tier check` has rebuilt it";
+        worker.tier.note(Concern::Catalog, flaw.map(|flaw| format!("{flaw}; {cure}")));
+        worker.report(&facts, writes);
+        let tick = TICK_MS.min(node.settings().extra.tiered_backup_interval);
+        if worker.is_waiting() || self.follower.is_waiting() {
+            tick.min(SHORT_TICK_MS)
+        } else {
+            tick
+        }
+    }
+
+    async fn advance(&mut self) -> Result<(), TierError> {
+        let TierParts { node, log, .. } = self.parts.clone();
+        let is_master = node.role.takes_writes();
+        self.follower.follow(&log.store, is_master)?;
+        if !is_master || self.follower.flaw().is_some() && self.worker.is_some() {
+            self.unwritten.clear();
+            self.worker.iter_mut().for_each(Worker::give_up);
+            return Ok(());
+        }
+        if self.worker.is_none() && !self.follower.is_empty() {
+            tracing::warn!("giving up the bucket: its messages count as expired, and its objects stay where they are");
+            return self.write(self.follower.id().unwrap_or_default(), &Change::Forget).await;
+        }
+        if self.follower.is_empty() && self.writes() {
+            // Before the minimum is looked at.
+            self.follower.publish(&log.store, true, true);
+            let catalog = Catalog::new(node.env.rng.next_u64(), log.store.min().0, node.wall());
+            tracing::info!(id = format!("{:016x}", catalog.id), "beginning a catalog of tiered storage");
+            self.write(catalog.id, &Change::State(Box::new(catalog))).await?;
+        }
+        let Some((id, state_at)) = self.follower.id().zip(self.follower.state_at()) else { return Ok(()) };
+        let (facts, unwanted) = (self.facts(), log.store.unwanted().0);
+        let state = |it: &Catalog| must_rewrite_state(it, &facts, state_at, unwanted).then(|| Box::new(it.clone()));
+        if let Some(state) = log.store.tier.catalog(state).flatten() {
+            crate::sometimes!("the catalog's State was written again");
+            self.write(id, &Change::State(state)).await?;
+        }
+        loop {
+            while let Some(change) = self.unwritten.pop_front() {
+                self.write(id, &change).await.inspect_err(|_| self.unwritten.push_front(change))?;
+            }
+            let (facts, writes) = (self.facts(), self.writes());
+            let Some(worker) = self.worker.as_mut().filter(|_| writes) else { return Ok(()) };
+            let Some(change) = worker.next(id, &facts).await else { return Ok(()) };
+            self.unwritten.push_back(change);
+        }
+    }
+
+    /// Whether this broker may change the bucket, once it is the master.
+    fn writes(&self) -> bool {
+        let is_copy = self.parts.log.store.tier.catalog(|catalog| catalog.is_read_only) == Some(true);
+        self.worker.is_some() && !is_copy && !self.parts.node.settings().extra.tiered_store_read_only
+    }
+
+    fn facts(&self) -> LogFacts {
+        let store = &self.parts.log.store;
+        let safe = match store.env.canary(Canary::UnconfirmedUploaded) {
+            true => store.end().0,
+            false => store.confirmed().min(store.flushed()).0,
+        };
+        let (news_end, segment_size) = (self.follower.news_end(store.end().0), store.options().segment_size);
+        LogFacts { min: store.min().0, safe, news_end, segment_size }
+    }
+
+    /// Appends a change and applies it. What it allows waits until it is confirmed and fsynced.
+    async fn write(&mut self, id: u64, change: &Change) -> Result<(), TierError> {
+        let TierParts { node, log, .. } = &self.parts;
+        let mut written = Ok(());
+        for batch in journal::batches(&log.store, node.advertised, id, change)? {
+            let stopped = |_| TierError::Other("the log writer has stopped".to_owned());
+            let appended = log.writer.append_regardless(batch).await.map_err(stopped)?;
+            written = appended.results.into_iter().try_for_each(|stored| stored.map(drop));
+            if written.is_err() {
+                break;
+            }
+        }
+        // If this fails, the next step applies the change. It must not be written twice.
+        let _ = self.follower.follow(&log.store, true);
+        Ok(written?)
+    }
+
+    async fn adopt(&mut self, mut catalog: Box<Catalog>) -> Result<(), TierError> {
+        if self.follower.flaw().is_none() || !self.parts.node.role.takes_writes() {
+            return Ok(());
+        }
+        // No backup so far contains these Drops.
+        let end = self.parts.log.store.end().0;
+        catalog.trash.iter_mut().for_each(|trash| trash.dropped_at = end + 1);
+        self.write(catalog.id, &Change::State(catalog)).await
+    }
+}

@@ -1,0 +1,299 @@
+//! Loads blocks from the bucket into the store's cache.
+//!
+//! A load is a task of its own and holds no thread. Its reader waits only so long, and finds the block at its next attempt.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::Future;
+use std::ops::Range;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::channel::oneshot;
+use futures::future::{select, Either, FutureExt, Shared};
+use tokio::sync::Semaphore;
+
+use super::Tier;
+use crate::actors::state::{lock, Lane};
+use crate::env::Millis;
+use crate::proto::tier::{LogRange, Name, QueueName};
+use crate::store::tier::{Block, BlockEntry, Flaw, Head, Key, QueueIndex, TierError, Value};
+use crate::store::{ConsumeQueue, StoreError};
+
+const GETS_MAX: usize = 16;
+/// Loads and searches that run or wait, and of those the most that read ahead.
+const TASKS_MAX: usize = 256;
+const AHEAD_TASKS_MAX: usize = 64;
+/// Reading ahead leaves some GETs to readers that wait.
+const AHEAD_GETS_MAX: usize = 12;
+const AHEAD_BLOCKS: usize = 8;
+/// Below the 3 s after which most clients give a request up.
+const WAIT: Duration = Duration::from_millis(2_500);
+/// A queue counts as being read for so long.
+const READER_MS: u64 = 30_000;
+
+type Outcome<T> = oneshot::Receiver<Result<T, TierError>>;
+/// Without a block, the offset has expired meanwhile.
+pub(crate) type Load = Shared<Outcome<Option<Arc<Block>>>>;
+
+pub(super) struct Reads {
+    gets: Semaphore,
+    ahead_gets: Arc<Semaphore>,
+    tasks: Arc<Semaphore>,
+    /// By the queue's serial and the offset.
+    loads: Mutex<BTreeMap<(u32, u64), Load>>,
+    /// Who holds one fetches that entry of the cache.
+    fetching: Mutex<BTreeMap<Key, Weak<futures::lock::Mutex<()>>>>,
+    /// By serial: the offset and the range of the last load, and its time.
+    readers: Mutex<BTreeMap<u32, (u64, u64, Millis)>>,
+    reading_ahead: Mutex<BTreeSet<u32>>,
+}
+
+impl Default for Reads {
+    fn default() -> Reads {
+        let (loads, fetching, readers, reading_ahead) = Default::default();
+        let [ahead_gets, tasks] = [AHEAD_GETS_MAX, TASKS_MAX].map(|permits| Arc::new(Semaphore::new(permits)));
+        Reads { gets: Semaphore::new(GETS_MAX), ahead_gets, tasks, loads, fetching, readers, reading_ahead }
+    }
+}
+
+impl Tier {
+    /// Begins to load the block that a read from `offset` on needs.
+    pub(crate) fn load(self: &Arc<Self>, lane: &Lane, queue: &Arc<ConsumeQueue>, offset: u64) -> Load {
+        let (key, mut loads) = ((queue.serial(), offset), lock(&self.reads.loads));
+        if let Some(load) = loads.get(&key) {
+            return load.clone();
+        }
+        let (tier, queue) = (Arc::clone(self), Arc::clone(queue));
+        let loaded = async move {
+            let block = tier.block_at(&queue, offset).await;
+            lock(&tier.reads.loads).remove(&key);
+            block
+        };
+        match self.spawn(lane, loaded) {
+            Ok(load) => loads.entry(key).or_insert(load.shared()).clone(),
+            Err(refused) => refused.shared(),
+        }
+    }
+
+    /// Waits for a task as long as a client can.
+    pub(crate) async fn wait<T>(
+        &self,
+        task: impl Future<Output = Result<Result<T, TierError>, oneshot::Canceled>>,
+    ) -> Result<T, StoreError> {
+        let what = match select(pin!(task), self.env.clock.sleep(WAIT)).await {
+            Either::Left((Ok(Ok(result)), _)) => return Ok(result),
+            Either::Left((Ok(Err(TierError::Store(error))), _)) => return Err(error),
+            Either::Left((Ok(Err(error)), _)) => error.to_string(),
+            _ => "it has not responded yet".to_owned(),
+        };
+        Err(StoreError::Bucket { what: what.into() })
+    }
+
+    /// Runs `work` once the connection has a turn. The error is an outcome that says that there are too many.
+    pub(super) fn spawn<T: Send + 'static>(
+        self: &Arc<Self>,
+        lane: &Lane,
+        work: impl Future<Output = Result<T, TierError>> + Send + 'static,
+    ) -> Result<Outcome<T>, Outcome<T>> {
+        let ((done, outcome), tier, turns) = (oneshot::channel(), Arc::clone(self), Arc::clone(&lane.fetches));
+        let Ok(task) = Arc::clone(&self.reads.tasks).try_acquire_owned() else {
+            let _ = done.send(Err(TierError::Other("too many reads wait for it".to_owned())));
+            return Err(outcome);
+        };
+        ractor::concurrency::spawn(async move {
+            let (_task, _turn) = (task, turns.acquire().await);
+            let result = work.await;
+            if !matches!(result, Err(TierError::Store(_))) {
+                tier.note_read(&result);
+            }
+            let _ = done.send(result);
+        });
+        Ok(outcome)
+    }
+
+    /// A reader has begun a block, and goes on at `offset`. All readers together get half of the cache for what follows.
+    pub(crate) fn read_ahead(self: &Arc<Self>, queue: &Arc<ConsumeQueue>, offset: u64) {
+        let mut running = lock(&self.reads.reading_ahead);
+        if running.len() >= AHEAD_TASKS_MAX || !running.insert(queue.serial()) {
+            return;
+        }
+        let readers = lock(&self.reads.readers).len().max(1);
+        let (tier, queue, mut room) =
+            (Arc::clone(self), Arc::clone(queue), self.store.tier.cache().bytes_max() / 2 / readers);
+        ractor::concurrency::spawn(async move {
+            let mut found = tier.find(&queue, offset).await;
+            for _ in 0..=AHEAD_BLOCKS {
+                // The reader hears of a failure when it gets there.
+                let Ok(Some((range, entry))) = found else { break };
+                let Some(left) = room.checked_sub(entry.content_len as usize).filter(|_| entry.first < queue.min().0)
+                else {
+                    break;
+                };
+                let near = Some(range.from);
+                room = left;
+                let key = Key::Block(queue.serial(), entry.end);
+                if tier.store.tier.cache().get(key).is_none() && !lock(&tier.reads.fetching).contains_key(&key) {
+                    let permit = Arc::clone(&tier.reads.ahead_gets).acquire_owned().await;
+                    let (tier, queue) = (Arc::clone(&tier), Arc::clone(&queue));
+                    ractor::concurrency::spawn(async move { drop((tier.block(&queue, &range, entry).await, permit)) });
+                }
+                found = tier.locate(&queue, entry.end, near).await;
+            }
+            lock(&tier.reads.reading_ahead).remove(&queue.serial());
+        });
+    }
+
+    pub(super) async fn block_at(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<Arc<Block>>, TierError> {
+        let Some(kept) = self.store.in_bucket(queue)?.filter(|kept| (kept.lowest..kept.next).contains(&offset)) else {
+            return Ok(None);
+        };
+        let block = match self.find(queue, offset).await? {
+            Some((range, entry)) => self.block(queue, &range, entry).await?,
+            None => {
+                let hole = Arc::new(Block::hole(offset));
+                self.store.tier.cache().insert(Key::Block(queue.serial(), kept.next), Value::Block(Arc::clone(&hole)));
+                hole
+            }
+        };
+        block.extend_to(offset);
+        Ok(Some(block))
+    }
+
+    pub(super) async fn block(
+        &self,
+        queue: &ConsumeQueue,
+        range: &LogRange,
+        entry: BlockEntry,
+    ) -> Result<Arc<Block>, TierError> {
+        let (key, name) = (Key::Block(queue.serial(), entry.end), name_of(queue));
+        let decode = move |bytes: Bytes| Ok(Value::Block(Arc::new(Block::decode(&bytes, &name, &entry)?)));
+        match self.cached(key, range.pack_name(entry.pack), entry.place.behind(0), decode).await? {
+            Value::Block(block) => Ok(block),
+            _ => unreachable!("a key has one kind of value"),
+        }
+    }
+
+    /// The first block of the queue that ends above `offset`.
+    ///
+    /// Next offsets rise from index to index. The search gallops from a position `near` below the block, or else tries the
+    /// oldest range and bisects.
+    async fn locate(
+        &self,
+        queue: &ConsumeQueue,
+        mut offset: u64,
+        near: Option<u64>,
+    ) -> Result<Option<(LogRange, BlockEntry)>, TierError> {
+        let Some(kept) = self.store.in_bucket(queue)? else { return Ok(None) };
+        let mut from = kept.since.max(near.unwrap_or(0));
+        while offset < kept.next {
+            let (mut to, mut found, mut step) = (u64::MAX, None, 0);
+            while let Some(range) = self.range_between(from..to, step) {
+                match self.queue_index(&range, &name_of(queue)).await?.filter(|index| index.next > offset) {
+                    Some(index) => (to, found, step) = (range.from, Some((range, index)), usize::MAX),
+                    None if near.is_some() => (from, step) = (range.to, step.saturating_mul(2).saturating_add(1)),
+                    None => (from, step) = (range.to, usize::MAX),
+                }
+            }
+            let Some((range, index)) = found else { break };
+            if let Some(entry) = index.blocks.iter().find(|block| block.end > offset) {
+                return Ok(Some((range, *entry)));
+            }
+            // They expired with an index that was missing.
+            (offset, from) = (index.next, range.to);
+        }
+        Ok(None)
+    }
+
+    /// Of the ranges within `positions`, the one `step` places behind the first; the middle one at most.
+    fn range_between(&self, positions: Range<u64>, step: usize) -> Option<LogRange> {
+        let pick = self.store.tier.catalog(|catalog| {
+            let (low, high) = (catalog.range_after(positions.start), catalog.range_after(positions.end));
+            (low < high).then(|| catalog.ranges[low + step.min((high - low) / 2)].clone())
+        });
+        pick.flatten()
+    }
+
+    /// [`Tier::locate`] from where the queue's last reader was.
+    async fn find(&self, queue: &ConsumeQueue, offset: u64) -> Result<Option<(LogRange, BlockEntry)>, TierError> {
+        let last = lock(&self.reads.readers).get(&queue.serial()).copied().filter(|(at, ..)| *at <= offset);
+        let found = self.locate(queue, offset, last.map(|(_, position, _)| position)).await?;
+        let (mut readers, now) = (lock(&self.reads.readers), self.env.clock.monotonic_ms());
+        readers.retain(|_, (.., at)| now.since(*at) < READER_MS);
+        readers.extend(found.iter().map(|(range, _)| (queue.serial(), (offset, range.from, now))));
+        Ok(found)
+    }
+
+    pub(super) async fn queue_index(
+        &self,
+        range: &LogRange,
+        queue: &QueueName,
+    ) -> Result<Option<QueueIndex>, TierError> {
+        let head = self.head(range).await?;
+        let Some((_, place)) = Head::page_of(&head.queue_pages, queue) else { return Ok(None) };
+        let decode = |bytes: Bytes| Ok(Value::Queues(Arc::new(QueueIndex::decode_page(&bytes)?)));
+        match self.of_index(range, place.behind(range.head_len), decode).await? {
+            Value::Queues(page) => Ok(page.binary_search_by(|it| it.queue.cmp(queue)).ok().map(|at| page[at].clone())),
+            _ => Err(TierError::Flawed {
+                object: range.index().name.to_string(),
+                flaw: Flaw::Corrupt("its pages overlap"),
+            }),
+        }
+    }
+
+    pub(super) async fn head(&self, range: &LogRange) -> Result<Arc<Head>, TierError> {
+        let LogRange { from, run, .. } = *range;
+        let decode = move |bytes: Bytes| Ok(Value::Head(Arc::new(Head::decode(&bytes, from, run)?)));
+        match self.of_index(range, 0..range.head_len.into(), decode).await? {
+            Value::Head(head) => Ok(head),
+            _ => unreachable!("pages lie behind the head"),
+        }
+    }
+
+    pub(super) async fn of_index(
+        &self,
+        range: &LogRange,
+        part: Range<u64>,
+        decode: impl Fn(Bytes) -> Result<Value, Flaw> + Clone + Send + Sync + 'static,
+    ) -> Result<Value, TierError> {
+        self.cached(Key::Index(range.run, part.start), range.index().name, part, decode).await
+    }
+
+    async fn cached(
+        &self,
+        key: Key,
+        name: Name,
+        part: Range<u64>,
+        decode: impl Fn(Bytes) -> Result<Value, Flaw> + Clone + Send + Sync + 'static,
+    ) -> Result<Value, TierError> {
+        let cached = || self.store.tier.cache().get(key);
+        if let Some(value) = cached() {
+            return Ok(value);
+        }
+        let gate = {
+            let mut fetching = lock(&self.reads.fetching);
+            let gate = fetching.get(&key).and_then(Weak::upgrade).unwrap_or_default();
+            fetching.insert(key, Arc::downgrade(&gate));
+            gate
+        };
+        let fetched = async {
+            let _alone = gate.lock().await;
+            if let Some(value) = cached() {
+                return Ok(value);
+            }
+            let (_get, id) = (self.reads.gets.acquire().await, self.store.tier.catalog(|catalog| catalog.id));
+            let value = self.objects.of(id.unwrap_or_default()).read(name, part, decode).await?;
+            self.store.tier.cache().insert(key, value.clone());
+            Ok(value)
+        };
+        let fetched = fetched.await;
+        drop(gate);
+        lock(&self.reads.fetching).retain(|_, gate| gate.strong_count() > 0);
+        fetched
+    }
+}
+
+pub(super) fn name_of(queue: &ConsumeQueue) -> QueueName {
+    (Arc::clone(queue.topic()), queue.id())
+}

@@ -1,0 +1,82 @@
+//! Object storage: which range to cut, what to drop, and what to delete. See docs/internals/tiering.md.
+
+mod expiry;
+mod turns;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
+pub(crate) use turns::{pause_ms, Turns, Work};
+
+use crate::env::Millis;
+use crate::proto::tier::{Catalog, Name};
+
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+const RANGE_BYTES_MAX: u64 = 64 << 20;
+/// More ranges are not packed, so the disk fills as in an outage.
+pub(crate) const RANGES_MAX: usize = 1_000_000;
+/// Objects that one turn deletes.
+const DELETED_MAX: usize = 128;
+
+/// The local log at one moment.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogFacts {
+    pub min: u64,
+    /// Up to here it is confirmed and fsynced.
+    pub safe: u64,
+    /// Behind this it has only the catalog's own records, which cause neither a range nor a backup.
+    pub news_end: u64,
+    pub segment_size: u64,
+}
+
+impl LogFacts {
+    fn segment_end(&self, at: u64) -> u64 {
+        (at + 1).next_multiple_of(self.segment_size)
+    }
+}
+
+/// The range that is due. The packer moves its end to that of a record.
+pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Option<Range<u64>> {
+    let (from, has_gap) = (catalog.to.max(log.min), catalog.to < log.min);
+    let limit = log.segment_end(from).min(from + RANGE_BYTES_MAX);
+    let is_due = log.safe >= limit || now.0.abs_diff(catalog.cut_at.0) >= HOUR_MS as u64;
+    (log.safe > from && (has_gap || is_due && log.news_end > from)).then_some(from..limit.min(log.safe))
+}
+
+/// Whether nothing but the State at `state_at` keeps its segment from retention, which wants the log below `unwanted`.
+pub(crate) fn must_rewrite_state(catalog: &Catalog, log: &LogFacts, state_at: u64, unwanted: u64) -> bool {
+    log.segment_end(state_at) <= unwanted.min(catalog.to)
+}
+
+/// Where a backup's log begins. Another master may have dropped packs of ranges that this log still has.
+pub(crate) fn backup_start(catalog: &Catalog, log: &LogFacts) -> u64 {
+    log.min.max(catalog.whole_from.next_multiple_of(log.segment_size))
+}
+
+/// All backups but the newest, and the first of each of the last `hours`.
+pub(crate) fn outdated_backups(catalog: &Catalog, hours: u32, now: Millis) -> Vec<Name> {
+    let Some((_, older)) = catalog.backups.split_last().filter(|_| now >= catalog.paused_until) else {
+        return Vec::new();
+    };
+    let mut seen = BTreeSet::new();
+    let recent = older.iter().filter(|backup| backup.time.plus(i64::from(hours) * HOUR_MS) > now);
+    let hourly: Vec<_> = recent.filter(|backup| seen.insert(backup.time.0.div_euclid(HOUR_MS))).collect();
+    // A clock that has gone back leaves backups of the future.
+    let kept = &hourly[hourly.len().saturating_sub(hours as usize + 1)..];
+    older.iter().filter(|backup| !kept.contains(backup)).map(|backup| backup.object.name).collect()
+}
+
+/// INV-TIER-4: the objects whose Drop is `safe`, and in every backup that the bucket may still have.
+///
+/// Dropped backups among them have to be deleted before the others.
+pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> {
+    let oldest_end = catalog.backups.iter().map(|backup| backup.end).min();
+    let Some(oldest_end) = oldest_end.filter(|_| now >= catalog.paused_until) else { return Vec::new() };
+    let backups = catalog.backup_trash.iter().map(|it| (it, safe));
+    let all = backups.chain(catalog.trash.iter().map(|it| (it, safe.min(oldest_end))));
+    all.take_while(|(it, limit)| it.dropped_at <= *limit).take(DELETED_MAX).map(|(it, _)| it.object.name).collect()
+}
+
+#[cfg(test)]
+mod tests;

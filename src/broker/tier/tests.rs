@@ -1,0 +1,103 @@
+use super::*;
+use crate::proto::tier::{Added, Change, Dropped, Kept, KeptBackup, LogRange, Object, Pack, QueueName};
+
+const SEGMENT: u64 = 1_000;
+
+fn log(safe: u64, news_end: u64) -> LogFacts {
+    LogFacts { min: 0, safe, news_end, segment_size: SEGMENT }
+}
+
+fn hours(count: i64) -> Millis {
+    Millis(count * HOUR_MS)
+}
+
+fn queue(topic: &str) -> QueueName {
+    (topic.into(), 0)
+}
+
+/// Range `n` was stored in hour `n`. It has ten messages of `brief` in pack 0, and ten of `long` in pack 1.
+fn catalog(ranges: u64) -> Catalog {
+    let mut catalog = Catalog::new(1, 0, Millis(0));
+    for n in 0..ranges {
+        let packs = (0..3).map(|number| Pack { number, len: 1, is_rest: number == 2 }).collect();
+        let (from, newest) = (n * SEGMENT, hours(n as i64));
+        let range = LogRange { from, to: from + SEGMENT, newest, packs, ..LogRange::default() };
+        let kept = Kept { since: from, lowest: n * 10, next: n * 10 + 10 };
+        let queues = vec![(queue("brief"), kept), (queue("long"), kept)];
+        catalog.apply(Change::Add(Added { range, cut_at: newest, queues }), from + SEGMENT);
+    }
+    catalog
+}
+
+/// Carries out all that is due at hour 10, with Drops that end at 9,000.
+fn expire(catalog: &mut Catalog, left_to: u64, [brief, long]: [i64; 2]) {
+    let retention = |topic: &str| HOUR_MS * if topic == "brief" { brief } else { long };
+    while let Some(mut expiry) = Expiry::plan(catalog, left_to, hours(10), retention) {
+        for range in std::mem::take(&mut expiry.ranges) {
+            let next = range.to / SEGMENT * 10;
+            expiry.on_index(
+                &range,
+                Some(&[(queue("brief"), (next, [0].into())), (queue("long"), (next, [1].into()))].into()),
+            );
+        }
+        catalog.apply(Change::Drop(expiry.finish()), 9_000);
+    }
+}
+
+fn back_up(catalog: &mut Catalog, time: Millis, end: u64) -> Name {
+    let name = Name::Backup { epoch: 0, serial: catalog.next_serial, run: 0 };
+    catalog.apply(Change::Backup(KeptBackup { object: Object { name, len: 1 }, time, end }), end);
+    name
+}
+
+#[test]
+fn a_range_ends_with_its_segment_or_after_an_hour_and_holds_only_what_is_safe() {
+    let catalog = catalog(0);
+    assert_eq!(range_to_cut(&catalog, &log(999, 1_500), Millis(1)), None);
+    assert_eq!(range_to_cut(&catalog, &log(1_200, 1_500), Millis(1)), Some(0..1_000));
+    assert_eq!(range_to_cut(&catalog, &log(300, 500), hours(1)), Some(0..300));
+    assert_eq!(range_to_cut(&catalog, &log(300, 0), hours(1)), None, "the catalog's own records cause none");
+}
+
+#[test]
+fn a_pack_goes_when_its_topics_have_expired_and_its_range_has_left_the_log() {
+    let mut catalog = catalog(4);
+    expire(&mut catalog, 2 * SEGMENT, [1, 100]);
+    let packs = |catalog: &Catalog| Vec::from_iter(catalog.ranges.iter().map(|range| range.packs.len()));
+    let lowest = |catalog: &Catalog| ["brief", "long"].map(|topic| catalog.queues[&queue(topic)].lowest);
+    assert_eq!((packs(&catalog), lowest(&catalog)), (vec![1, 1, 3, 3], [20, 0]));
+    expire(&mut catalog, 3 * SEGMENT, [1, 10]);
+    assert_eq!((packs(&catalog), lowest(&catalog)), (vec![1, 1, 3], [30, 10]));
+}
+
+#[test]
+fn nothing_expires_during_the_pause_after_a_restore() {
+    let mut catalog = catalog(2);
+    catalog.apply(Change::Restored { is_read_only: false, paused_until: hours(11) }, 0);
+    assert!(Expiry::plan(&catalog, 2 * SEGMENT, hours(10), |_| 0).is_none());
+}
+
+#[test]
+fn an_object_is_deleted_once_its_drop_is_safe_and_in_every_backup() {
+    let mut catalog = catalog(1);
+    let old = back_up(&mut catalog, hours(1), 8_000);
+    expire(&mut catalog, SEGMENT, [1, 1]);
+    back_up(&mut catalog, hours(10), 9_000);
+    assert_eq!(deletable(&catalog, 9_000, hours(10)), []);
+    catalog.apply(Change::Drop(Dropped { backups: vec![old], ..Dropped::default() }), 9_100);
+    assert_eq!(deletable(&catalog, 9_000, hours(10)), []);
+    let all = deletable(&catalog, 9_100, hours(10));
+    assert_eq!((all[0], all.len()), (old, 5), "frequent backups do not hold up the other objects");
+    catalog.apply(Change::Deleted(vec![old]), 9_200);
+    assert_eq!(deletable(&catalog, 8_999, hours(10)), []);
+    assert_eq!(deletable(&catalog, 9_000, hours(10)).len(), 4);
+}
+
+#[test]
+fn the_newest_backup_stays_and_the_first_of_each_recent_hour() {
+    let mut catalog = catalog(0);
+    let names =
+        [hours(1), hours(8), hours(8).plus(1), hours(9), hours(9).plus(1)].map(|at| back_up(&mut catalog, at, 0));
+    assert_eq!(outdated_backups(&catalog, 3, hours(10)), [names[0], names[2]]);
+    assert_eq!(outdated_backups(&catalog, 0, hours(1_000)), names[..4]);
+}

@@ -1,0 +1,45 @@
+//! One job runs at a time. The kinds take turns, and one that has failed pauses without holding up the others.
+
+use crate::env::Millis;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Work {
+    Pack,
+    Backup,
+    Expire,
+    Delete,
+}
+
+const ALL: [Work; 4] = [Work::Pack, Work::Backup, Work::Expire, Work::Delete];
+
+/// The pause after so many failures in a row.
+pub(crate) fn pause_ms(failures: u32) -> u64 {
+    (500 << failures.min(6)).min(15_000)
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Turns {
+    first: usize,
+    failures: [u32; 4],
+    not_before: [Millis; 4],
+}
+
+impl Turns {
+    /// The kinds that may start, in the order of their turns.
+    pub(crate) fn ready(&self, now: Millis) -> Vec<Work> {
+        let all = (0..ALL.len()).map(|step| ALL[(self.first + step) % ALL.len()]);
+        all.filter(|work| now >= self.not_before[*work as usize]).collect()
+    }
+
+    pub(crate) fn on_ended(&mut self, work: Work, has_failed: bool, now: Millis) {
+        let failures = &mut self.failures[work as usize];
+        *failures = if has_failed { failures.saturating_add(1) } else { 0 };
+        self.not_before[work as usize] = if has_failed { now.plus(pause_ms(*failures) as i64) } else { now };
+        self.first = work as usize + 1;
+    }
+
+    /// It has nothing to do, and finding that out is not free.
+    pub(crate) fn rest(&mut self, work: Work, until: Millis) {
+        self.not_before[work as usize] = until;
+    }
+}

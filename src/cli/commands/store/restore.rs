@@ -1,0 +1,107 @@
+//! `metaq store restore`.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use clap::Args;
+
+use crate::actors::settings_file::SettingsFile;
+use crate::admin::failure::UsageError;
+use crate::admin::record;
+use crate::admin::text::{size, zoned_text, When, Zone};
+use crate::cli::support::output::{start_logging, tell};
+use crate::cli::support::show::{ListArgs, Progress};
+use crate::config::broker::BrokerSettings;
+use crate::env::{real, Env, Millis};
+use crate::server::restore::{Backups, FoundBackup};
+
+/// Make a store from a backup in the bucket
+///
+/// The settings are the broker's: tieredStoreUrl with its credentials, brokerClusterName, brokerName and the file sizes. The
+/// store gets the local log, topics, groups, offsets, timers and open transactions, but no users. Older messages stay in the
+/// bucket, where the broker reads them.
+#[derive(Debug, Args)]
+pub(super) struct RestoreArgs {
+    /// An empty or missing directory
+    #[arg(value_name = "DIR", required_unless_present = "list")]
+    directory: Option<PathBuf>,
+    /// The broker's settings file
+    #[arg(short, long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Set a broker.conf key; repeatable
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
+    /// Only list the backups
+    #[arg(long, conflicts_with_all = ["at", "id", "take_over"])]
+    list: bool,
+    /// Take the newest backup from this time or before
+    #[arg(long, value_name = "TIME")]
+    at: Option<When>,
+    /// Take the newest backup whose name begins with this: a store's ID, or a whole name
+    #[arg(long)]
+    id: Option<String>,
+    /// Let the store write to the bucket and delete from it. Only if the old brokers are gone for good
+    #[arg(long)]
+    take_over: bool,
+    #[command(flatten)]
+    output: ListArgs,
+}
+
+record! {
+    BackupRow, "the bucket has no backup of this broker";
+    name: String, "NAME";
+    time: Millis, "TIME";
+    log_start: u64, "";
+    log_end: u64, "LOG END";
+    log: String, "LOCAL LOG";
+}
+
+pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
+    start_logging("warn");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        let env = real::env();
+        let backups = Backups::find(&env, &settings(&env, &args)?).await?;
+        if args.list {
+            backups.unusable.iter().for_each(|(name, why)| tell!("warning: backup {name} cannot be used: {why}"));
+            return args.output.print(Vec::from_iter(backups.all.iter().map(row)));
+        }
+        let at = args.at.map(|at| at.resolve(env.clock.now(), Zone::LOCAL)).transpose()?;
+        let backup = backups.choose(args.id.as_deref(), at)?;
+        tell!("restoring the backup of {}", zoned_text(backup.time, Zone::LOCAL));
+        let mut progress = Progress::new(&env.clock, "bytes", Some(backup.end - backup.start));
+        backups.restore(backup, args.take_over, &mut move |done| progress.at(done)).await?;
+        args.output.print(vec![row(backup)])?;
+        match args.take_over {
+            true => tell!("the store is ready; start it as the master, before any slave"),
+            false => tell!("the store is ready; it only reads the bucket, since --take-over was not given"),
+        }
+        Ok(())
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn settings(env: &Env, args: &RestoreArgs) -> Result<BrokerSettings> {
+    let mut settings = BrokerSettings::default();
+    // As with `metaq up`.
+    "broker-a".clone_into(&mut settings.config.broker_name);
+    if let Some(path) = &args.config {
+        let failed = || format!("settings file {} cannot be used", path.display());
+        settings.apply(&SettingsFile::read(&*env.disk, path).with_context(failed)?).with_context(failed)?;
+    }
+    for pair in &args.set {
+        let (key, value) = pair.split_once('=').ok_or_else(|| UsageError("--set takes KEY=VALUE".to_owned()))?;
+        settings.set(key.trim(), value).map_err(|error| UsageError(error.to_string()))?;
+    }
+    if let Some(directory) = &args.directory {
+        settings.config.store_path_root_dir =
+            directory.to_str().context("the directory's name is not UTF-8")?.to_owned();
+    }
+    Ok(settings)
+}
+
+fn row(backup: &FoundBackup) -> BackupRow {
+    let FoundBackup { time, start, end, .. } = *backup;
+    BackupRow { name: backup.name(), time, log_start: start, log_end: end, log: size((end - start) as i64) }
+}

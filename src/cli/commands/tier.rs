@@ -1,0 +1,40 @@
+//! `metaq tier`.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+
+use crate::admin::brokers::tier::{self, CheckTier, FlushTier};
+use crate::admin::NoArgs;
+use crate::cli::support::command::List;
+
+#[derive(Debug, Args)]
+pub struct TierArgs {
+    #[command(subcommand)]
+    command: TierCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum TierCommand {
+    /// Show each master's bytes in the bucket, its lag, its newest backup, and what fails
+    Status(List<NoArgs>),
+    /// Make a backup now, and wait for it
+    Flush(List<FlushTier>),
+    /// Compare the catalog with the bucket; exit code 1 if an object is missing or corrupt
+    ///
+    /// A corrupt catalog is rebuilt from the objects first.
+    Check(List<CheckTier>),
+}
+
+pub fn run(args: TierArgs) -> Result<ExitCode> {
+    match args.command {
+        TierCommand::Status(it) => it.run(tier::status),
+        TierCommand::Flush(it) => it.run(tier::flush),
+        TierCommand::Check(it) => it.run_with(async |cluster, args, list| {
+            let checked = tier::check(cluster, args).await?;
+            list.print(checked.data)?;
+            checked.outcome
+        }),
+    }
+}

@@ -1,0 +1,19 @@
+//! A broker's bucket.
+
+use super::Admin;
+use crate::client::error::Error;
+use crate::client::nameservers::read_body;
+use crate::proto::body::to_vec;
+use crate::proto::remoting::{own_request, Command};
+use crate::proto::tier::{TierOrder, TierStatus};
+
+impl Admin {
+    pub(crate) async fn tier_status(&self, address: &str) -> Result<TierStatus, Error> {
+        read_body(&self.ask(address, Command::request(own_request::GET_TIER_STATUS)).await?)
+    }
+
+    /// Returns the status once the work has begun.
+    pub(crate) async fn order_tier(&self, address: &str, order: TierOrder) -> Result<TierStatus, Error> {
+        read_body(&self.ask(address, Command::request(own_request::ORDER_TIER).with_body(to_vec(&order))).await?)
+    }
+}

@@ -1,0 +1,43 @@
+//! Requests about tiered storage. An order starts work, and the status shows how that goes on.
+
+use std::sync::Arc;
+
+use super::{json, Call, Refused};
+use crate::actors::broker::tier::check::Check;
+use crate::broker::BrokerError;
+use crate::proto::body::from_slice;
+use crate::proto::remoting::Response;
+use crate::proto::tier::TierOrder;
+
+/// 70037
+pub fn status(call: &Call) -> Response {
+    json(&call.backend.log.tier.get().map(|tier| tier.status()).unwrap_or_default())
+}
+
+/// 70038
+pub fn order(call: &Call) -> Result<Response, Refused> {
+    let (backend, order) = (&call.backend, from_slice(&call.command.body)?);
+    let tier = backend.log.tier.get().ok_or_else(|| "this broker has no tieredStoreUrl".to_owned())?;
+    if !backend.node.role.takes_writes() {
+        return Err(BrokerError::NotAMaster.into());
+    }
+    let only_reads = matches!(order, TierOrder::Check { deletes_orphans: false, .. });
+    if tier.report().is_read_only && !only_reads {
+        return Err(
+            "this broker only reads its bucket: it has tieredStoreReadOnly, or was restored without --take-over"
+                .to_owned()
+                .into(),
+        );
+    }
+    match order {
+        TierOrder::Flush => {
+            tier.report().flushes_asked += 1;
+            backend.tier.wake();
+        }
+        TierOrder::Check { is_deep, deletes_orphans } => {
+            let (parts, tier, actor) = (backend.tier_parts(), Arc::clone(tier), backend.tier.clone());
+            Check { parts, tier, actor, is_deep, deletes_orphans }.start().map_err(str::to_owned)?;
+        }
+    }
+    Ok(status(call))
+}

@@ -1,0 +1,274 @@
+//! What a store has in its bucket. The catalog is the sum of the changes in the topic `rmq_sys_tier`.
+//!
+//! These types are a file format: see docs/internals/tiering.md before you change one.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Name, Object};
+use crate::env::Millis;
+
+/// A topic and a queue's id.
+pub(crate) type QueueName = (Arc<str>, u32);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Catalog {
+    pub id: u64,
+    /// Where the next range begins.
+    pub to: u64,
+    /// When the last range was cut.
+    pub cut_at: Millis,
+    /// From here on the ranges have all their packs, and so give the log back.
+    pub whole_from: u64,
+    pub ranges: VecDeque<LogRange>,
+    pub queues: BTreeMap<QueueName, Kept>,
+    /// The ranges here may have packs of deleted topics.
+    pub unswept: Range<u64>,
+    /// The log behind `to`, without a gap.
+    pub tails: Vec<Object>,
+    /// Oldest first.
+    pub backups: Vec<KeptBackup>,
+    pub next_serial: u64,
+    /// Dropped, and not deleted yet; oldest first. Backups stand apart, because they are deleted before what they need.
+    pub trash: VecDeque<Trash>,
+    pub backup_trash: VecDeque<Trash>,
+    /// Of all objects.
+    pub bytes: u64,
+    /// This log is a restored copy that has not taken the bucket over.
+    pub is_read_only: bool,
+    /// After a restore, nothing expires before this time.
+    pub paused_until: Millis,
+}
+
+/// A stretch of the log within one segment, as one index and its packs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LogRange {
+    pub from: u64,
+    pub to: u64,
+    pub run: u64,
+    /// The latest store time in this range and all before it.
+    pub newest: Millis,
+    pub head_len: u32,
+    pub index_len: u32,
+    pub packs: Vec<Pack>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Pack {
+    pub number: u16,
+    pub len: u32,
+    /// It holds the broker's own topics and the bytes that are in no queue, which only a restore needs.
+    pub is_rest: bool,
+}
+
+/// The messages of a queue that are in the bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Kept {
+    /// They lie at or above this position. What ranges below have under the queue's name has expired or was deleted.
+    pub since: u64,
+    pub lowest: u64,
+    pub next: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct KeptBackup {
+    pub object: Object,
+    pub time: Millis,
+    /// Where its log ends.
+    pub end: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Trash {
+    pub object: Object,
+    /// Where the change that dropped it ends in the log.
+    pub dropped_at: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Change {
+    State(Box<Catalog>),
+    Add(Added),
+    Drop(Dropped),
+    Tail(Object),
+    Backup(KeptBackup),
+    /// These objects of the trash are deleted.
+    Deleted(Vec<Name>),
+    Restored {
+        is_read_only: bool,
+        paused_until: Millis,
+    },
+    /// The store has no catalog from here on.
+    Forget,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Added {
+    pub range: LogRange,
+    pub cut_at: Millis,
+    /// What the range holds of each queue.
+    pub queues: Vec<(QueueName, Kept)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Dropped {
+    /// Queues whose oldest messages have expired.
+    pub raised: Vec<(QueueName, Kept)>,
+    /// Queues of deleted topics.
+    pub deleted: Vec<QueueName>,
+    /// By their range's `from` and their number.
+    pub packs: Vec<(u64, u16)>,
+    /// Ranges up to here go with their index.
+    pub ranges_to: u64,
+    /// Ranges up to here have left the local log.
+    pub left_to: u64,
+    pub swept_to: u64,
+    pub backups: Vec<Name>,
+}
+
+impl LogRange {
+    pub(crate) fn index(&self) -> Object {
+        Object { name: Name::Index { from: self.from, run: self.run }, len: self.index_len.into() }
+    }
+
+    pub(crate) fn pack_name(&self, number: u16) -> Name {
+        Name::Pack { from: self.from, run: self.run, number }
+    }
+
+    pub(crate) fn pack(&self, pack: &Pack) -> Object {
+        Object { name: self.pack_name(pack.number), len: pack.len.into() }
+    }
+
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Object> + '_ {
+        self.packs.iter().map(|pack| self.pack(pack)).chain([self.index()])
+    }
+
+    fn drop_packs(&mut self, goes: impl Fn(&Pack) -> bool, dropped_at: u64, trash: &mut VecDeque<Trash>) {
+        let gone: Vec<_> = self.packs.extract_if(.., |pack| goes(pack)).collect();
+        trash.extend(gone.iter().map(|pack| Trash { object: self.pack(pack), dropped_at }));
+    }
+}
+
+impl Kept {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lowest >= self.next
+    }
+}
+
+impl Catalog {
+    /// For a log that begins at `from`.
+    pub(crate) fn new(id: u64, from: u64, now: Millis) -> Catalog {
+        Catalog { id, to: from, whole_from: from, cut_at: now, ..Catalog::default() }
+    }
+
+    /// The number of the first range that ends above `position`.
+    pub(crate) fn range_after(&self, position: u64) -> usize {
+        self.ranges.partition_point(|range| range.to <= position)
+    }
+
+    /// The ranges that end above `position`.
+    pub(crate) fn ranges_from(&self, position: u64) -> impl DoubleEndedIterator<Item = &LogRange> {
+        self.ranges.range(self.range_after(position)..)
+    }
+
+    /// Up to where ranges and tails hold the log.
+    pub(crate) fn uploaded_to(&self) -> u64 {
+        self.tails.last().map_or(self.to, |tail| tail.name.tail().end)
+    }
+
+    /// All objects that are not dropped.
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Object> + '_ {
+        let backups = self.backups.iter().map(|backup| backup.object);
+        self.ranges.iter().flat_map(LogRange::objects).chain(self.tails.iter().copied()).chain(backups)
+    }
+
+    /// Applies a change whose last record ends at `at`.
+    pub(crate) fn apply(&mut self, change: Change, at: u64) {
+        match change {
+            Change::State(state) => *self = *state,
+            Change::Add(added) => self.add(added, at),
+            Change::Drop(dropped) => self.remove(dropped, at),
+            Change::Tail(tail) => {
+                self.bytes += tail.len;
+                self.tails.push(tail);
+            }
+            Change::Backup(backup) => {
+                self.bytes += backup.object.len;
+                self.next_serial += 1;
+                self.backups.push(backup);
+            }
+            Change::Deleted(names) => {
+                let names = BTreeSet::from_iter(names);
+                for trash in [&mut self.trash, &mut self.backup_trash] {
+                    let gone = trash.iter().filter(|it| names.contains(&it.object.name));
+                    self.bytes = self.bytes.saturating_sub(gone.map(|it| it.object.len).sum());
+                    trash.retain(|it| !names.contains(&it.object.name));
+                }
+            }
+            Change::Restored { is_read_only, paused_until } => {
+                (self.is_read_only, self.paused_until) = (is_read_only, paused_until);
+            }
+            Change::Forget => *self = Catalog::default(),
+        }
+    }
+
+    fn add(&mut self, Added { range, cut_at, queues }: Added, at: u64) {
+        // Only a promotion of a slave that was still copying leaves a gap.
+        if range.from > self.to {
+            self.leave(range.from, at);
+        }
+        for (name, added) in queues {
+            match self.queues.get_mut(&name) {
+                Some(kept) if !kept.is_empty() && kept.next <= added.lowest => kept.next = added.next,
+                // If its offsets go back, the topic was deleted and created again.
+                _ => self.replace(name, Some(added)),
+            }
+        }
+        (self.to, self.cut_at) = (range.to, cut_at);
+        let packed = self.tails.extract_if(.., |tail| tail.name.tail().end <= range.to);
+        self.trash.extend(packed.map(|object| Trash { object, dropped_at: at }));
+        self.bytes += range.objects().map(|object| object.len).sum::<u64>();
+        self.ranges.push_back(range);
+    }
+
+    fn replace(&mut self, name: QueueName, with: Option<Kept>) {
+        let old = match with {
+            Some(kept) => self.queues.insert(name, kept),
+            None => self.queues.remove(&name),
+        };
+        if let Some(old) = old.filter(|old| !old.is_empty()) {
+            let from = if self.unswept.is_empty() { old.since } else { self.unswept.start.min(old.since) };
+            self.unswept = from..self.to;
+        }
+    }
+
+    fn remove(&mut self, dropped: Dropped, at: u64) {
+        self.unswept.start = self.unswept.start.max(dropped.swept_to).max(dropped.ranges_to);
+        self.queues.extend(dropped.raised);
+        dropped.deleted.into_iter().for_each(|name| self.replace(name, None));
+        self.leave(dropped.left_to, at);
+        for (from, number) in dropped.packs {
+            let place = self.range_after(from);
+            if let Some(range) = self.ranges.get_mut(place).filter(|range| range.from == from) {
+                range.drop_packs(|pack| pack.number == number, at, &mut self.trash);
+            }
+        }
+        for range in self.ranges.drain(..self.range_after(dropped.ranges_to)) {
+            self.trash.extend(range.objects().map(|object| Trash { object, dropped_at: at }));
+        }
+        let outdated = self.backups.extract_if(.., |backup| dropped.backups.contains(&backup.object.name));
+        self.backup_trash.extend(outdated.map(|backup| Trash { object: backup.object, dropped_at: at }));
+    }
+
+    /// No backup will need the log below `position`.
+    fn leave(&mut self, position: u64, at: u64) {
+        if position > self.whole_from {
+            let places = self.range_after(self.whole_from)..self.range_after(position);
+            self.ranges.range_mut(places).for_each(|range| range.drop_packs(|it| it.is_rest, at, &mut self.trash));
+            self.whole_from = position;
+        }
+    }
+}

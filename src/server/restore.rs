@@ -1,0 +1,145 @@
+//! `metaq store restore`: finds a broker's backups in its bucket, and makes a store of one.
+
+use std::collections::BTreeSet;
+
+use anyhow::{bail, ensure, Context, Result};
+use bytes::Bytes;
+
+use super::tier::open_objects;
+use crate::actors::state::options::store_options;
+use crate::broker::tier::HOUR_MS;
+use crate::config::broker::BrokerSettings;
+use crate::env::{Env, Millis};
+use crate::proto::tier::{Change, Name, Object};
+use crate::proto::PhysicalOffset;
+use crate::store::epoch::{Epochs, Parting};
+use crate::store::tier::restore::Restore;
+use crate::store::tier::{Backup, Objects, TierError};
+
+/// How long nothing expires after a restore, so that an operator can still correct a retention.
+const PAUSE_MS: i64 = 24 * HOUR_MS;
+
+/// A backup in the bucket.
+#[derive(Clone, Debug)]
+pub struct FoundBackup {
+    id: u64,
+    object: Object,
+    /// When it was taken.
+    pub time: Millis,
+    /// Where its log begins.
+    pub start: u64,
+    /// Where its log ends.
+    pub end: u64,
+    epochs: Epochs,
+}
+
+impl FoundBackup {
+    /// `ID/EPOCH-SERIAL-RUN`
+    pub fn name(&self) -> String {
+        format!("{:016x}/{}", self.id, self.object.name.to_string().trim_start_matches("backup/"))
+    }
+
+    /// Whether `newer` continues this one's log.
+    fn leads_to(&self, newer: &FoundBackup) -> bool {
+        let parting = self.epochs.parting(PhysicalOffset(self.end), newer.epochs.list(), PhysicalOffset(newer.end));
+        self.id == newer.id
+            && (parting == Parting::At(PhysicalOffset(self.end)) || matches!(parting, Parting::Before(_)))
+    }
+}
+
+/// The backups of one broker name.
+pub struct Backups {
+    env: Env,
+    settings: BrokerSettings,
+    objects: Objects,
+    /// Oldest first within each ID.
+    pub all: Vec<FoundBackup>,
+    /// Why others cannot be used, each with its name.
+    pub unusable: Vec<(String, String)>,
+}
+
+impl Backups {
+    /// Lists the bucket that the settings name, and reads each backup.
+    pub async fn find(env: &Env, settings: &BrokerSettings) -> Result<Backups> {
+        let objects = open_objects(env, settings)?.context("the settings have no tieredStoreUrl")?;
+        let (mut all, mut unusable) = (Vec::new(), Vec::new());
+        for listed in objects.list("").await? {
+            let Some((id, name)) = listed.name.split_once('/') else { continue };
+            let (Ok(id), Some(name @ Name::Backup { .. })) = (u64::from_str_radix(id, 16), Name::parse(name)) else {
+                continue;
+            };
+            let object = Object { name, len: listed.len };
+            match read(&objects.of(id), object).await {
+                Ok(Backup { time, start, end, epochs, .. }) => {
+                    all.push(FoundBackup { id, object, time, start, end, epochs: Epochs::decode(epochs.as_bytes())? });
+                }
+                Err(TierError::Flawed { flaw, .. }) => {
+                    unusable.push((listed.name.replace("backup/", ""), flaw.to_string()))
+                }
+                // Its broker has just deleted it.
+                Err(error) if error.is_damage() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(Backups { env: env.clone(), settings: settings.clone(), objects, all, unusable })
+    }
+
+    /// The newest backup whose name begins with `id`, and that was taken at or before `at`.
+    ///
+    /// # Errors
+    /// Unless all others of those lead up to it.
+    pub fn choose(&self, id: Option<&str>, at: Option<Millis>) -> Result<&FoundBackup> {
+        let is_named = |name: &str| name.starts_with(id.unwrap_or_default());
+        let meant: Vec<_> =
+            self.all.iter().filter(|it| is_named(&it.name()) && at.is_none_or(|at| it.time <= at)).collect();
+        let newest = meant.iter().max_by_key(|it| (it.object.name, it.end));
+        let is_newer = |name: &str| is_named(name) && at.is_none() && newest.is_none_or(|it| *it.name() < *name);
+        if let Some((name, why)) = self.unusable.iter().find(|(name, _)| is_newer(name)) {
+            bail!("backup {name} cannot be used: {why}; --id names another, which --list shows");
+        }
+        let Some(newest) = newest else {
+            let which = if self.all.is_empty() {
+                "; check brokerClusterName and brokerName"
+            } else {
+                " that fits --id and --at"
+            };
+            bail!("the bucket has no backup under {}{which}", self.objects.prefix());
+        };
+        let rivals: Vec<_> = meant.iter().filter(|it| !it.leads_to(newest)).collect();
+        let tips = rivals
+            .iter()
+            .filter(|it| !rivals.iter().any(|other| other.object.name > it.object.name && it.leads_to(other)));
+        let tips: BTreeSet<_> = tips.map(|it| it.name()).chain([newest.name()]).collect();
+        ensure!(
+            tips.len() == 1,
+            "the bucket has backups of several stores or histories; choose one with --id. The newest of each: {}",
+            Vec::from_iter(tips).join(", ")
+        );
+        Ok(newest)
+    }
+
+    /// Writes a backup into the settings' store folder, which has to be empty. `progress` hears how many bytes of the log are done.
+    pub async fn restore(
+        &self,
+        found: &FoundBackup,
+        takes_over: bool,
+        progress: &mut (dyn FnMut(u64) + Send),
+    ) -> Result<()> {
+        let (env, objects) = (&self.env, self.objects.of(found.id));
+        let (backup, options) = (read(&objects, found.object).await?, store_options(&self.settings.config, env));
+        ensure!(
+            backup.segment_size == options.segment_size,
+            "the backup needs mappedFileSizeCommitLog={}, and the settings have {}",
+            backup.segment_size,
+            options.segment_size
+        );
+        let restored = Change::Restored { is_read_only: !takes_over, paused_until: env.clock.now().plus(PAUSE_MS) };
+        Ok(Restore { env, options: &options, objects: &objects, id: found.id, backup: &backup }
+            .run(&restored, progress)
+            .await?)
+    }
+}
+
+async fn read(objects: &Objects, backup: Object) -> Result<Backup, TierError> {
+    objects.read(backup.name, 0..backup.len, |bytes: Bytes| Backup::decode(&bytes)).await
+}

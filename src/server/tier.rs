@@ -1,0 +1,140 @@
+//! Opens a broker's bucket and reads its catalog. Neither makes a request.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{anyhow, bail, ensure, Context, Result};
+
+use crate::actors::state::options::store_options;
+use crate::broker::tier::deleted_queues;
+use crate::config::broker::BrokerSettings;
+use crate::config::bucket_url::BucketUrl;
+use crate::env::{Bucket, Env};
+use crate::proto::body::ExpiredQueues;
+use crate::store::tier::{Folder, Follower, Mode, Objects};
+use crate::store::LogWriter;
+
+fn url_of(settings: &BrokerSettings) -> Result<BucketUrl> {
+    BucketUrl::parse(&settings.extra.tiered_store_url).map_err(|why| anyhow!("tieredStoreUrl: {why}"))
+}
+
+/// The objects of this broker name; `None` without a bucket.
+pub(super) fn open_objects(env: &Env, settings: &BrokerSettings) -> Result<Option<Objects>> {
+    let config = &settings.config;
+    let bucket: Arc<dyn Bucket> = match url_of(settings)? {
+        BucketUrl::Off | BucketUrl::Forget => return Ok(None),
+        BucketUrl::Folder(folder) => {
+            let options = store_options(config, env);
+            for own in [options.root, options.commit_log_dir] {
+                let is_inside = resolved(env, &folder).starts_with(resolved(env, &own));
+                ensure!(
+                    !is_inside,
+                    "tieredStoreUrl: {} lies inside the store's folder {}",
+                    folder.display(),
+                    own.display()
+                );
+            }
+            Arc::new(Folder::new(env, folder))
+        }
+        BucketUrl::Server { is_tls, authority, path } => match env.bucket() {
+            Some(bucket) => bucket,
+            None => server(env, settings, is_tls, authority, &path)?,
+        },
+    };
+    Ok(Some(Objects::new(env, bucket, &config.broker_cluster_name, &config.broker_name)))
+}
+
+/// An absolute path without links, as far as it exists.
+fn resolved(env: &Env, path: &Path) -> PathBuf {
+    let path = if env.is_simulated() {
+        path.to_owned()
+    } else {
+        std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+    };
+    let known = path.ancestors().find(|known| env.disk.exists(known));
+    let found = known.and_then(|known| Some(env.disk.resolve(known).ok()?.join(path.strip_prefix(known).ok()?)));
+    found.unwrap_or(path)
+}
+
+#[cfg(feature = "tokio")]
+fn server(
+    env: &Env,
+    settings: &BrokerSettings,
+    is_tls: bool,
+    authority: String,
+    path: &str,
+) -> Result<Arc<dyn Bucket>> {
+    use crate::net::s3::{S3Options, S3};
+
+    let (extra, file) =
+        (&settings.extra, |path: &String| Some(path.trim()).filter(|it| !it.is_empty()).map(PathBuf::from));
+    let bucket_len = match extra.tiered_store_path_style {
+        true => {
+            path.find('/')
+                .context("tieredStoreUrl names no bucket; if its host does, set tieredStorePathStyle=false")?
+                + 1
+        }
+        false => 0,
+    };
+    let options = S3Options {
+        is_tls,
+        authority,
+        bucket_path: path[..bucket_len].to_owned(),
+        prefix: path[bucket_len..].to_owned(),
+        region: extra.tiered_store_region.trim().to_owned(),
+        trusted: file(&extra.tiered_store_trust_cert_path),
+        credentials: file(&extra.tiered_store_credentials_file),
+    };
+    Ok(Arc::new(S3::open(env, options).map_err(anyhow::Error::msg)?))
+}
+
+#[cfg(not(feature = "tokio"))]
+fn server(_: &Env, _: &BrokerSettings, _: bool, _: String, _: &str) -> Result<Arc<dyn Bucket>> {
+    bail!("tieredStoreUrl: a server needs the crate's default features; this build has only file:///")
+}
+
+/// Before retention begins and anybody reads. `None` if the store has nothing to do with a bucket.
+pub(super) async fn open_catalog(
+    env: &Env,
+    settings: &BrokerSettings,
+    writer: &mut LogWriter,
+    is_master: bool,
+) -> Result<Option<Follower>> {
+    let (store, url, mut follower) = (Arc::clone(writer.store()), url_of(settings)?, Follower::default());
+    if url == BucketUrl::Off {
+        follower.follow(&store, true)?;
+        if !follower.is_empty() {
+            bail!(
+                "the store in {} has messages in a bucket, which its groups would skip: set tieredStoreUrl as before, or \
+                 tieredStoreUrl=forget to give the bucket up",
+                store.root().display()
+            );
+        }
+        return Ok(None);
+    }
+    let mode = if url == BucketUrl::Forget { Mode::Forget } else { Mode::Bucket };
+    store.tier.start(mode, settings.extra.tiered_store_cache_bytes);
+    follower.follow(&store, is_master)?;
+    follower.publish(&store, is_master, mode == Mode::Bucket);
+    if let (BucketUrl::Folder(folder), true) = (&url, follower.is_empty() && !settings.extra.tiered_store_read_only) {
+        env.disk
+            .create_dir_all(folder)
+            .with_context(|| format!("tieredStoreUrl: cannot create {}", folder.display()))?;
+        if let Some(parent) = folder.parent() {
+            let _ = env.disk.sync_dir(parent).await;
+        }
+    }
+    // A queue that is only in the bucket may have lost its length with `queueTable`.
+    let (deletions, mut lengths) = (store.deletions().await, ExpiredQueues::default());
+    store.tier.catalog(|catalog| {
+        let deleted = deleted_queues(catalog, deletions.iter().map(|(topic, at)| (topic, at.0)));
+        let is_missing = |(topic, id): &(Arc<str>, u32)| store.stored_end(topic, *id as i32) == 0;
+        for (name, kept) in
+            catalog.queues.iter().filter(|(name, _)| is_missing(name) && deleted.binary_search(name).is_err())
+        {
+            lengths.next.entry(name.0.to_string()).or_default().insert(name.1, kept.next);
+        }
+    });
+    writer.number_on(&lengths)?;
+    Ok(Some(follower))
+}

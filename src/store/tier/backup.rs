@@ -1,0 +1,60 @@
+//! A backup: the objects that hold the local log, and all else that a store needs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::block::{seal_value, unseal_value, Flaw};
+use super::TierError;
+use crate::env::Millis;
+use crate::proto::body::ExpiredQueues;
+use crate::proto::tier::{LogRange, Object};
+use crate::store::snapshot::Kind;
+use crate::store::Store;
+
+const KIND: Kind = Kind { magic: *b"metaqTBK", version: 1 };
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Backup {
+    pub time: Millis,
+    pub segment_size: u64,
+    /// The log begins at a segment's start, and ends at a record's end.
+    pub start: u64,
+    pub end: u64,
+    /// Together they cover the log, and may reach beyond it.
+    pub ranges: Vec<LogRange>,
+    pub tails: Vec<Object>,
+    /// As in `epochFileCheckpoint`.
+    pub epochs: String,
+    /// As in `deletedTopics`.
+    pub deletions: BTreeMap<Arc<str>, u64>,
+    /// The lengths of the queues that have no record in this log.
+    pub expired: ExpiredQueues,
+    /// Files of `config/`, by name.
+    pub tables: BTreeMap<String, Vec<u8>>,
+}
+
+impl Backup {
+    pub(crate) fn encode(&self) -> Result<Bytes, TierError> {
+        let mut bytes = Vec::new();
+        seal_value(KIND, self, &mut bytes)?;
+        Ok(bytes.into())
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Backup, Flaw> {
+        let backup: Backup = unseal_value(KIND, bytes)?;
+        let is_sound = backup.segment_size > 0
+            && backup.start.is_multiple_of(backup.segment_size)
+            && backup.start < backup.end
+            && backup.ranges.iter().all(|range| range.from < range.to && range.to - range.from <= backup.segment_size);
+        is_sound.then_some(backup).ok_or(Flaw::Corrupt("its positions are impossible"))
+    }
+
+    /// Adds what the store knows besides its log. To be called after `end` is set.
+    pub(crate) async fn add_queues(&mut self, store: &Store) {
+        self.expired = store.queues_below(self.start);
+        self.deletions.extend(store.deletions().await.into_iter().map(|(topic, at)| (topic, at.0)));
+    }
+}

@@ -1,0 +1,115 @@
+//! A folder as a bucket: `file:///`.
+
+use std::future::Future;
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use crate::env::{offload, Bucket, BucketCall, BucketError, Disk, Env, Listed, OpenMode};
+use crate::store::config_file::needs_no_sync;
+
+/// Ends the name of a file that is being written.
+const UNFINISHED: &str = "unfinished";
+/// Folders below the root: cluster, broker, id and kind.
+const DEPTH_MAX: usize = 4;
+
+/// It never creates its root: if that is missing, its disk may not be mounted.
+pub(crate) struct Folder {
+    env: Env,
+    root: PathBuf,
+}
+
+impl Folder {
+    pub(crate) fn new(env: &Env, root: PathBuf) -> Folder {
+        Folder { env: env.clone(), root }
+    }
+
+    fn run<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 'static>(&self, work: F) -> BucketCall<'_, T> {
+        let (disk, root) = (Arc::clone(&self.env.disk), self.root.clone());
+        Box::pin(offload(&*self.env.disk, async move {
+            if !disk.exists(&root) {
+                return Err(BucketError::Refused(format!("the folder {} does not exist", root.display())));
+            }
+            work.await.map_err(|error| match error.kind() {
+                io::ErrorKind::NotFound => BucketError::Missing,
+                _ => BucketError::Unavailable(error.to_string()),
+            })
+        }))
+    }
+
+    fn place(&self, name: &str) -> (Arc<dyn Disk>, PathBuf) {
+        (Arc::clone(&self.env.disk), self.root.join(name))
+    }
+}
+
+impl Bucket for Folder {
+    fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
+        let ((disk, path), folders) = (self.place(name), name.matches('/').count() + 1);
+        // An attempt that has timed out may still be writing.
+        let unfinished = path.with_extension(format!("{:x}.{UNFINISHED}", self.env.rng.next_u64()));
+        self.run(async move {
+            disk.create_dir_all(path.parent().unwrap_or(&path))?;
+            let write = async {
+                let file = disk.open(&unfinished, OpenMode::Truncate)?;
+                file.write_at(0, &bytes)?;
+                file.sync().await?;
+                disk.rename(&unfinished, &path)
+            };
+            write.await.inspect_err(|_| drop(disk.remove_file(&unfinished)))?;
+            for folder in path.ancestors().skip(1).take(folders) {
+                disk.sync_dir(folder).await.or_else(|error| needs_no_sync(&error).then_some(()).ok_or(error))?;
+            }
+            Ok(())
+        })
+    }
+
+    fn get<'a>(&'a self, name: &'a str, part: Range<u64>) -> BucketCall<'a, Bytes> {
+        let (disk, path) = self.place(name);
+        self.run(async move {
+            let file = disk.open(&path, OpenMode::Read)?;
+            let mut bytes = vec![0; part.end.min(file.len()?).saturating_sub(part.start) as usize];
+            let read = file.read_at(part.start, &mut bytes)?;
+            bytes.truncate(read);
+            Ok(bytes.into())
+        })
+    }
+
+    fn delete<'a>(&'a self, name: &'a str) -> BucketCall<'a, ()> {
+        let (disk, path) = self.place(name);
+        self.run(async move {
+            match disk.remove_file(&path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                // A backup that a power cut brought back would lack its objects.
+                removed => removed.and(disk.sync_dir(path.parent().unwrap_or(&path)).await),
+            }
+        })
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str, _: Option<String>) -> BucketCall<'a, (Vec<Listed>, Option<String>)> {
+        let ((disk, path), prefix) = (self.place(prefix), prefix.to_owned());
+        self.run(async move {
+            let mut all = Vec::new();
+            walk(&*disk, &path, &prefix, &mut all)?;
+            Ok((all, None))
+        })
+    }
+}
+
+fn walk(disk: &dyn Disk, folder: &Path, prefix: &str, all: &mut Vec<Listed>) -> io::Result<()> {
+    let entries = match disk.read_dir(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries?,
+    };
+    for entry in entries {
+        let (path, name) = (folder.join(&entry.name), format!("{prefix}{}", entry.name));
+        if entry.is_dir && prefix.matches('/').count() < DEPTH_MAX {
+            walk(disk, &path, &format!("{name}/"), all)?;
+        } else if let (false, Ok(file)) = (entry.is_dir, disk.metadata(&path)) {
+            all.push(Listed { name, len: file.len, modified: file.modified });
+        }
+    }
+    Ok(())
+}

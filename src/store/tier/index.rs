@@ -1,0 +1,203 @@
+//! The index of a range: a head, pages by queue, and pages by position. Each is one block.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::block::{seal_value, unseal_value, Flaw};
+use crate::env::Millis;
+use crate::proto::tier::{LogRange, QueueName};
+use crate::store::snapshot::{Kind, SnapshotError};
+
+const HEAD: Kind = Kind { magic: *b"metaqTIH", version: 1 };
+const QUEUES: Kind = Kind { magic: *b"metaqTIQ", version: 1 };
+const POSITIONS: Kind = Kind { magic: *b"metaqTIP", version: 1 };
+/// About the content of a page.
+const PAGE_BYTES: usize = 64 << 10;
+
+/// Bytes of an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Place {
+    pub at: u32,
+    pub len: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Head {
+    /// Without the lengths of the index itself.
+    pub range: LogRange,
+    /// Each page's first key, and its place behind the head.
+    pub queue_pages: Vec<(QueueName, Place)>,
+    pub position_pages: Vec<(u64, Place)>,
+}
+
+/// Every queue of the catalog has one, also if it has no block in this range.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct QueueIndex {
+    pub queue: QueueName,
+    /// Its next offset at the range's end.
+    pub next: u64,
+    pub blocks: Vec<BlockEntry>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BlockEntry {
+    /// The offset of its first record, and the one behind its last.
+    pub first: u64,
+    pub end: u64,
+    /// Of its first record.
+    pub position: u64,
+    /// The store time of its last record.
+    pub newest: Millis,
+    pub content_len: u32,
+    pub pack: u16,
+    pub place: Place,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PositionPage {
+    /// A queue, and the first offset of one of its blocks.
+    blocks: Vec<(QueueName, u64)>,
+    /// For each record: its distance from the one before, and its place in `blocks`.
+    records: Vec<(u32, u16)>,
+}
+
+impl Place {
+    pub(crate) fn behind(self, base: u32) -> Range<u64> {
+        let at = u64::from(base) + u64::from(self.at);
+        at..at + u64::from(self.len)
+    }
+}
+
+impl Head {
+    /// `from` and `run` are those in the object's name.
+    pub(crate) fn decode(bytes: &[u8], from: u64, run: u64) -> Result<Head, Flaw> {
+        let head: Head = unseal_value(HEAD, bytes)?;
+        let is_own = (head.range.from, head.range.run) == (from, run);
+        is_own.then_some(head).ok_or(Flaw::Corrupt("it is the index of another range"))
+    }
+
+    /// The head of a whole index, with the lengths of the index, and all its queues.
+    pub(crate) fn decode_all(bytes: &[u8], from: u64, run: u64) -> Result<(LogRange, Vec<QueueIndex>), Flaw> {
+        let (Head { range, queue_pages, .. }, mut pages) = (Head::decode(bytes, from, run)?, bytes);
+        super::block::unseal(&mut pages)?;
+        let mut queues = Vec::new();
+        for (_, Place { at, len }) in queue_pages {
+            let page = pages.get(at as usize..).and_then(|rest| rest.get(..len as usize));
+            queues.extend(QueueIndex::decode_page(page.ok_or(Flaw::Corrupt("a page is cut off"))?)?);
+        }
+        Ok((LogRange { head_len: (bytes.len() - pages.len()) as u32, index_len: bytes.len() as u32, ..range }, queues))
+    }
+
+    /// The page that would hold `key`.
+    pub(crate) fn page_of<'a, K: Ord>(pages: &'a [(K, Place)], key: &K) -> Option<&'a (K, Place)> {
+        pages[..pages.partition_point(|(first, _)| first <= key)].last()
+    }
+}
+
+impl QueueIndex {
+    pub(crate) fn decode_page(bytes: &[u8]) -> Result<Vec<QueueIndex>, Flaw> {
+        unseal_value(QUEUES, bytes)
+    }
+
+    /// About its bytes, encoded or in memory.
+    pub(crate) fn size(&self) -> usize {
+        size_of::<QueueIndex>() + self.queue.0.len() + self.blocks.len() * size_of::<BlockEntry>()
+    }
+}
+
+impl PositionPage {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<PositionPage, Flaw> {
+        unseal_value(POSITIONS, bytes)
+    }
+
+    /// The block of the record at `position`, in a page whose first record lies at `first`.
+    pub(crate) fn find(&self, first: u64, position: u64) -> Option<&(QueueName, u64)> {
+        let mut at = first;
+        let (_, block) = self.records.iter().find(|(distance, _)| {
+            at += u64::from(*distance);
+            at == position
+        })?;
+        self.blocks.get(usize::from(*block))
+    }
+}
+
+/// The index's bytes, and the length of its head. `records` are sorted positions, each with its place in `blocks`.
+pub(super) fn encode(
+    range: &LogRange,
+    queues: &[QueueIndex],
+    blocks: &[(QueueName, BlockEntry)],
+    records: impl Iterator<Item = (u64, u32)>,
+) -> Result<(Vec<u8>, u32), SnapshotError> {
+    let mut head = Head { range: range.clone(), queue_pages: Vec::new(), position_pages: Vec::new() };
+    let (mut pages, mut size) = (Vec::new(), 0);
+    let is_full = |queue: &QueueIndex| {
+        size += queue.size();
+        size >= PAGE_BYTES && std::mem::take(&mut size) > 0
+    };
+    for page in queues.split_inclusive(is_full) {
+        head.queue_pages.push((page[0].queue.clone(), add_page(QUEUES, &page, &mut pages)?));
+    }
+    let mut records = records.peekable();
+    while let Some(&(first, _)) = records.peek() {
+        let (mut page, mut known, mut last, mut size) = (PositionPage::default(), BTreeMap::new(), first, 0);
+        while let Some((position, block)) = records.next_if(|_| size < PAGE_BYTES) {
+            let number = *known.entry(block).or_insert_with(|| {
+                let (queue, entry) = &blocks[block as usize];
+                size += queue.0.len() + 20;
+                page.blocks.push((queue.clone(), entry.first));
+                page.blocks.len() as u16 - 1
+            });
+            page.records.push(((position - std::mem::replace(&mut last, position)) as u32, number));
+            size += 6;
+        }
+        head.position_pages.push((first, add_page(POSITIONS, &page, &mut pages)?));
+    }
+    let mut bytes = Vec::new();
+    let head_len = add_page(HEAD, &head, &mut bytes)?.len;
+    bytes.extend_from_slice(&pages);
+    Ok((bytes, head_len))
+}
+
+fn add_page(kind: Kind, page: &impl Serialize, out: &mut Vec<u8>) -> Result<Place, SnapshotError> {
+    let at = out.len();
+    seal_value(kind, page, out)?;
+    Ok(Place { at: at as u32, len: (out.len() - at) as u32 })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_queue_and_record_is_found_across_pages() {
+        let entry = |first| {
+            let place = Place { at: 0, len: 0 };
+            BlockEntry { first, end: first + 1, position: 0, newest: Millis(0), content_len: 0, pack: 0, place }
+        };
+        let blocks: Vec<(QueueName, _)> = (0..3_000).map(|id| (("Orders".into(), id), entry(id.into()))).collect();
+        let index_of =
+            |(queue, entry): &(QueueName, _)| QueueIndex { queue: queue.clone(), next: 1, blocks: vec![*entry] };
+        let queues: Vec<_> = blocks.iter().map(index_of).collect();
+        let range = LogRange { from: 1_000, run: 7, ..LogRange::default() };
+        let records = (0..30_000).map(|n| (1_000 + u64::from(n) * 100, n % 3_000));
+        let (bytes, head_len) = encode(&range, &queues, &blocks, records.clone()).unwrap();
+
+        let head = Head::decode(&bytes[..head_len as usize], 1_000, 7).unwrap();
+        assert!(head.queue_pages.len() > 2 && head.position_pages.len() > 2);
+        assert!(Head::decode(&bytes, 1_000, 8).is_err());
+        assert_eq!(Head::decode_all(&bytes, 1_000, 7).unwrap().1, queues);
+        let page = |place: &Place| &bytes[place.behind(head_len).start as usize..];
+        for queue in queues.iter().step_by(97) {
+            let (_, place) = Head::page_of(&head.queue_pages, &queue.queue).unwrap();
+            assert!(QueueIndex::decode_page(page(place)).unwrap().contains(queue));
+        }
+        for (position, block) in records.step_by(997) {
+            let (first, place) = Head::page_of(&head.position_pages, &position).unwrap();
+            let page = PositionPage::decode(page(place)).unwrap();
+            assert_eq!(page.find(*first, position), Some(&(("Orders".into(), block), block.into())));
+            assert_eq!(page.find(*first, position + 1), None);
+        }
+    }
+}

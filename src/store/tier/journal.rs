@@ -1,0 +1,84 @@
+//! The records of the topic `rmq_sys_tier`. A change is a [`snapshot`], cut into parts. Each is the body of a record:
+//!
+//! ```text
+//! | version 1 | catalog's id 8 | part 4 | parts 4 | bytes |    big-endian
+//! ```
+
+use std::net::SocketAddr;
+
+use super::{Flaw, TierError};
+use crate::proto::message::{encode_record, system, NewRecord};
+use crate::proto::tier::Change;
+use crate::store::snapshot::{self, Kind};
+use crate::store::{AppendBatch, Store, StoreError, TagsCode};
+
+const VERSION: u8 = 1;
+const CHANGE: Kind = Kind { magic: *b"metaqTCC", version: 1 };
+/// Less with segments that are not four times as large.
+const PART_BYTES_MAX: u64 = 64 << 10;
+const PARTS_IN_BATCH: usize = 16;
+
+pub(super) struct Part<'a> {
+    pub id: u64,
+    pub number: u32,
+    pub count: u32,
+    pub bytes: &'a [u8],
+}
+
+impl Part<'_> {
+    pub(super) fn decode(body: &[u8]) -> Result<Part<'_>, Flaw> {
+        let part = |rest| {
+            let (id, rest) = <[u8]>::split_first_chunk(rest)?;
+            let (number, rest) = rest.split_first_chunk()?;
+            let (count, bytes) = rest.split_first_chunk()?;
+            let (number, count) = (u32::from_be_bytes(*number), u32::from_be_bytes(*count));
+            Some(Part { id: u64::from_be_bytes(*id), number, count, bytes })
+        };
+        match body.split_first() {
+            Some((&VERSION, rest)) => part(rest).ok_or(Flaw::Corrupt("it is cut off")),
+            _ => Err(Flaw::Newer),
+        }
+    }
+}
+
+pub(super) fn decode(parts: &[u8]) -> Result<Change, Flaw> {
+    Ok(snapshot::decode(CHANGE, parts)?)
+}
+
+/// The records of a change, which a disk takes even when it refuses sends. They are to be appended in order, and no other
+/// change between them.
+pub(crate) fn batches(
+    store: &Store,
+    host: SocketAddr,
+    id: u64,
+    change: &Change,
+) -> Result<Vec<AppendBatch>, TierError> {
+    let (bytes, queue) = (snapshot::encode(CHANGE, change)?, store.queue_or_create(system::TIER_TOPIC, 0)?);
+    let parts: Vec<_> =
+        (0u32..).zip(bytes.chunks(PART_BYTES_MAX.min(store.options.segment_size / 4) as usize)).collect();
+    let count = (parts.len() as u32).to_be_bytes();
+    let batch = |parts: &[(u32, &[u8])]| {
+        let mut batch = AppendBatch { makes_room: true, ..AppendBatch::default() };
+        for (number, part) in parts {
+            let record = NewRecord {
+                topic: system::TIER_TOPIC,
+                queue_id: 0,
+                flag: 0,
+                sys_flag: 0,
+                born_timestamp: store.env.clock.now(),
+                born_host: host,
+                store_host: host,
+                reconsume_times: 0,
+                prepared_transaction_offset: 0,
+                body: &[&[VERSION][..], &id.to_be_bytes(), &number.to_be_bytes(), &count, part].concat(),
+                properties: "",
+                edits: &[],
+            };
+            let start = batch.bytes.len();
+            encode_record(&mut batch.bytes, &record).map_err(|_| StoreError::Malformed)?;
+            batch.push(start, queue.clone(), TagsCode::Fixed(0));
+        }
+        Ok(batch)
+    };
+    parts.chunks(PARTS_IN_BATCH).map(batch).collect()
+}

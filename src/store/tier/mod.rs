@@ -1,0 +1,96 @@
+//! Object storage as the store sees it: the formats of the objects, the catalog's records, and reads below a queue's minimum.
+//!
+//! Reading order: `block`, `index`, `pack`, `journal` and `follow`, then `read`; `backup` and `restore`.
+//! docs/internals/tiering.md has the design.
+
+mod backup;
+mod block;
+mod cache;
+mod folder;
+mod follow;
+mod index;
+pub(crate) mod journal;
+mod objects;
+mod pack;
+mod read;
+#[cfg(feature = "operations")]
+pub(crate) mod restore;
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+
+pub(crate) use backup::Backup;
+pub(crate) use block::{verify, Flaw};
+pub(crate) use cache::{Cache, Key, Value};
+pub(crate) use folder::Folder;
+pub(crate) use follow::Follower;
+pub(crate) use index::{BlockEntry, Head, PositionPage, QueueIndex};
+pub(crate) use objects::{Objects, TierError};
+pub(crate) use pack::{tail, Packer};
+pub(crate) use read::Block;
+
+use crate::proto::tier::Catalog;
+
+/// What `tieredStoreUrl` means to the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Forget,
+    Bucket,
+}
+
+/// The part of a [`Store`](super::Store) that knows of the bucket. Only the [`Follower`] changes the catalog.
+pub(crate) struct Tiering {
+    mode: OnceLock<Mode>,
+    view: RwLock<View>,
+    /// INV-TIER-1: no segment that reaches above this is deleted, however full the disk is.
+    hold: AtomicU64,
+    cache: Mutex<Cache>,
+}
+
+#[derive(Default)]
+struct View {
+    catalog: Option<Catalog>,
+    /// Without a catalog: it is certain that there is none, and it is not just unread, corrupt or still to be copied.
+    has_none: bool,
+}
+
+impl Default for Tiering {
+    fn default() -> Tiering {
+        Tiering { mode: OnceLock::new(), view: RwLock::default(), hold: u64::MAX.into(), cache: Mutex::default() }
+    }
+}
+
+impl Tiering {
+    /// Before retention begins.
+    pub(crate) fn start(&self, mode: Mode, cache_bytes: usize) {
+        let _ = self.mode.set(mode);
+        self.hold.store(0, Ordering::Release);
+        *self.cache() = Cache::new(cache_bytes);
+    }
+
+    pub(crate) fn mode(&self) -> Option<Mode> {
+        self.mode.get().copied()
+    }
+
+    #[inline]
+    pub(crate) fn has_bucket(&self) -> bool {
+        self.mode.get() == Some(&Mode::Bucket)
+    }
+
+    pub(crate) fn hold(&self) -> u64 {
+        self.hold.load(Ordering::Acquire)
+    }
+
+    /// Looks at the catalog under its lock; `None` if there is none.
+    pub(crate) fn catalog<T>(&self, look: impl FnOnce(&Catalog) -> T) -> Option<T> {
+        self.view.read().unwrap_or_else(PoisonError::into_inner).catalog.as_ref().map(look)
+    }
+
+    pub(crate) fn cache(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn change(&self, change: impl FnOnce(&mut View)) {
+        change(&mut self.view.write().unwrap_or_else(PoisonError::into_inner));
+    }
+}

@@ -1,0 +1,200 @@
+//! The objects of one broker name in a bucket. Each call has a time limit, and is tried a few times.
+
+use std::future::Future;
+use std::ops::Range;
+use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{select, Either};
+
+use super::Flaw;
+use crate::env::{offload, Bucket, BucketCall, BucketError, Env, Listed};
+use crate::proto::tier::{Name, Object};
+use crate::store::snapshot::SnapshotError;
+use crate::store::StoreError;
+
+/// The pauses between the attempts of one call.
+const PAUSES_MS: [u64; 2] = [100, 400];
+/// An attempt may take so long, and as long as its bytes take at [`BYTES_PER_MS`].
+const LIMIT_MS: u64 = 10_000;
+const BYTES_PER_MS: u64 = 100;
+/// More than any object that metaq writes.
+const OBJECT_BYTES_MAX: u64 = 1 << 30;
+/// More than a full catalog has, with its orphans.
+const LISTED_MAX: usize = 20_000_000;
+
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum TierError {
+    #[error("cannot {action} {object}: {error}")]
+    Bucket { action: &'static str, object: String, error: BucketError },
+    #[error("cannot read {object}: {flaw}")]
+    Flawed { object: String, flaw: Flaw },
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<SnapshotError> for TierError {
+    fn from(_: SnapshotError) -> TierError {
+        TierError::Other("the catalog or a table is larger than 256 MiB".to_owned())
+    }
+}
+
+impl TierError {
+    /// Whether the bucket works, and has lost the object or a part of it.
+    pub(crate) fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            TierError::Bucket { error: BucketError::Missing, .. } | TierError::Flawed { flaw: Flaw::Corrupt(_), .. }
+        )
+    }
+
+    fn may_pass(&self) -> bool {
+        matches!(
+            self,
+            TierError::Bucket { error: BucketError::Unavailable(_), .. }
+                | TierError::Flawed { flaw: Flaw::Corrupt(_), .. }
+        )
+    }
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Objects {
+    env: Env,
+    bucket: Arc<dyn Bucket>,
+    /// `CLUSTER/BROKER/`, and after [`Objects::of`] also `ID/`.
+    prefix: Arc<str>,
+    traffic: Arc<[AtomicU64; 3]>,
+}
+
+const REQUESTS: usize = 0;
+const READ: usize = 1;
+const WRITTEN: usize = 2;
+
+impl Objects {
+    pub(crate) fn new(env: &Env, bucket: Arc<dyn Bucket>, cluster: &str, broker: &str) -> Objects {
+        let prefix = format!("{}/{}/", escaped(cluster), escaped(broker)).into();
+        Objects { env: env.clone(), bucket, prefix, traffic: Arc::default() }
+    }
+
+    /// Those of the catalog with this id. Names are relative to it.
+    pub(crate) fn of(&self, id: u64) -> Objects {
+        Objects { prefix: format!("{}{id:016x}/", self.prefix).into(), ..self.clone() }
+    }
+
+    pub(crate) fn prefix(&self) -> &str {
+        &self.prefix
+    }
+
+    /// Requests, bytes read and bytes written so far.
+    pub(crate) fn traffic(&self) -> [u64; 3] {
+        [REQUESTS, READ, WRITTEN].map(|which| self.traffic[which].load(Ordering::Relaxed))
+    }
+
+    pub(crate) async fn put(&self, name: Name, bytes: Bytes) -> Result<Object, TierError> {
+        let (key, len) = (self.key(name), bytes.len() as u64);
+        self.repeat(|| self.call("write", &key, len, self.bucket.put(&key, bytes.clone()))).await?;
+        self.traffic[WRITTEN].fetch_add(len, Ordering::Relaxed);
+        Ok(Object { name, len })
+    }
+
+    /// What `decode` makes of a part of an object, on a thread that may block.
+    pub(crate) async fn read<T: Send + 'static>(
+        &self,
+        name: Name,
+        part: Range<u64>,
+        decode: impl Fn(Bytes) -> Result<T, Flaw> + Clone + Send + Sync + 'static,
+    ) -> Result<T, TierError> {
+        let (key, len) = (self.key(name), part.end.saturating_sub(part.start));
+        let flawed = |flaw| TierError::Flawed { object: key.clone(), flaw };
+        if !(1..=OBJECT_BYTES_MAX).contains(&len) {
+            return Err(flawed(Flaw::Corrupt("its length is impossible")));
+        }
+        self.repeat(|| async {
+            let bytes = self.call("read", &key, len, self.bucket.get(&key, part.clone())).await?;
+            self.traffic[READ].fetch_add(bytes.len() as u64, Ordering::Relaxed);
+            if bytes.len() as u64 != len {
+                return Err(flawed(Flaw::Corrupt("it is too short")));
+            }
+            let decode = decode.clone();
+            offload(&*self.env.disk, async move { decode(bytes) }).await.map_err(flawed)
+        })
+        .await
+    }
+
+    pub(crate) async fn delete(&self, name: Name) -> Result<(), TierError> {
+        let key = self.key(name);
+        self.repeat(|| self.call("delete", &key, 0, self.bucket.delete(&key))).await
+    }
+
+    /// The objects below `folder`, which is empty or ends in `/`, sorted by their relative names.
+    pub(crate) async fn list(&self, folder: &str) -> Result<Vec<Listed>, TierError> {
+        let (prefix, mut all, mut token) = (format!("{}{folder}", self.prefix), Vec::new(), None::<String>);
+        let mut pages = 0;
+        loop {
+            let (page, next) =
+                self.repeat(|| self.call("list", &prefix, 0, self.bucket.list(&prefix, token.clone()))).await?;
+            let relative = |it: Listed| Some(Listed { name: it.name.strip_prefix(&*self.prefix)?.to_owned(), ..it });
+            all.extend(page.into_iter().filter_map(relative));
+            pages += 1;
+            match next {
+                None => break,
+                next if next == token || all.len() + pages * 100 > LISTED_MAX => {
+                    return Err(TierError::Other(format!("cannot list {prefix}: the listing does not end")));
+                }
+                next => token = next,
+            }
+        }
+        all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+        all.dedup_by(|one, other| one.name == other.name);
+        Ok(all)
+    }
+
+    fn key(&self, name: Name) -> String {
+        format!("{}{name}", self.prefix)
+    }
+
+    async fn call<T>(
+        &self,
+        action: &'static str,
+        key: &str,
+        len: u64,
+        call: BucketCall<'_, T>,
+    ) -> Result<T, TierError> {
+        self.traffic[REQUESTS].fetch_add(1, Ordering::Relaxed);
+        let limit = self.env.clock.sleep(Duration::from_millis(LIMIT_MS + len / BYTES_PER_MS));
+        let result = match select(pin!(call), limit).await {
+            Either::Left((result, _)) => result,
+            Either::Right(_) => Err(BucketError::Unavailable("the request timed out".to_owned())),
+        };
+        result.map_err(|error| TierError::Bucket { action, object: key.to_owned(), error })
+    }
+
+    async fn repeat<T, F: Future<Output = Result<T, TierError>>>(
+        &self,
+        attempt: impl Fn() -> F,
+    ) -> Result<T, TierError> {
+        for pause in PAUSES_MS {
+            match attempt().await {
+                Err(error) if error.may_pass() => self.env.clock.sleep(Duration::from_millis(pause)).await,
+                result => return result,
+            }
+        }
+        attempt().await
+    }
+}
+
+/// A name as one part of a path.
+fn escaped(name: &str) -> String {
+    let one = |(at, byte): (usize, u8)| match byte {
+        b'.' if at > 0 => ".".to_owned(),
+        b'-' | b'_' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),
+        _ => format!("~{byte:02X}"),
+    };
+    name.bytes().enumerate().map(one).collect()
+}

@@ -1,0 +1,329 @@
+//! Sorts a range of the log by queue, one pack at a time. It waits for the device.
+//!
+//! The consume queues say which records are messages. So the bucket gets what a consumer would have got, and the records of
+//! deleted topics go to the rest, with all else.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::block::{begin_piece, seal};
+use super::index::{self, BlockEntry, Place, QueueIndex};
+use super::TierError;
+use crate::env::{Mapping, Millis};
+use crate::proto::message::{parse, system, BodyCrc, Parsed};
+use crate::proto::tier::{Added, Kept, LogRange, Name, Pack, QueueName};
+use crate::store::cold::Wait;
+use crate::store::consume_queue::search::{first_reached, Probe};
+use crate::store::consume_queue::{ConsumeQueue, EntryBlock, QueueEntry};
+use crate::store::damage::is_whole;
+use crate::store::segment::Segment;
+use crate::store::{Store, StoreError};
+
+/// A block ends before the record that would take it above this. Both sizes are smaller with small segments.
+const BLOCK_BYTES: u64 = 1 << 20;
+/// A pack ends after the block that takes it to this.
+const PACK_BYTES: u64 = 8 << 20;
+
+pub(crate) struct Packer {
+    store: Arc<Store>,
+    segment: Arc<Segment>,
+    range: LogRange,
+    /// What is left to pack, in order of retention class and name.
+    queues: VecDeque<Planned>,
+    blocks: Vec<(QueueName, BlockEntry)>,
+    records: Vec<Packed>,
+    /// Once the queues are packed: the parts of the range that they do not cover.
+    rest: Option<VecDeque<Range<u64>>>,
+    content: Vec<u8>,
+}
+
+struct Planned {
+    class: u32,
+    queue: Arc<ConsumeQueue>,
+    offsets: Range<u64>,
+}
+
+struct Packed {
+    /// From the range's start.
+    at: u32,
+    size: u32,
+    block: u32,
+}
+
+impl Packer {
+    /// For the records that begin in `cut`, which lies in one segment. Topics of one class share packs.
+    pub(crate) fn plan(
+        store: &Arc<Store>,
+        cut: Range<u64>,
+        run: u64,
+        class_of: impl Fn(&str) -> u32,
+    ) -> Result<Packer, TierError> {
+        let segment = segment_at(store, cut.start)?;
+        let mut range = LogRange { from: cut.start, to: cut.end, run, ..LogRange::default() };
+        let mut queues = Vec::new();
+        for queue in store.queues.all().into_iter().filter(|queue| !system::is_internal_topic(queue.topic())) {
+            match entries_in(store, &queue, &cut) {
+                Ok(Some((offsets, end))) => {
+                    range.to = range.to.max(end.min(segment.end()).min(store.end().0));
+                    queues.push(Planned { class: class_of(queue.topic()), queue, offsets });
+                }
+                Err(error) if !queue.is_deleted() => return Err(error.into()),
+                _ => {}
+            }
+        }
+        queues.sort_by_key(|planned| planned.class);
+        let (blocks, records, content) = Default::default();
+        Ok(Packer {
+            store: Arc::clone(store),
+            segment,
+            range,
+            queues: queues.into(),
+            blocks,
+            records,
+            rest: None,
+            content,
+        })
+    }
+
+    /// `None` once all packs are made.
+    pub(crate) fn next_pack(&mut self) -> Result<Option<(Name, Bytes)>, TierError> {
+        let (mut pack, number) = (Vec::new(), self.range.packs.len() as u16);
+        let (mapping, limit) = (self.cached_mapping(), self.size(PACK_BYTES, 4));
+        let mut class = None;
+        while let Some(planned) = self.queues.front().filter(|it| class.is_none_or(|class| class == it.class)) {
+            let its_class = planned.class;
+            self.add_block(mapping.as_deref(), number, &mut pack)?;
+            class = (!pack.is_empty()).then_some(its_class);
+            if pack.len() >= limit {
+                break;
+            }
+        }
+        let is_rest = pack.is_empty();
+        while is_rest && pack.len() < limit && self.add_rest(&mut pack)? {}
+        if pack.is_empty() {
+            return Ok(None);
+        }
+        self.range.packs.push(Pack { number, len: pack.len() as u32, is_rest });
+        Ok(Some((self.range.pack_name(number), pack.into())))
+    }
+
+    /// The index, and the change that enters the range into the catalog.
+    pub(crate) fn finish(mut self, cut_at: Millis) -> Result<(Bytes, Added), TierError> {
+        let mut all = BTreeMap::new();
+        let known = self.store.tier.catalog(|catalog| {
+            let idle = |queue: &QueueName, kept: &Kept| QueueIndex {
+                queue: queue.clone(),
+                next: kept.next,
+                blocks: Vec::new(),
+            };
+            all.extend(catalog.queues.iter().map(|(queue, kept)| (queue.clone(), idle(queue, kept))));
+            catalog.ranges.back().map(|last| last.newest)
+        });
+        self.range.newest = known.flatten().unwrap_or_default();
+        for (queue, entry) in &self.blocks {
+            let new = || QueueIndex { queue: queue.clone(), next: 0, blocks: Vec::new() };
+            let index = all.entry(queue.clone()).or_insert_with(new);
+            index.next = entry.end;
+            index.blocks.push(*entry);
+            self.range.newest = self.range.newest.max(entry.newest);
+        }
+        let queues: Vec<_> = all.into_values().collect();
+        let records = self.records.iter().map(|record| (self.range.from + u64::from(record.at), record.block));
+        let (bytes, head_len) = index::encode(&self.range, &queues, &self.blocks, records)?;
+        let range = LogRange { head_len, index_len: bytes.len() as u32, ..self.range };
+        Ok((bytes.into(), Added::of(range, cut_at, &queues)))
+    }
+
+    fn size(&self, most: u64, parts_of_segment: u64) -> usize {
+        most.min(self.store.options.segment_size / parts_of_segment) as usize
+    }
+
+    /// The segment's mapping, unless reading the range there would go to the device, where a bad sector kills the process.
+    fn cached_mapping(&self) -> Option<Arc<dyn Mapping>> {
+        let (at, len) = (self.range.from - self.segment.base(), self.range.to - self.range.from);
+        let mapping = self.segment.mapping().ok().filter(|it| it.cached_len(at as usize, len as usize) == len as usize);
+        if let (None, Ok(file)) = (mapping, self.segment.file()) {
+            file.prefetch(at, len);
+        }
+        mapping.cloned()
+    }
+
+    /// Appends the next block of the first queue, if that has a record left.
+    fn add_block(&mut self, mapping: Option<&dyn Mapping>, number: u16, pack: &mut Vec<u8>) -> Result<(), StoreError> {
+        let Some(mut planned) = self.queues.pop_front() else { return Ok(()) };
+        let (queue, limit) = (Arc::clone(&planned.queue), self.size(BLOCK_BYTES, 16));
+        let (mut entries, mut block) = (EntryBlock::default(), None::<BlockEntry>);
+        self.content.clear();
+        'block: while !planned.offsets.is_empty() {
+            match read_entries(&self.store, &queue, planned.offsets.clone(), &mut entries) {
+                Err(_) if queue.is_deleted() => planned.offsets.end = 0,
+                read => read?,
+            }
+            for entry in entries.iter().take(planned.offsets.clone().count()) {
+                if block.is_some() && !entry.is_filler() && self.content.len() + entry.size as usize > limit {
+                    break 'block;
+                }
+                let offset = planned.offsets.start;
+                planned.offsets.start += 1;
+                let Some(newest) = self.add_record(mapping, &queue, offset, &entry)? else { continue };
+                let (position, place) = (entry.physical.0, Place { at: pack.len() as u32, len: 0 });
+                let first = BlockEntry { first: offset, end: 0, position, newest, content_len: 0, pack: number, place };
+                block = Some(BlockEntry { end: offset + 1, newest, ..block.unwrap_or(first) });
+            }
+        }
+        if let Some(mut block) = block {
+            seal(&self.content, pack);
+            (block.content_len, block.place.len) = (self.content.len() as u32, pack.len() as u32 - block.place.at);
+            self.blocks.push(((Arc::clone(queue.topic()), queue.id()), block));
+        }
+        if !planned.offsets.is_empty() {
+            self.queues.push_front(planned);
+        }
+        Ok(())
+    }
+
+    /// Appends a record to the block's content, and returns its store time. It leaves out what a pull would skip.
+    fn add_record(
+        &mut self,
+        mapping: Option<&dyn Mapping>,
+        queue: &ConsumeQueue,
+        offset: u64,
+        entry: &QueueEntry,
+    ) -> Result<Option<Millis>, StoreError> {
+        let (at, len, start) = (entry.physical.0, entry.size as usize, self.content.len());
+        if entry.is_filler() || at < self.range.from || entry.end().0 > self.range.to {
+            return Ok(None);
+        }
+        match mapping {
+            Some(mapping) => mapping.append_to((at - self.segment.base()) as usize, len, &mut self.content),
+            None => read_log(&self.segment, at, len, &mut self.content)?,
+        }
+        let bytes = &self.content[start..];
+        match parse(bytes, BodyCrc::Trust) {
+            Ok(Parsed::Record(record)) if record.physical_offset().0 == at && is_whole(bytes, queue, offset) => {
+                let block = self.blocks.len() as u32;
+                self.records.push(Packed { at: (at - self.range.from) as u32, size: entry.size, block });
+                Ok(Some(record.store_timestamp()))
+            }
+            _ if self.store.note_damage(entry.physical) => Err(StoreError::Damaged { at: entry.physical }),
+            _ => {
+                self.content.truncate(start);
+                Ok(None)
+            }
+        }
+    }
+
+    /// Appends a block of what no queue has; `false` if nothing is left.
+    fn add_rest(&mut self, pack: &mut Vec<u8>) -> Result<bool, StoreError> {
+        let limit = self.size(BLOCK_BYTES, 16);
+        let rest = self.rest.get_or_insert_with(|| {
+            self.records.sort_unstable_by_key(|record| record.at);
+            let (from, mut covered) = (self.range.from, self.range.from);
+            let records = self.records.iter().map(|it| (from + u64::from(it.at), u64::from(it.size)));
+            let gaps =
+                records.chain([(self.range.to, 0)]).map(|(at, size)| std::mem::replace(&mut covered, at + size)..at);
+            gaps.filter(|gap| !gap.is_empty()).collect()
+        });
+        self.content.clear();
+        while let Some(gap) = rest.front_mut().filter(|_| self.content.len() < limit) {
+            let len = (gap.end - gap.start).min(limit as u64) as usize;
+            begin_piece(gap.start, len, &mut self.content);
+            read_log(&self.segment, gap.start, len, &mut self.content)?;
+            gap.start += len as u64;
+            if gap.is_empty() {
+                rest.pop_front();
+            }
+        }
+        if !self.content.is_empty() {
+            seal(&self.content, pack);
+        }
+        Ok(!self.content.is_empty())
+    }
+}
+
+impl Added {
+    /// The change for a range with this index.
+    pub(crate) fn of(range: LogRange, cut_at: Millis, index: &[QueueIndex]) -> Added {
+        let held = |it: &QueueIndex| {
+            let first = it.blocks.first()?;
+            Some((it.queue.clone(), Kept { since: first.position, lowest: first.first, next: it.next }))
+        };
+        Added { range, cut_at, queues: index.iter().filter_map(held).collect() }
+    }
+}
+
+/// One tail from the start of `wanted` on: no more than a pack holds, and within one segment.
+pub(crate) fn tail(store: &Store, wanted: Range<u64>, run: u64) -> Result<(Name, Bytes), TierError> {
+    let segment = segment_at(store, wanted.start)?;
+    let to = wanted.end.min(segment.end()).min(wanted.start + PACK_BYTES);
+    let (mut bytes, mut content) = (Vec::new(), Vec::new());
+    for at in (wanted.start..to).step_by(BLOCK_BYTES as usize) {
+        let len = (to - at).min(BLOCK_BYTES) as usize;
+        content.clear();
+        begin_piece(at, len, &mut content);
+        read_log(&segment, at, len, &mut content)?;
+        seal(&content, &mut bytes);
+    }
+    Ok((Name::Tail { from: wanted.start, to, run }, bytes.into()))
+}
+
+fn segment_at(store: &Store, at: u64) -> Result<Arc<Segment>, StoreError> {
+    store.log.segments().find(at).cloned().ok_or(StoreError::NoRecord { at: crate::proto::PhysicalOffset(at) })
+}
+
+fn read_log(segment: &Segment, at: u64, len: usize, out: &mut Vec<u8>) -> Result<(), StoreError> {
+    segment.append_from_file(Wait::ForDevice, at, len, out).map_err(StoreError::io("read the commit log"))
+}
+
+/// At least one entry. Passing over one that cannot be read would lose its message once the segment is deleted.
+fn read_entries(
+    store: &Store,
+    queue: &ConsumeQueue,
+    offsets: Range<u64>,
+    into: &mut EntryBlock,
+) -> Result<(), StoreError> {
+    let read = queue.entries(&store.files, offsets.start, offsets.end, into).and_then(|()| match into.iter().next() {
+        Some(_) => Ok(()),
+        None => Err(io::Error::other(format!(
+            "{}/{} lacks entry {}; see `metaq store check`",
+            queue.topic(),
+            queue.id(),
+            offsets.start
+        ))),
+    });
+    read.map_err(StoreError::io("read a consume queue"))
+}
+
+/// The offsets of the queue's records that begin in `cut`, and where the last one ends.
+fn entries_in(store: &Store, queue: &ConsumeQueue, cut: &Range<u64>) -> Result<Option<(Range<u64>, u64)>, StoreError> {
+    let extent = queue.extent();
+    if (1..=cut.start).contains(&extent.last_end) {
+        return Ok(None);
+    }
+    let mut block = EntryBlock::default();
+    let mut entry = |offset: u64| match read_entries(store, queue, offset..offset + 1, &mut block) {
+        // Retention has just deleted it.
+        Err(_) if offset < queue.min().0 => Ok(QueueEntry::FILLER),
+        read => read.map(|()| block.iter().next().unwrap_or(QueueEntry::FILLER)),
+    };
+    let mut first_from = |low: u64, position: u64| {
+        first_reached(low, extent.next, |offset| {
+            entry(offset).map(|entry| match entry.physical.0 < position {
+                _ if entry.is_filler() => Probe::Hole,
+                true => Probe::Before,
+                false => Probe::Reached,
+            })
+        })
+    };
+    let first = first_from(extent.min, cut.start)?;
+    for last in (first..first_from(first, cut.end)?).rev() {
+        if let end @ 1.. = entry(last)?.end().0 {
+            return Ok(Some((first..last + 1, end)));
+        }
+    }
+    Ok(None)
+}

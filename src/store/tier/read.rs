@@ -1,0 +1,165 @@
+//! Reads below a queue's local minimum. They never wait: what is not in the cache is [`StoreError::InBucket`], and the caller
+//! loads it and reads again.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, PoisonError};
+
+use super::block::{unseal, Flaw};
+use super::BlockEntry;
+use crate::env::Millis;
+use crate::proto::message::{hash, properties, record, system, BodyCrc, RecordView};
+use crate::proto::tier::{Kept, QueueName};
+use crate::proto::{PhysicalOffset, QueueOffset};
+use crate::store::read::EXAMINED_MIN;
+use crate::store::{
+    ConsumeQueue, EntryForFilter, MessageFilter, ReadLimits, ReadOutcome, ReadStatus, Store, StoreError,
+};
+
+/// Records of one queue, in order.
+pub(crate) struct Block {
+    /// A read from this offset on begins here. It is below the first record's if messages were lost before they were packed.
+    from: AtomicU64,
+    bytes: Vec<u8>,
+    /// Each with its start in `bytes`.
+    entries: Vec<(EntryForFilter, u32)>,
+    was_read: AtomicBool,
+}
+
+impl Block {
+    /// Checks that `bytes` are the block that the index has named.
+    pub(crate) fn decode(mut bytes: &[u8], (topic, id): &QueueName, entry: &BlockEntry) -> Result<Block, Flaw> {
+        const OTHER: Flaw = Flaw::Corrupt("a block is not the one that the index names");
+        let (bytes, mut entries, mut start) = (unseal(&mut bytes)?, Vec::new(), 0);
+        for record in record::iterate(&bytes, BodyCrc::Trust) {
+            let is_own = |it: &RecordView<'_>| it.topic_bytes() == topic.as_bytes() && it.queue_id() as u32 == *id;
+            let record = record.ok().filter(is_own).ok_or(OTHER)?;
+            let [tag] = properties::find_each(record.properties_bytes(), [properties::TAGS]);
+            let (offset, physical, size) = (record.queue_offset(), record.physical_offset(), record.total_size());
+            entries.push((EntryForFilter { offset, tags_code: tag.map_or(0, hash::tags_code), physical, size }, start));
+            start += size;
+        }
+        let ends = entries.first().zip(entries.last());
+        let ends =
+            ends.map(|((first, _), (last, _))| (first.physical.0, first.offset.0, last.offset.0.saturating_add(1)));
+        if ends != Some((entry.position, entry.first, entry.end)) {
+            return Err(OTHER);
+        }
+        Ok(Block { bytes, entries, ..Block::hole(entry.first) })
+    }
+
+    /// Stands for offsets from `from` on that have no message.
+    pub(crate) fn hole(from: u64) -> Block {
+        Block { from: from.into(), bytes: Vec::new(), entries: Vec::new(), was_read: false.into() }
+    }
+
+    /// The index has no message from `offset` up to this block.
+    pub(crate) fn extend_to(&self, offset: u64) {
+        self.from.fetch_min(offset, Ordering::Relaxed);
+    }
+
+    pub(crate) fn record_at(&self, at: PhysicalOffset) -> Option<&[u8]> {
+        self.entries.iter().find(|(entry, _)| entry.physical == at).map(|it| self.record(it))
+    }
+
+    /// The offset and the store time of its first message that was stored at or after `time`.
+    pub(crate) fn first_from(&self, time: Millis) -> Option<(u64, Millis)> {
+        let mut records = record::iterate(&self.bytes, BodyCrc::Trust).flatten();
+        records.find(|it| it.store_timestamp() >= time).map(|it| (it.queue_offset().0, it.store_timestamp()))
+    }
+
+    pub(super) fn answers(&self, offset: u64) -> bool {
+        self.from.load(Ordering::Relaxed) <= offset
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.bytes.len() + self.entries.capacity() * size_of::<(EntryForFilter, u32)>()
+    }
+
+    fn record(&self, (entry, start): &(EntryForFilter, u32)) -> &[u8] {
+        &self.bytes[*start as usize..][..entry.size as usize]
+    }
+}
+
+impl Store {
+    /// The first message that a consumer can get, from the log or from the bucket. While the catalog is not known, it is 0:
+    /// nothing may count as expired then.
+    #[inline]
+    pub(crate) fn oldest(&self, queue: &ConsumeQueue) -> QueueOffset {
+        let min = queue.min();
+        if !self.tier.has_bucket() || min.0 == 0 {
+            return min;
+        }
+        self.in_bucket(queue).map_or(QueueOffset(0), |kept| kept.map_or(min, |kept| min.min(QueueOffset(kept.lowest))))
+    }
+
+    /// What the bucket has of a queue whose local minimum is above 0.
+    ///
+    /// The entry cannot be that of a deleted topic of the same name: the Add that let the minimum rise has replaced it.
+    pub(crate) fn in_bucket(&self, queue: &ConsumeQueue) -> Result<Option<Kept>, StoreError> {
+        if queue.is_deleted() || system::is_internal_topic(queue.topic()) {
+            return Ok(None);
+        }
+        let name = (Arc::clone(queue.topic()), queue.id());
+        self.whole_catalog(|catalog| catalog.queues.get(&name).copied().filter(|kept| !kept.is_empty()))
+    }
+
+    /// Looks at the catalog, unless it may lack messages that have left the local log.
+    pub(crate) fn whole_catalog<T>(
+        &self,
+        look: impl FnOnce(&crate::proto::tier::Catalog) -> Option<T>,
+    ) -> Result<Option<T>, StoreError> {
+        let (log_min, view) = (self.log.min(), self.tier.view.read().unwrap_or_else(PoisonError::into_inner));
+        match &view.catalog {
+            Some(catalog) if catalog.to >= log_min => Ok(look(catalog)),
+            None if view.has_none => Ok(None),
+            _ => Err(StoreError::Bucket { what: "this broker does not know its catalog at present".into() }),
+        }
+    }
+
+    /// [`Store::read_as`] below the queue's minimum. The flag says that this was the first read of a block.
+    pub(in crate::store) fn read_below_min(
+        &self,
+        queue: &ConsumeQueue,
+        from: QueueOffset,
+        limits: &ReadLimits,
+        filter: &mut dyn MessageFilter,
+        out: &mut Vec<u8>,
+    ) -> Result<(ReadOutcome, bool), StoreError> {
+        let (local_min, max, kept) = (queue.min(), queue.max(), self.in_bucket(queue)?);
+        let min = kept.map_or(local_min, |kept| local_min.min(QueueOffset(kept.lowest)));
+        let mut outcome =
+            ReadOutcome { status: ReadStatus::OffsetTooSmall, next: min, min, max, records: 0, cold: false };
+        let Some(kept) = kept.filter(|_| from >= min) else { return Ok((outcome, false)) };
+        let not_loaded =
+            || StoreError::InBucket { topic: Arc::clone(queue.topic()), queue_id: queue.id(), offset: from };
+        let block = match from.0 < kept.next {
+            true => self.tier.cache().block(queue.serial(), from.0).ok_or_else(not_loaded)?,
+            false => Arc::new(Block::hole(from.0)),
+        };
+        // As it stays if the block is empty.
+        (outcome.status, outcome.next) = (ReadStatus::MessageWasRemoving, local_min);
+        let (start, first) = (out.len(), block.entries.partition_point(|(entry, _)| entry.offset < from));
+        let (records_max, bytes_max) =
+            (limits.recent.records.min(limits.records), limits.recent.bytes.min(limits.bytes));
+        for found in block.entries[first..].iter().take(EXAMINED_MIN.max(limits.records.into()) as usize) {
+            let (entry, record) = (&found.0, block.record(found));
+            let is_full = outcome.records >= records_max || out.len() - start + record.len() > bytes_max as usize;
+            if outcome.records > 0 && is_full || entry.offset >= max {
+                break;
+            }
+            if filter.matches_entry(entry) && filter.matches_record(record) {
+                out.extend_from_slice(record);
+                outcome.records += 1;
+            }
+            outcome.next = QueueOffset(entry.offset.0 + 1);
+            outcome.status = if outcome.records > 0 { ReadStatus::Found } else { ReadStatus::NoMatchedMessage };
+            if filter.is_exhausted() {
+                break;
+            }
+        }
+        crate::sometimes!(outcome.records > 0, "messages were read from the bucket");
+        self.counters.messages_read.fetch_add(outcome.records.into(), Ordering::Relaxed);
+        self.counters.bytes_read.fetch_add((out.len() - start) as u64, Ordering::Relaxed);
+        Ok((outcome, !block.entries.is_empty() && !block.was_read.swap(true, Ordering::Relaxed)))
+    }
+}

@@ -1,0 +1,171 @@
+//! Writes a backup into an empty folder. Recovery builds the queues, and the first start the index and the timer log.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::{stream, StreamExt, TryStreamExt};
+
+use super::block::{take_piece, unseal};
+use super::{journal, Backup, Flaw, Objects, TierError};
+use crate::env::{Env, File, OpenMode};
+use crate::proto::message::{record, BodyCrc};
+use crate::proto::tier::{Change, Object};
+use crate::proto::PhysicalOffset;
+use crate::store::deleted_topics::DeletedTopics;
+use crate::store::epoch::{EpochFile, Epochs};
+use crate::store::{paths, recovery, Opened, Progress, StoreOptions};
+
+/// Objects that are read side by side.
+const READS: usize = 4;
+
+pub(crate) struct Restore<'a> {
+    pub env: &'a Env,
+    pub options: &'a StoreOptions,
+    /// Those of the catalog `id`.
+    pub objects: &'a Objects,
+    pub id: u64,
+    pub backup: &'a Backup,
+}
+
+impl Restore<'_> {
+    /// `restored` is the first record behind the backup's. `progress` hears how many bytes of the log are written.
+    pub(crate) async fn run(&self, restored: &Change, progress: &mut (dyn FnMut(u64) + Send)) -> Result<(), TierError> {
+        let (disk, root) = (&self.env.disk, &self.options.root);
+        let folders = [root.clone(), self.options.commit_log_dir.clone(), paths::config_dir(root)];
+        if let Some(used) = folders.iter().find(|folder| disk.read_dir(folder).is_ok_and(|files| !files.is_empty())) {
+            return Err(TierError::Other(format!("{} is not empty", used.display())));
+        }
+        disk.create_dir_all(root).map_err(failed(root))?;
+        self.write(&paths::restoring(root), &[]).await?;
+        folders.iter().try_for_each(|folder| disk.create_dir_all(folder).map_err(failed(folder)))?;
+        self.write_log(progress).await?;
+        self.write_tables().await?;
+        self.recover(restored).await?;
+        disk.remove_file(&paths::restoring(root)).map_err(failed(root))?;
+        disk.sync_dir(root).await.map_err(failed(root))
+    }
+
+    async fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), TierError> {
+        let write = async {
+            let file = self.env.disk.open(path, OpenMode::CreateNew)?;
+            file.write_at(0, bytes)?;
+            file.sync().await?;
+            self.env.disk.sync_dir(path.parent().unwrap_or(path)).await
+        };
+        write.await.map_err(failed(path))
+    }
+
+    async fn write_log(&self, progress: &mut (dyn FnMut(u64) + Send)) -> Result<(), TierError> {
+        let Backup { start, end, segment_size, ranges, tails, .. } = self.backup;
+        let ranges = ranges
+            .iter()
+            .map(|it| (it.from..it.to, it.packs.iter().map(|pack| (it.pack(pack), pack.is_rest)).collect()));
+        let stretches: Vec<(_, Vec<_>)> =
+            ranges.chain(tails.iter().map(|it| (it.name.tail(), vec![(*it, true)]))).collect();
+        let (mut done, mut file) = (*start, None::<Arc<dyn File>>);
+        for (stretch, objects) in stretches {
+            let (base, to) = (done - done % segment_size, stretch.end.min(*end));
+            if to <= done {
+                continue;
+            }
+            if stretch.start > done || stretch.start < base || stretch.end > base + segment_size {
+                break;
+            }
+            let bytes = self.assemble(stretch.clone(), objects).await?;
+            let path = self.options.commit_log_dir.join(paths::file_name(base));
+            let write = async {
+                let segment = file.take().map_or_else(|| self.env.disk.open(&path, OpenMode::CreateNew), Ok)?;
+                segment.set_len(*segment_size)?;
+                segment
+                    .write_at(done - base, &bytes[(done - stretch.start) as usize..(to - stretch.start) as usize])?;
+                if to == *end || to == base + segment_size {
+                    segment.sync().await?;
+                    return self.env.disk.sync_dir(&self.options.commit_log_dir).await;
+                }
+                file = Some(segment);
+                Ok(())
+            };
+            write.await.map_err(failed(&path))?;
+            done = to;
+            progress(done - start);
+        }
+        (done == *end).then_some(()).ok_or_else(|| TierError::Other(format!("the backup lacks the log from {done} on")))
+    }
+
+    /// The log's bytes, from objects that hold each of them once. The flag says that an object has pieces, not records.
+    async fn assemble(&self, stretch: Range<u64>, objects: Vec<(Object, bool)>) -> Result<Vec<u8>, TierError> {
+        let (mut log, mut placed) = (vec![0; (stretch.end - stretch.start) as usize], 0);
+        let read = |(object, has_pieces): (Object, bool)| async move {
+            let verified = |bytes: Bytes| super::verify(&bytes).map(|()| bytes);
+            self.objects.read(object.name, 0..object.len, verified).await.map(|bytes| (object, has_pieces, bytes))
+        };
+        let mut reads = stream::iter(objects).map(read).buffered(READS).boxed();
+        while let Some((object, has_pieces, bytes)) = reads.try_next().await? {
+            let mut place = |(at, bytes): (u64, &[u8])| {
+                log.get_mut(usize::try_from(at.checked_sub(stretch.start)?).ok()?..)?
+                    .get_mut(..bytes.len())?
+                    .copy_from_slice(bytes);
+                placed += bytes.len();
+                Some(())
+            };
+            let flawed = |flaw| TierError::Flawed { object: object.name.to_string(), flaw };
+            let mut rest = &bytes[..];
+            while !rest.is_empty() {
+                let content = unseal(&mut rest).map_err(flawed)?;
+                let mut left = &content[..];
+                let fits = match has_pieces {
+                    true => std::iter::from_fn(|| take_piece(&mut left)).try_for_each(&mut place),
+                    false => record::iterate(left, BodyCrc::Verify)
+                        .try_for_each(|record| place(record.ok().map(|it| (it.physical_offset().0, it.bytes()))?)),
+                };
+                fits.ok_or_else(|| flawed(Flaw::Corrupt("it belongs to another part of the log")))?;
+            }
+        }
+        let incomplete =
+            || TierError::Other(format!("the objects of the log from {} on are incomplete", stretch.start));
+        (placed == log.len()).then_some(log).ok_or_else(incomplete)
+    }
+
+    async fn write_tables(&self) -> Result<(), TierError> {
+        let (backup, root) = (self.backup, &self.options.root);
+        for (name, bytes) in backup.tables.iter().filter(|(name, _)| paths::is_directory_name(name)) {
+            self.write(&paths::config_dir(root).join(name), bytes).await?;
+        }
+        // The log goes on otherwise than it did, as after a promotion. Brokers that have more of the old one then park that.
+        let mut epochs = Epochs::decode(backup.epochs.as_bytes()).map_err(other)?;
+        epochs.begin(PhysicalOffset(backup.end), 1, self.env.rng.next_u64());
+        self.write(&EpochFile::path(root), epochs.encode().as_bytes()).await?;
+        let mut deleted = DeletedTopics::open(self.env, root).map_err(other)?;
+        backup.deletions.iter().for_each(|(topic, at)| deleted.add(topic, *at));
+        deleted.save(0).await.map_err(failed(root))
+    }
+
+    async fn recover(&self, restored: &Change) -> Result<(), TierError> {
+        let options = StoreOptions { index_enabled: false, ..self.options.clone() };
+        let Opened { store, mut writer, .. } = recovery::open(self.env, options).await.map_err(other)?;
+        if store.end().0 != self.backup.end {
+            return Err(TierError::Other(format!("the backup's log is corrupt at {}", store.end().0)));
+        }
+        writer.number_on(&self.backup.expired)?;
+        for mut batch in journal::batches(&store, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), self.id, restored)? {
+            let mut results = Vec::new();
+            if writer.append(&mut batch, &mut results) != Progress::Done {
+                writer.finish_append(&mut batch, &mut results).await;
+            }
+            results.into_iter().try_for_each(|stored| stored.map(drop))?;
+        }
+        Ok(writer.close().await?)
+    }
+}
+
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> TierError + '_ {
+    move |error| TierError::Other(format!("cannot write {}: {error}", path.display()))
+}
+
+fn other(error: impl std::fmt::Display) -> TierError {
+    TierError::Other(error.to_string())
+}

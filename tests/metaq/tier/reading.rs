@@ -1,0 +1,96 @@
+//! Messages that have left the local log.
+
+use metaq::proto::remoting::{request, response, Command};
+
+use super::{assert_filled, fill, read_all, Site, COUNT};
+use crate::support::{
+    bodies, create_topic, delete_topic, eventually, eventually_blocking, messages, query_by_key, update_settings,
+    Client,
+};
+
+fn of_queue(code: i32, topic: &str) -> Command {
+    Command::request(code).with("topic", topic).with("queueId", "0")
+}
+
+async fn offset(client: &Client, request: Command) -> usize {
+    client.get(request).await.ext("offset").unwrap().parse().unwrap()
+}
+
+#[tokio::test]
+async fn every_kind_of_read_sees_the_whole_queue() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    let local = read_all(&server.client().await, "Orders").await;
+    assert_filled(&local);
+    let server = site.aged(server, &["messageDelayLevel=1s"]);
+    let client = server.client().await;
+
+    assert_eq!(read_all(&client, "Orders").await, local);
+    assert_eq!(offset(&client, of_queue(request::GET_MIN_OFFSET, "Orders")).await, 0);
+    for message in local.iter().step_by(7) {
+        let search =
+            of_queue(request::SEARCH_OFFSET_BY_TIMESTAMP, "Orders").with("timestamp", &message.stored.0.to_string());
+        assert_eq!(Some(offset(&client, search).await), local.iter().position(|it| it.stored >= message.stored));
+        let view = of_queue(request::VIEW_MESSAGE_BY_ID, "Orders").with("offset", &message.position.to_string());
+        assert_eq!(messages(&client.get(view).await.body), std::slice::from_ref(message));
+    }
+    let pop = of_queue(request::POP_MESSAGE, "Orders").with("consumerGroup", "poppers").with("maxMsgNums", "1");
+    let popped = client.get(pop.with("invisibleTime", "60000").with("pollTime", "5000").with("initMode", "0")).await;
+    assert_eq!(bodies(&messages(&popped.body)), [&local[0].body]);
+    assert_eq!(client.send_back("readers", &local[1], 1, 16).await.code, response::SUCCESS);
+    assert_eq!(bodies(&client.wait_messages("readers", "%RETRY%readers", 0).await), [&local[1].body]);
+    let by_key = client.ask(query_by_key("Orders", "key0", false)).await;
+    assert!(by_key.remark.as_ref().unwrap().contains("keys are indexed only in the local log"), "{by_key:?}");
+    assert_eq!(server.done("tail Orders --from begin --format {body}").lines().count(), COUNT);
+}
+
+#[tokio::test]
+async fn each_topic_expires_by_its_own_retention() {
+    let site = Site::with_folder();
+    let settings = ["tieredStoreFileReservedTime=1", "tieredBackupHours=0"];
+    let server = site.start(&settings);
+    let client = server.client().await;
+    client.get(create_topic("Orders", 1, "+reserve.time=8760")).await;
+    fill(&client, "Logs").await;
+    fill(&client, "Orders").await;
+    let server = site.aged(server, &settings);
+    let (client, oldest) = (server.client().await, site.objects("pack").remove(0));
+    assert_filled(&read_all(&client, "Logs").await);
+
+    client.get(update_settings("tieredStoreFileReservedTime=0")).await;
+    eventually(async || offset(&client, of_queue(request::GET_MIN_OFFSET, "Logs")).await == COUNT).await;
+    eventually_blocking(|| server.run("tier flush").code == Some(0) && !oldest.exists());
+    assert_filled(&read_all(&client, "Orders").await);
+    assert_eq!(server.rows("tier check --deep", "{damaged}"), "0");
+}
+
+#[tokio::test]
+async fn a_topic_that_is_created_again_gets_nothing_of_the_deleted_one() {
+    let site = Site::with_folder();
+    let server = site.aged(site.filled(&[]).await, &[]);
+    let client = server.client().await;
+    client.get(delete_topic("Orders")).await;
+    eventually(async || client.ask(create_topic("Orders", 1, "")).await.code == response::SUCCESS).await;
+    client.send("Orders", "new", &[]).await;
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &[]);
+    eventually_blocking(|| !site.has_segment(6));
+    assert_eq!(bodies(&read_all(&server.client().await, "Orders").await), ["new"]);
+}
+
+#[tokio::test]
+async fn status_statistics_and_metrics_show_the_bytes_and_the_backup() {
+    let site = Site::with_folder();
+    let server = site.filled(&[]).await;
+    server.until("tier flush", |ran| ran.code == Some(0));
+    let sizes = ["pack", "index", "tail", "backup"].map(|kind| site.objects(kind)).concat();
+    let stored: u64 = sizes.iter().filter_map(|path| Some(path.metadata().ok()?.len())).sum();
+    let status = server.json("tier status")[0].take();
+    assert!(stored > 0 && status["bytes"].as_u64() > Some(0) && status["state"] == "ok", "{status}");
+    assert!(status["backupAgeMillis"].is_u64(), "{status}");
+    let stats = server.http().data("GET", "/stats", "")[0].take();
+    assert!(stats["tierBytes"].as_u64() > Some(0) && stats["backupAgeMillis"].is_u64(), "{stats}");
+    assert_eq!(server.http().data("GET", "/tier", "")[0]["id"], status["id"]);
+    let metrics = server.http().get("/metrics").body;
+    assert!(metrics.contains("\nmetaq_tier_bytes") && metrics.contains("\nmetaq_tier_backup_age_seconds"), "{metrics}");
+}

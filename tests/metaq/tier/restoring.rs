@@ -1,0 +1,136 @@
+//! `metaq store restore`.
+
+use std::fs;
+
+use metaq::proto::remoting::request;
+
+use super::{assert_filled, read_all, Site, FILES};
+use crate::released::unpack;
+use crate::support::trio::Trio;
+use crate::support::{bodies, commit_offset, create_group, text, Process, Server};
+
+/// What `tests/released/write_tier_store.py` and the first test store besides the messages of `Orders`.
+async fn has_everything(server: &Server) {
+    let client = server.client().await;
+    assert_filled(&read_all(&client, "Orders").await);
+    assert_eq!(client.committed("billing").await, 7);
+    server.until("topic show Orders --json", |ran| ran.says("8760"));
+    assert_eq!(bodies(&client.wait_messages("readers", "Reminders", 0).await), ["timed"]);
+    client.produce_as("producer", "pg").await;
+    let check = client.wait_asked(request::CHECK_TRANSACTION_STATE).await;
+    assert!(String::from_utf8_lossy(&check.body).contains("undecided"));
+}
+
+const CHECKS_AT_ONCE: [&str; 2] = ["transactionTimeOut=0", "transactionCheckInterval=100"];
+
+#[tokio::test]
+async fn a_lost_disk_comes_back_with_messages_offsets_timers_and_transactions() {
+    let site = Site::with_folder();
+    let server = site.aged(site.filled(&[]).await, &[]);
+    server.stop();
+    let server = site.start(&[]);
+    let client = server.client().await;
+    client.get(create_group(r#"{"groupName":"billing"}"#)).await;
+    client.get(commit_offset("billing", 7)).await;
+    client.send("Payments", "undecided", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "A1")]).await;
+    client.send("Reminders", "timed", &[("TIMER_DELAY_SEC", "3")]).await;
+    server.until("tier flush", |ran| ran.code == Some(0));
+    server.end(libc::SIGKILL);
+    let data = site.path("data");
+    assert!(site.restore(&data, &[]).says("is not empty"));
+
+    // A rehearsal leaves the bucket as it is.
+    let objects = || ["pack", "index", "tail", "backup"].map(|kind| site.objects(kind));
+    let before = objects();
+    fs::remove_dir_all(&data).unwrap();
+    assert!(site.restore(&data, &[]).says("it only reads the bucket"));
+    let server = site.start(&CHECKS_AT_ONCE);
+    has_everything(&server).await;
+    server.fails("tier flush", 1, &["restored without --take-over"]);
+    server.stop();
+    assert_eq!(objects(), before);
+
+    fs::remove_dir_all(&data).unwrap();
+    assert_eq!(site.restore(&data, &["--take-over"]).code, Some(0));
+    let server = site.start(&CHECKS_AT_ONCE);
+    has_everything(&server).await;
+    server.done("tier flush");
+    assert_eq!(server.rows("tier check --deep", "{damaged}"), "0");
+}
+
+#[tokio::test]
+async fn a_store_and_a_bucket_of_version_6_open_whole() {
+    let site = Site::around(unpack("6/tier.tar.gz"));
+    let settings = [&CHECKS_AT_ONCE[..], &["fileReservedTime=876000", "tieredStoreReadOnly=true"]].concat();
+    assert!(!site.has_segment(0));
+    let server = site.start(&settings);
+    has_everything(&server).await;
+    assert_eq!(server.rows("tier check --deep", "{damaged}"), "0");
+    server.stop();
+
+    fs::remove_dir_all(site.path("data")).unwrap();
+    assert_eq!(site.restore(&site.path("data"), &[]).code, Some(0));
+    has_everything(&site.start(&settings)).await;
+}
+
+#[tokio::test]
+async fn several_stores_need_a_choice_and_a_corrupt_object_leaves_no_store() {
+    let (site, mut ids) = (Site::with_folder(), Vec::new());
+    for _ in 0..2 {
+        let server = site.filled(&[]).await;
+        server.until("tier flush", |ran| ran.code == Some(0));
+        ids.push(server.rows("tier status", "{id}"));
+        server.stop();
+        fs::remove_dir_all(site.path("data")).unwrap();
+    }
+    let data = site.path("data");
+    let refused = site.restore(&data, &[]);
+    assert!(refused.code == Some(1) && refused.says("--id") && ids.iter().all(|id| refused.says(id)), "{refused:?}");
+    assert_eq!(site.restore(&site.path("first"), &["--id", &ids[0]]).code, Some(0));
+
+    let pack = site.objects("pack").into_iter().find(|path| text(path).contains(&ids[1])).unwrap();
+    let mut bytes = fs::read(&pack).unwrap();
+    bytes[20] ^= 1;
+    fs::write(&pack, bytes).unwrap();
+    let refused = site.restore(&data, &["--id", &ids[1]]);
+    assert!(refused.code == Some(1) && refused.says("a checksum is wrong"), "{refused:?}");
+    let started = Process::spawn(site.command(&[])).ended();
+    assert!(started.code != Some(0) && started.says("restore"), "{started:?}");
+}
+
+#[test]
+fn three_nodes_come_back_after_all_their_disks_are_lost() {
+    let site = Site::with_folder();
+    let mut trio = Trio::start(&[FILES[0], FILES[1], &site.bucket[0]]);
+    let send = |trio: &Trio, from: usize| (from..from + 6).for_each(|number| trio.send(&format!("{number:04000}")));
+    send(&trio, 0);
+    let first = trio.master();
+    trio.kill(first);
+    send(&trio, 6);
+    trio.until("tier flush", |ran| ran.code == Some(0));
+    let sent = trio.bodies();
+    assert_eq!(sent.len(), 12);
+
+    (0..3).filter(|n| *n != first).for_each(|n| trio.kill(n));
+    trio.nodes.iter().for_each(|node| fs::remove_dir_all(&node.data).unwrap());
+    assert_eq!(site.restore(&trio.nodes[1].data, &["--take-over"]).code, Some(0));
+    trio.start_node(1);
+    trio.start_node(0);
+    trio.start_node(2);
+    trio.whole();
+    trio.until("tail Orders --from begin --format {body}", |ran| sent.iter().all(|body| ran.says(body)));
+    trio.send("afterwards");
+    trio.until("tier flush", |ran| ran.code == Some(0));
+}
+
+#[test]
+fn a_backup_of_a_newer_format_is_refused() {
+    let site = Site::around(unpack("6/tier.tar.gz"));
+    let content = [&b"metaqTBK"[..], &2u32.to_be_bytes(), &[0; 8]].concat();
+    let data = lz4_flex::block::compress(&content);
+    let mut block = [&(data.len() as u32).to_be_bytes()[..], &(content.len() as u32).to_be_bytes(), &data].concat();
+    block.extend(crc32fast::hash(&block).to_be_bytes());
+    fs::write(site.objects("backup").pop().unwrap(), block).unwrap();
+    let refused = site.restore(&site.path("copy"), &[]);
+    assert!(refused.code == Some(1) && refused.says("a newer release of metaq has written it"), "{refused:?}");
+}
