@@ -24,6 +24,7 @@ use crate::stage::failover::checkers as failover;
 use crate::sweep::{child, in_parallel, ChildRun};
 use crate::workload::pop::checkers as pop;
 use crate::workload::rights::{GRANTED, RIGHTS};
+use crate::workload::tier;
 
 /// Seeds within which a planted bug has to be found.
 pub const SEEDS_MAX: u64 = 50;
@@ -307,6 +308,12 @@ pub const ALL: &[Planted] = &[
     row(Canary::MoveSeedsNoOffsets, "replace", &[replace::UNSKIPPED]),
     row(Canary::RemainingSkipsTimers, "replace", &[replace::EMPTY]),
     row(Canary::MovePausesWithLag, "replace", &[replace::IN_ORDER]),
+    row(Canary::UnpackedSegmentsDeleted, "tier", &[tier::KEPT]),
+    row(Canary::UnconfirmedUploaded, "tier", &[tier::SAME]),
+    row(Canary::BucketFailureMovesOffset, "tier", &[tier::STAYS]),
+    row(Canary::ObjectsDeletedEarly, "tier", &[tier::COMPLETE]),
+    row(Canary::BackupOffsetsLate, "tier", &[tier::RESTORED]),
+    row(Canary::StartWaitsForBucket, "tier_unreachable", &["a broker starts", failover::LIVELY]),
 ];
 
 /// What reports a run that differs from itself.

@@ -88,6 +88,8 @@ pub struct Cluster {
     named: bool,
     /// Whether the plan has workloads, which need gRPC.
     has_workloads: bool,
+    /// The settings of the bucket, if the plan has one.
+    tiering: String,
     /// By broker; shared with all clones.
     masters: Arc<[Mutex<Masters>]>,
     quorum: Arc<Mutex<QuorumWatch>>,
@@ -147,6 +149,7 @@ impl Cluster {
             groups,
             named,
             has_workloads: !plan.workloads.is_empty(),
+            tiering: crate::workload::tier::settings(plan),
             masters,
             quorum,
         };
@@ -182,6 +185,7 @@ impl Cluster {
             groups: plan.groups().into_iter().map(str::to_owned).collect(),
             named: plan.named,
             has_workloads: !plan.workloads.is_empty(),
+            tiering: crate::workload::tier::settings(plan),
             quorum: Arc::new(Mutex::new(QuorumWatch::new(Vec::new(), 1, false))),
         }
     }
@@ -279,7 +283,7 @@ impl Cluster {
         let mut settings = BrokerSettings::from(self.config_of(index));
         if self.has_workloads {
             // Short leases keep runs short.
-            let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000");
+            let lines = format!("grpcServerPort={GRPC_PORT}\nminInvisibleTimeMillsForRecv=1000\n{}", self.tiering);
             settings.apply(&lines).expect("these are good settings");
         }
         settings

@@ -8,6 +8,7 @@
 
 pub mod agenda;
 pub mod audit;
+mod bucket;
 pub mod campaign;
 pub mod canaries;
 pub mod client;

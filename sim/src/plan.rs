@@ -388,7 +388,7 @@ impl Plan {
     pub fn syncs_held_up(&self) -> Duration {
         let holds_up = |fault: &&Fault| match fault {
             Fault::Process(fault) => matches!(fault, ProcessFault::Pause { .. } | ProcessFault::Stutter { .. }),
-            Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) => false,
+            Fault::Net(_) | Fault::Wire(_) | Fault::Client(_) | Fault::Clock(_) | Fault::Bucket(_) => false,
             Fault::Disk(_) | Fault::Data(_) | Fault::Group(_) | Fault::Site(_) => true,
         };
         self.of_masters().filter(holds_up).map(Fault::lasts).sum()

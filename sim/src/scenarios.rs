@@ -41,6 +41,8 @@ pub(crate) mod replication;
 pub(crate) mod store;
 #[path = "../scenarios/swarm/mod.rs"]
 mod swarm;
+#[path = "../scenarios/tier/mod.rs"]
+mod tier;
 #[path = "../scenarios/timers/mod.rs"]
 mod timers;
 #[path = "../scenarios/topics/mod.rs"]
@@ -121,6 +123,7 @@ pub const SUBJECTS: &[Subject] = &[
     replication::SUBJECT,
     promotion::SUBJECT,
     failover::SUBJECT,
+    tier::SUBJECT,
     timers::SUBJECT,
     transactions::SUBJECT,
     groups::SUBJECT,
@@ -143,6 +146,7 @@ pub(crate) const MARKS: &[&[&str]] = &[
     replication::MARKS,
     store::MARKS,
     swarm::MARKS,
+    tier::MARKS,
     timers::MARKS,
     topics::MARKS,
     transactions::MARKS,

@@ -61,6 +61,17 @@ const FIXED: &[&str] = &[
     "controllerHeartBeatTimeoutMills",
     "haMaxTimeSlaveNotCatchup",
     "asyncLearner",
+    // The bucket, which the workload `tier` sets for itself.
+    "tieredStoreUrl",
+    "tieredStorePathStyle",
+    "tieredStoreRegion",
+    "tieredStoreTrustCertPath",
+    "tieredStoreCredentialsFile",
+    "tieredStoreFileReservedTime",
+    "tieredBackupInterval",
+    "tieredBackupHours",
+    "tieredStoreCacheBytes",
+    "tieredStoreReadOnly",
     // A check of one gRPC request.
     "maxDelayTimeMills",
     // A simulation has one thread.

@@ -6,12 +6,12 @@ use super::JUDGED;
 use crate::cluster::GROUP;
 use crate::draft::Draft;
 use crate::faults::role::{self, LAST_SLAVE, LEADER, MASTER};
-use crate::faults::{kinds, DiskFault, Fault, Harm, ProcessFault, SiteFault};
+use crate::faults::{bucket_kinds, kinds, DiskFault, Fault, Harm, ProcessFault, SiteFault};
 use crate::random::Stream;
 use crate::scenarios::Scenario;
 use crate::security::Security;
 use crate::triggers::Moment;
-use crate::workload::{Consumes, Sends, Via, Work, CHANGED};
+use crate::workload::{Consumes, Sends, Tiering, Via, Work, CHANGED};
 
 pub const PRODUCTION: Scenario =
     Scenario::new("production", "any layout, security, workloads and faults; some faults never heal", |d| {
@@ -20,6 +20,7 @@ pub const PRODUCTION: Scenario =
         d.security(*random.pick(&[Security::Open, Security::Users, Security::Users, Security::Tls]));
         flows(d, random);
         other_workloads(d, random);
+        bucket(d);
         faults(d, random);
         if let Some(fault) = survivable(d, random).filter(|_| random.chance(700)) {
             d.never_heals(fault);
@@ -75,9 +76,20 @@ fn other_workloads(d: &mut Draft, random: &mut Stream) {
     }
 }
 
+/// Old segments expire in all runs with a bucket, or nobody would read from it.
+fn bucket(d: &mut Draft) {
+    if d.random("bucket").chance(250) {
+        if !d.plan().workloads.contains(&Work::Retention) {
+            d.work(Work::Retention);
+        }
+        d.work(Work::Tier(Tiering::Plain)).faults(0..=2, &bucket_kinds());
+    }
+}
+
 fn faults(d: &mut Draft, random: &mut Stream) {
     let is_passing = |harm| !matches!(harm, Harm::Time | Harm::Data | Harm::Group);
-    let any: Vec<&str> = kinds().filter(|kind| is_passing(kind.harm)).map(|kind| kind.name).collect();
+    let any = kinds().filter(|kind| is_passing(kind.harm)).map(|kind| kind.name);
+    let any: Vec<&str> = any.filter(|name| !bucket_kinds().contains(name)).collect();
     d.faults(0..=4, &any);
     d.faults(
         0..=2,

@@ -49,7 +49,7 @@ impl Draft {
         if self.plan.workloads.contains(&Work::Rules) {
             self.plan.settings.retain(|key, _| !key.starts_with("maxTransfer"));
         }
-        if self.plan.workloads.contains(&Work::Retention) {
+        if self.plan.workloads.iter().any(|work| matches!(work, Work::Retention | Work::Tier(_))) {
             let every_hour: Vec<String> = (0..24).map(|hour| hour.to_string()).collect();
             self.set("mappedFileSizeCommitLog", 16_384)
                 .set("fileReservedTime", 1)
@@ -74,7 +74,9 @@ impl Draft {
             self.named();
         }
         self.each_fault(|timed| {
-            timed.fault = timed.fault.shortened(FAULT_MS_MAX);
+            if !matches!(timed.fault, Fault::Bucket(_)) {
+                timed.fault = timed.fault.shortened(FAULT_MS_MAX);
+            }
             timed.after.iter_mut().for_each(|trigger| trigger.within_us = 0);
         });
     }

@@ -7,6 +7,7 @@
 //! To add a kind: a variant in its family's enum with an arm in `apply`, and a row in the family's `KINDS`. Call
 //! [`crate::marks::mattered`] with its name where it has its effect. Plans, swarm, shrinking and reports need no more.
 
+mod bucket;
 mod client;
 mod clock;
 mod data;
@@ -25,6 +26,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use bucket::BucketFault;
 pub use client::ClientFault;
 pub use clock::ClockFault;
 pub use data::DataFault;
@@ -64,6 +66,8 @@ pub enum Fault {
     Group(GroupFault),
     /// To what lies around the servers: names, firewalls, other users of a disk.
     Site(SiteFault),
+    /// To the bucket.
+    Bucket(BucketFault),
 }
 
 /// Longer than any run.
@@ -118,11 +122,17 @@ pub const KINDS: &[&[Kind]] = &[
     data::KINDS,
     group::KINDS,
     site::KINDS,
+    bucket::KINDS,
 ];
 
 /// All kinds in one row.
 pub fn kinds() -> impl Iterator<Item = &'static Kind> {
     KINDS.iter().flat_map(|family| family.iter())
+}
+
+/// The names of the bucket's faults.
+pub(crate) fn bucket_kinds() -> Vec<&'static str> {
+    bucket::KINDS.iter().map(|kind| kind.name).collect()
 }
 
 /// The kind of a name.
@@ -195,6 +205,7 @@ impl Fault {
             Fault::Data(fault) => fault.apply(world),
             Fault::Group(fault) => fault.apply(world),
             Fault::Site(fault) => fault.apply(world),
+            Fault::Bucket(fault) => fault.apply(world),
         };
         if happened {
             marks::fired(self.kind().name);
@@ -213,12 +224,14 @@ impl Fault {
             Fault::Data(fault) => fault.lasts_us(),
             Fault::Group(fault) => fault.lasts_us(),
             Fault::Site(fault) => fault.lasts_us(),
+            Fault::Bucket(fault) => fault.lasts_us(),
         })
     }
 }
 
 /// Ends all faults that are still on: links open, disks work, processes run.
 pub fn heal(world: &World) {
+    world.bucket().heal();
     net::heal(world);
     disk::heal(world);
     clock::heal(world);

@@ -18,7 +18,7 @@ use crate::plan::Plan;
 use crate::routes::{routes_are_true, watch_routes};
 use crate::scenarios::Verdict;
 use crate::triggers;
-use crate::workload::{self, Workload};
+use crate::workload::{self, Tiering, Work, Workload};
 use crate::world::{NodeId, World};
 
 /// Plays a plan from its beginning to its verdict. A scenario with code of its own puts that between these steps.
@@ -60,6 +60,9 @@ impl Stage {
     pub async fn start(world: &World, plan: &Arc<Plan>) -> Result<Stage, Violation> {
         if !plan.workloads.is_empty() {
             [HA_PORT, GRPC_PORT].into_iter().for_each(|port| world.network().exempt_from_frame_rules(port));
+        }
+        if plan.workloads.contains(&Work::Tier(Tiering::Unreachable)) {
+            world.bucket().make_unreachable();
         }
         let stage = match plan.failover {
             Some(_) => Stage::start_with_failover(world, plan).await?,

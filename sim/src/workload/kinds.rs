@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
-use super::{changes, flow, retention, rights, rules};
+use super::{changes, flow, retention, rights, rules, tier};
 use crate::plan::{is_default, Plan};
 use crate::routes::routes_are_true;
 use crate::scenarios::Verdict;
@@ -27,6 +27,21 @@ pub enum Work {
     Rules,
     /// The oldest segments have expired, and are deleted while the others work.
     Retention,
+    /// All brokers have a bucket. A consumer reads old messages, and backups are restored at the end.
+    Tier(Tiering),
+}
+
+/// How a bucket is used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Tiering {
+    /// Beside other workloads. With [`Work::Retention`], the first messages leave the local log.
+    Plain,
+    /// All clocks gain hours again and again, which no other workload bears.
+    Aging,
+    /// The bucket never responds, from before the first start on.
+    Unreachable,
 }
 
 /// A producer, a topic, and a group of two consumers.
@@ -121,7 +136,7 @@ impl Work {
     /// How many of its clients are connected at one time, at most.
     pub(crate) fn clients(&self) -> usize {
         match self {
-            Work::Flow(_) | Work::Rights | Work::Rules => 3,
+            Work::Flow(_) | Work::Rights | Work::Rules | Work::Tier(_) => 3,
             Work::Changes | Work::Retention => 1,
         }
     }
@@ -185,6 +200,7 @@ pub(crate) fn validate(plan: &Plan) -> anyhow::Result<()> {
                 ensure!(!resized || consumes.is_pop(), "{topic}: only POP groups finish a queue that is removed");
                 topic.clone()
             }
+            Work::Tier(_) => "Tier".to_owned(),
             other => format!("{other:?}"),
         };
         ensure!(
@@ -204,7 +220,7 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
         routes_are_true(&stage.clients, Bounds::of(plan).registered).await?;
     }
     // The first records of POP groups are to expire, and the messages that the others store are not.
-    workloads.sort_by_key(|work| (!matches!(work, Work::Flow(_)), *work != Work::Retention));
+    workloads.sort_by_key(|work| (!matches!(work, Work::Flow(_) | Work::Tier(_)), *work != Work::Retention));
     for work in workloads {
         match work {
             Work::Flow(flow) => flow::prepare(stage, &flow).await?,
@@ -212,6 +228,7 @@ pub(crate) async fn prepare(stage: &Stage) -> Verdict {
             Work::Rights => rights::prepare(stage).await?,
             Work::Rules => rules::prepare(stage).await?,
             Work::Retention => retention::prepare(stage).await?,
+            Work::Tier(_) => tier::prepare(stage).await?,
         }
     }
     Ok(())
@@ -225,5 +242,6 @@ pub(crate) async fn run(stage: &Stage, work: Work) -> Verdict {
         Work::Rights => rights::run(stage).await,
         Work::Rules => rules::run(stage).await,
         Work::Retention => retention::run(stage).await,
+        Work::Tier(tiering) => tier::run(stage, tiering).await,
     }
 }

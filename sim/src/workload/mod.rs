@@ -7,6 +7,7 @@ pub(crate) mod pop;
 mod retention;
 pub(crate) mod rights;
 mod rules;
+pub(crate) mod tier;
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use futures::future::select;
 use futures::FutureExt;
 
 pub(crate) use self::kinds::{prepare, run, validate};
-pub use self::kinds::{Consumes, Filter, Flow, Sends, Via, Work};
+pub use self::kinds::{Consumes, Filter, Flow, Sends, Tiering, Via, Work};
 use crate::checkers::Violation;
 use crate::client::{Consumer, Producer, Seeker};
 use crate::cluster::{Cluster, TOPIC};

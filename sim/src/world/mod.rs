@@ -22,6 +22,7 @@ use metaq::PopProbe;
 pub(crate) use current::current_machine;
 
 use crate::agenda::{Agenda, Sleep};
+use crate::bucket::SimBucket;
 use crate::clock::{pace_timers, Oscillator, SimClock};
 use crate::disk::{Atlas, Drive, DriveSettings, SimDisk};
 use crate::faults::{Operator, SimFaults};
@@ -124,6 +125,7 @@ struct Shared {
     agenda: Arc<Agenda>,
     trace: Arc<Trace>,
     network: Arc<Network>,
+    bucket: Arc<SimBucket>,
     faults: Arc<SimFaults>,
     history: History,
     runtime: Handle,
@@ -164,11 +166,13 @@ impl World {
             }
         }
         let history = History::new(trace.clone());
+        let bucket = SimBucket::new(Stream::new(seed, "bucket"), agenda.clone(), trace.clone());
         let world = World(Arc::new(Shared {
             seed,
             agenda,
             trace,
             network,
+            bucket,
             faults,
             history,
             runtime: Handle::current(),
@@ -275,7 +279,9 @@ impl World {
             let net = SimNet::new(shared.network.clone(), node, n.life.clone());
             let disk = SimDisk::new(n.drive.clone(), n.life.clone());
             let rng = SimRng::new(self.random(&format!("node {} {}", node.0, n.incarnation)));
-            Env::new(Arc::new(clock), Arc::new(net), Arc::new(disk), Arc::new(rng)).with_faults(shared.faults.clone())
+            Env::new(Arc::new(clock), Arc::new(net), Arc::new(disk), Arc::new(rng))
+                .with_faults(shared.faults.clone())
+                .with_bucket(shared.bucket.door(node, n.life.clone(), n.drive.clone()))
         })
     }
 
@@ -338,6 +344,10 @@ impl World {
     /// The network and its faults.
     pub fn network(&self) -> &Network {
         &self.0.network
+    }
+
+    pub(crate) fn bucket(&self) -> &Arc<SimBucket> {
+        &self.0.bucket
     }
 
     /// A node's disk and its faults.

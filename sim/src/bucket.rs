@@ -1,0 +1,238 @@
+//! The one bucket of a world, and what goes wrong with it.
+//!
+//! A request takes effect when it arrives, also if its sender has died or given up by then.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::channel::oneshot;
+use metaq::env::{Bucket, BucketCall, BucketError, Listed, Millis};
+
+use crate::agenda::Agenda;
+use crate::disk::Drive;
+use crate::faults::BucketFault;
+use crate::marks;
+use crate::random::Stream;
+use crate::trace::Trace;
+use crate::world::{Life, NodeId};
+
+/// Objects on one page of a listing.
+const PAGE: usize = 7;
+/// Of the states right after a DELETE, so many are kept for the checkers.
+const SAMPLES: usize = 2;
+
+/// The objects at one moment.
+#[derive(Clone, Default)]
+pub(crate) struct Content {
+    pub at: Duration,
+    pub objects: BTreeMap<String, Bytes>,
+}
+
+/// What the checkers get.
+#[derive(Clone, Default)]
+pub(crate) struct Seen {
+    pub content: Content,
+    pub samples: Vec<Content>,
+    /// When each object was first deleted.
+    pub deleted: BTreeMap<String, Duration>,
+    /// The first upload of something that its sender could still lose, or under a name that had other bytes.
+    pub wrong_upload: Option<String>,
+}
+
+pub(crate) struct SimBucket {
+    agenda: Arc<Agenda>,
+    trace: Arc<Trace>,
+    state: Mutex<State>,
+}
+
+struct State {
+    seen: Seen,
+    random: Stream,
+    /// Each with its end.
+    faults: Vec<(BucketFault, Duration)>,
+    is_unreachable: bool,
+}
+
+impl SimBucket {
+    pub(crate) fn new(random: Stream, agenda: Arc<Agenda>, trace: Arc<Trace>) -> Arc<SimBucket> {
+        let state = State { seen: Seen::default(), random, faults: Vec::new(), is_unreachable: false };
+        Arc::new(SimBucket { agenda, trace, state: Mutex::new(state) })
+    }
+
+    /// Another bucket with this content, and without faults.
+    pub(crate) fn copy(&self, content: Content) -> Arc<SimBucket> {
+        let copy = SimBucket::new(self.lock().random.clone(), self.agenda.clone(), self.trace.clone());
+        copy.lock().seen.content = content;
+        copy
+    }
+
+    /// The bucket as one process sees it.
+    pub(crate) fn door(self: &Arc<Self>, node: NodeId, life: Life, drive: Arc<Drive>) -> Arc<dyn Bucket> {
+        Arc::new(Door { bucket: self.clone(), node, life, drive })
+    }
+
+    pub(crate) fn disturb(&self, fault: BucketFault, lasts: Duration) {
+        self.lock().faults.push((fault, self.agenda.now() + lasts));
+    }
+
+    pub(crate) fn heal(&self) {
+        self.lock().faults.clear();
+    }
+
+    /// No request arrives any more, not even after [`SimBucket::heal`].
+    pub(crate) fn make_unreachable(&self) {
+        self.lock().is_unreachable = true;
+    }
+
+    pub(crate) fn seen(&self) -> Seen {
+        self.lock().seen.clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    /// The fault that befalls a request.
+    fn fault(&mut self, now: Duration) -> Option<BucketFault> {
+        self.faults.retain(|(_, until)| *until > now);
+        (!self.faults.is_empty()).then(|| self.random.pick(&self.faults).0)
+    }
+
+    fn put(&mut self, name: String, bytes: Bytes) {
+        if self.seen.content.objects.insert(name.clone(), bytes.clone()).is_some_and(|old| old != bytes) {
+            self.seen.wrong_upload.get_or_insert(format!("{name} got other bytes"));
+        }
+    }
+
+    fn delete(&mut self, name: String, now: Duration) {
+        let Seen { content, samples, deleted, .. } = &mut self.seen;
+        content.objects.remove(&name);
+        content.at = now;
+        deleted.entry(name).or_insert(now);
+        if samples.len() < SAMPLES {
+            samples.push(content.clone());
+        } else if let Some(sample) = samples.get_mut(self.random.below(deleted.len() as u64) as usize) {
+            *sample = content.clone();
+        }
+    }
+
+    fn get(&mut self, name: &str, part: Range<u64>, fault: Option<BucketFault>) -> Result<Bytes, BucketError> {
+        let object = self.seen.content.objects.get(name).ok_or(BucketError::Missing)?;
+        let [start, end] = [part.start, part.end].map(|at| object.len().min(at as usize));
+        let mut bytes = object[start..end].to_vec();
+        match fault {
+            Some(BucketFault::BucketForgets { .. }) => return Err(BucketError::Missing),
+            Some(BucketFault::BucketCorrupts { .. }) if !bytes.is_empty() => {
+                let at = self.random.below(bytes.len() as u64) as usize;
+                match self.random.chance(500) {
+                    true => bytes[at] ^= 1 << self.random.below(8),
+                    false => bytes.truncate(at),
+                }
+            }
+            _ => {}
+        }
+        Ok(bytes.into())
+    }
+
+    /// The pages go backwards.
+    fn list(&self, prefix: &str, before: Option<String>) -> (Vec<Listed>, Option<String>) {
+        let is_due = |name: &String| name.starts_with(prefix) && before.as_ref().is_none_or(|before| name < before);
+        let page = self.seen.content.objects.iter().rev().filter(|(name, _)| is_due(name)).take(PAGE);
+        let page: Vec<_> = page
+            .map(|(name, bytes)| Listed { name: name.clone(), len: bytes.len() as u64, modified: Millis(0) })
+            .collect();
+        let next = page.get(PAGE - 1).map(|last| last.name.clone());
+        (page, next)
+    }
+}
+
+struct Door {
+    bucket: Arc<SimBucket>,
+    node: NodeId,
+    life: Life,
+    drive: Arc<Drive>,
+}
+
+impl Door {
+    fn call<T: Send + 'static>(
+        &self,
+        (what, name): (&'static str, &str),
+        work: impl FnOnce(&mut State, Duration, Option<BucketFault>) -> Result<T, BucketError> + Send + 'static,
+    ) -> BucketCall<'_, T> {
+        let (bucket, node, name) = (self.bucket.clone(), self.node, name.to_owned());
+        Box::pin(async move {
+            let now = bucket.agenda.now();
+            let (fault, mut delay_us, is_unreachable) = {
+                let mut state = bucket.lock();
+                (state.fault(now), state.random.between(500, 30_000), state.is_unreachable)
+            };
+            fault.inspect(|fault| marks::mattered(fault.name()));
+            match fault {
+                _ if is_unreachable || !self.life.is_alive() => std::future::pending::<()>().await,
+                Some(BucketFault::BucketDown { .. }) => std::future::pending::<()>().await,
+                Some(BucketFault::BucketSlow { later_us, .. }) => delay_us += later_us,
+                _ => {}
+            }
+            let ((done, result), arrives) = (oneshot::channel(), now + Duration::from_micros(delay_us));
+            self.bucket.agenda.at(arrives, move || {
+                bucket.trace.note(node, what, &[], &name);
+                let outcome = match fault {
+                    Some(BucketFault::BucketRefuses { .. }) => Err(BucketError::Refused("access is denied".to_owned())),
+                    _ => work(&mut bucket.lock(), arrives, fault),
+                };
+                let _ = done.send(match fault {
+                    Some(BucketFault::BucketLosesResponses { .. }) => Err(lost()),
+                    _ => outcome,
+                });
+            });
+            result.await.map_err(|_| lost())?
+        })
+    }
+}
+
+fn lost() -> BucketError {
+    BucketError::Unavailable("the connection was reset".to_owned())
+}
+
+/// A log position up to which an object of this name holds the log, as far as the name says.
+fn reach_of(name: &str) -> Option<u64> {
+    let mut parts = name.rsplit('/');
+    let (mut numbers, kind) = (parts.next()?.split('-'), parts.next()?);
+    numbers.nth(usize::from(kind == "tail")).filter(|_| kind != "backup")?.parse().ok()
+}
+
+impl Bucket for Door {
+    fn put<'a>(&'a self, name: &'a str, bytes: Bytes) -> BucketCall<'a, ()> {
+        if reach_of(name).is_some_and(|end| self.drive.ledger().has_hole_before(end, &self.drive)) {
+            self.bucket.lock().seen.wrong_upload.get_or_insert(format!("{name} was sent before its log was fsynced"));
+        }
+        let own = name.to_owned();
+        self.call(("bucket put", name), move |state, _, _| {
+            state.put(own, bytes);
+            Ok(())
+        })
+    }
+
+    fn get<'a>(&'a self, name: &'a str, part: Range<u64>) -> BucketCall<'a, Bytes> {
+        let own = name.to_owned();
+        self.call(("bucket get", name), move |state, _, fault| state.get(&own, part, fault))
+    }
+
+    fn delete<'a>(&'a self, name: &'a str) -> BucketCall<'a, ()> {
+        let own = name.to_owned();
+        self.call(("bucket delete", name), move |state, now, _| {
+            state.delete(own, now);
+            Ok(())
+        })
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str, token: Option<String>) -> BucketCall<'a, (Vec<Listed>, Option<String>)> {
+        let own = prefix.to_owned();
+        self.call(("bucket list", prefix), move |state, _, _| Ok(state.list(&own, token)))
+    }
+}

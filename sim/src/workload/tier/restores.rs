@@ -1,0 +1,142 @@
+//! INV-TIER-4 and 5: backups are restored from copies of the bucket, and a broker is started on each.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
+
+use futures::channel::oneshot;
+use metaq::actors::broker::BrokerHandle;
+use metaq::config::broker::{BrokerRole, BrokerSettings};
+use metaq::env::Env;
+use metaq::proto::remoting::{own_request, Command};
+use metaq::{Backups, FoundBackup};
+use serde_json::Value;
+
+use super::book::Book;
+use super::caller::{Caller, PATIENCE};
+use super::{GROUP, YEARLY};
+use crate::bucket::{Content, Seen};
+use crate::checkers::Violation;
+use crate::cluster::{BROKER_PORT, STOP_LIMIT, STORE};
+use crate::scenarios::Verdict;
+use crate::stage::Stage;
+use crate::world::{Life, NodeId};
+use crate::{security, sometimes};
+
+/// INV-TIER-4. It is asked of the newest backup, and of the oldest that a broker deletes later. Others may be orphans.
+pub(crate) const COMPLETE: &str = "a kept backup has all its objects";
+/// INV-TIER-5.
+pub(crate) const RESTORED: &str = "a backup restores all up to its end, and no offset beyond";
+
+/// Takes the bucket as it was right after some deletions, and as it is after a last flush.
+pub(super) async fn judge(stage: &Stage, master: &mut Caller, book: &Book) -> Verdict {
+    flush(stage, master).await?;
+    let (seen, mut machines) = (stage.world.bucket().seen(), 0);
+    for (content, is_last) in seen.samples.iter().map(|it| (it, false)).chain([(&seen.content, true)]) {
+        let (env, settings) = (env_with(stage, stage.clients.admin, content), settings(stage));
+        let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
+        // The second broker may have deleted something before the first had a backup.
+        if backups.all.is_empty() && !is_last {
+            continue;
+        }
+        let newest = backups.choose(None, None).map_err(failed(COMPLETE))?;
+        let oldest = backups.all.iter().find(|it| is_deleted_later(&seen, content, it) && it.name() != newest.name());
+        for backup in oldest.into_iter().chain([newest]) {
+            machines += 1;
+            let node = stage.world.add_node(&format!("restored-{machines}"));
+            let end = if is_last && backup.name() == newest.name() { u64::MAX } else { backup.end };
+            let verdict = restore(stage, node, (content, backup), book, end).await;
+            verdict.map_err(|it| Violation::new(it.checker, format!("backup {}: {}", backup.name(), it.finding)))?;
+            sometimes!(backup.start > 0, "a restored broker read its backlog from the bucket");
+        }
+    }
+    Ok(())
+}
+
+fn is_deleted_later(seen: &Seen, content: &Content, backup: &FoundBackup) -> bool {
+    let name = backup.name().replace('/', "/backup/");
+    seen.deleted.iter().any(|(deleted, at)| deleted.ends_with(&name) && *at > content.at)
+}
+
+async fn flush(stage: &Stage, master: &mut Caller) -> Verdict {
+    let (world, deadline) = (&stage.world, stage.world.now() + PATIENCE);
+    let (mut asked, mut status) = (Value::Null, Value::Null);
+    while world.now() < deadline {
+        let is_asked = !asked.is_null() && asked["run"] == status["run"];
+        if is_asked && status["flushesDone"].as_u64() >= asked["flushesAsked"].as_u64() {
+            return Ok(());
+        }
+        let request = match is_asked {
+            true => Command::request(own_request::GET_TIER_STATUS),
+            false => Command::request(own_request::ORDER_TIER).with_body(r#"{"order":"flush"}"#),
+        };
+        if let Some(answer) = master.get(request).await {
+            status = serde_json::from_slice(&answer.body).expect("a status is JSON");
+            asked = if is_asked { asked } else { status.clone() };
+        }
+        world.sleep(Duration::from_millis(250)).await;
+    }
+    Err(Violation::new(RESTORED, format!("a flush does not end: {status}")))
+}
+
+fn env_with(stage: &Stage, node: NodeId, content: &Content) -> Env {
+    let world = &stage.world;
+    world.env(node).with_bucket(world.bucket().copy(content.clone()).door(node, Life::default(), world.disk(node)))
+}
+
+/// Those of a single broker that registers nowhere.
+fn settings(stage: &Stage) -> BrokerSettings {
+    let mut settings = stage.clients.settings_of(0);
+    (settings.config.namesrv_addr, settings.config.broker_role) = (String::new(), BrokerRole::AsyncMaster);
+    settings
+}
+
+/// The store has to have what was acknowledged below the log position `end`.
+async fn restore(
+    stage: &Stage,
+    node: NodeId,
+    (content, backup): (&Content, &FoundBackup),
+    book: &Book,
+    end: u64,
+) -> Verdict {
+    let (world, env, mut settings) = (&stage.world, env_with(stage, node, content), settings(stage));
+    world.disk(node).make_steady();
+    world.shift_clock(node, world.oscillator(stage.clients.admin).now().0 - world.oscillator(node).now().0);
+    let backups = Backups::find(&env, &settings).await.map_err(failed(COMPLETE))?;
+    backups.restore(backup, false, &mut |_| {}).await.map_err(failed(COMPLETE))?;
+    // Before the start, which would correct an offset beyond its queue's end.
+    let offsets = world.disk(node).peek_cached(&Path::new(STORE).join("config/consumerOffset.json"), 0, usize::MAX);
+    let committed = committed(&offsets.unwrap_or_default());
+
+    security::apply(world, node, &mut settings).map_err(failed(RESTORED))?;
+    let ((started, serves), (stop, asked_to_stop)) = (oneshot::channel(), oneshot::channel::<()>());
+    let address = SocketAddr::new(world.ip(node).into(), BROKER_PORT);
+    let process = world.spawn(node, async move {
+        let running = BrokerHandle::start_with(&env, settings, address).await?;
+        let _ = (started.send(()), asked_to_stop.await);
+        running.stop(STOP_LIMIT).await
+    });
+    if serves.await.is_ok() {
+        let mut caller = Caller::of(stage, node);
+        for queue in YEARLY {
+            let records = caller.read_all(queue).await.map_err(|finding| Violation::new(COMPLETE, finding))?;
+            book.has_all(queue, &records, end).map_err(|finding| Violation::new(RESTORED, finding))?;
+            book.on_copy(queue, &records)?;
+            if queue == YEARLY[0] && committed > records.len() as u64 {
+                return Err(Violation::new(RESTORED, format!("the group is at {committed} of {}", records.len())));
+            }
+        }
+    }
+    drop(stop);
+    process.await.expect("no fault reaches this machine").map_err(failed(RESTORED))
+}
+
+/// The group's one offset in `consumerOffset.json`.
+fn committed(file: &[u8]) -> u64 {
+    let (file, (topic, id)) = (serde_json::from_slice::<Value>(file).expect("a store has this file"), YEARLY[0]);
+    file["offsetTable"][format!("{topic}@{GROUP}")][id.to_string()].as_u64().unwrap_or(0)
+}
+
+fn failed(checker: &'static str) -> impl Fn(anyhow::Error) -> Violation {
+    move |error| Violation::new(checker, format!("{error:#}"))
+}
