@@ -1,8 +1,7 @@
 //! Servers that the bench starts for itself: this same binary on free ports, its data in a folder that goes with it.
 
-use std::cell::Cell;
 use std::io::{BufRead, BufReader};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -12,9 +11,11 @@ use anyhow::{bail, Context, Result};
 
 use super::target::{resolve, Target};
 use super::wire::Wire;
-use crate::env::real::poll::Acceptor;
 use crate::env::real::process;
 use crate::env::{Clock, Disk, Env};
+
+/// The server chooses. A port that was found free beforehand may be taken by the time it listens.
+const ANY_PORT: &str = "127.0.0.1:0";
 
 /// Where private servers keep their data, how they are run.
 #[derive(Clone)]
@@ -92,13 +93,8 @@ struct Running {
 }
 
 impl Running {
-    /// Starts a server with `arguments` and waits for the line that `is_ready` takes something out of.
-    fn start<T>(
-        ground: &Ground,
-        folder: Arc<DataFolder>,
-        arguments: &[String],
-        is_ready: impl Fn(&str) -> Option<T>,
-    ) -> Result<(Running, T)> {
+    /// Starts a server with `arguments`, and returns its output up to the line that begins with `last`.
+    fn start(ground: &Ground, folder: Arc<DataFolder>, arguments: &[String], last: &str) -> Result<(Running, Told)> {
         let program = ground.program.clone().map_or_else(std::env::current_exe, Ok);
         let program = program.context("cannot find this program's executable")?;
         let mut command = Command::new(&program);
@@ -107,9 +103,11 @@ impl Running {
         let mut running = Running { child, folder };
         ground.settle(&running.child)?;
         let output = running.child.stdout.take().context("the server has no output")?;
+        let mut lines = Vec::new();
         for line in BufReader::new(output).lines() {
-            if let Some(found) = is_ready(&line?) {
-                return Ok((running, found));
+            lines.push(line?);
+            if lines.last().is_some_and(|line| line.starts_with(last)) {
+                return Ok((running, Told(lines)));
             }
         }
         bail!("a server did not start")
@@ -120,6 +118,19 @@ impl Drop for Running {
     fn drop(&mut self) {
         process::terminate(&self.child);
         let _ = self.child.wait();
+    }
+}
+
+/// A server's address lines.
+struct Told(Vec<String>);
+
+impl Told {
+    fn word_after(&self, name: &str) -> Option<&str> {
+        self.0.iter().find_map(|line| line.split_whitespace().skip_while(|word| *word != name).nth(1))
+    }
+
+    fn address(&self, name: &str) -> Result<SocketAddr> {
+        resolve(self.word_after(name).with_context(|| format!("a server did not print its {name} address"))?)
     }
 }
 
@@ -143,28 +154,21 @@ impl PrivateBroker {
     /// Starts one on the data of another that has ended.
     pub fn start_in(ground: &Ground, folder: &Arc<DataFolder>, settings: &[String]) -> Result<PrivateBroker> {
         let started = ground.env.clock.monotonic();
-        let (nameserver, broker) = (free_address()?, free_address()?);
-        let mut arguments = ["up", "--data"].map(str::to_owned).to_vec();
+        let mut arguments =
+            ["up", "--nameserver", ANY_PORT, "--broker", ANY_PORT, "--data"].map(str::to_owned).to_vec();
         arguments.push(folder.path.display().to_string());
-        arguments.extend(["--nameserver".to_owned(), nameserver.to_string()]);
-        arguments.extend(["--broker".to_owned(), broker.to_string()]);
         // Several brokers run at once, so none gets the default ports. Another build may not know the flags.
         if ground.program.is_none() {
-            arguments.extend(["--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"].map(str::to_owned));
+            arguments.extend(["--http", ANY_PORT, "--grpc", ANY_PORT].map(str::to_owned));
         }
         for setting in ground.settings.iter().chain(settings) {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }
-        let grpc = Cell::new(None);
-        let is_ready = |line: &str| {
-            if let Some(address) = line.strip_prefix("grpc ") {
-                grpc.set(Some(address.trim().to_owned()));
-            }
-            line.starts_with("ready").then(|| grpc.take())
-        };
-        let (running, grpc) = Running::start(ground, Arc::clone(folder), &arguments, is_ready)?;
+        let (running, told) = Running::start(ground, Arc::clone(folder), &arguments, "ready")?;
         let ready_after = ground.env.clock.monotonic() - started;
-        Ok(PrivateBroker { running, nameserver, address: broker, grpc, ready_after })
+        let (nameserver, address) = (told.address("nameserver")?, told.address("broker")?);
+        let grpc = told.word_after("grpc").map(str::to_owned);
+        Ok(PrivateBroker { running, nameserver, address, grpc, ready_after })
     }
 
     /// Where clients find it.
@@ -233,17 +237,16 @@ pub struct PrivateSlave {
 impl PrivateSlave {
     /// Starts one, with an empty folder.
     pub fn start(ground: &Ground, master: &PrivateBroker) -> Result<PrivateSlave> {
-        let (address, folder) = (free_address()?, DataFolder::temporary(ground, "slave")?);
+        let folder = DataFolder::temporary(ground, "slave")?;
         let mut arguments = vec!["broker".to_owned(), "-n".to_owned(), master.nameserver()];
-        arguments.extend(["--listen".to_owned(), address.to_string()]);
+        arguments.extend(["--listen", ANY_PORT].map(str::to_owned));
         arguments.extend(["--data".to_owned(), folder.path.display().to_string()]);
         arguments.extend(["--broker-id", "1", "--set", "brokerName=broker-a"].map(str::to_owned));
         for setting in &ground.settings {
             arguments.extend(["--set".to_owned(), setting.clone()]);
         }
-        let is_ready = |line: &str| line.starts_with("ready").then_some(());
-        let (running, ()) = Running::start(ground, folder, &arguments, is_ready)?;
-        Ok(PrivateSlave { running, address })
+        let (running, told) = Running::start(ground, folder, &arguments, "ready")?;
+        Ok(PrivateSlave { running, address: told.address("broker")? })
     }
 
     /// Where it answers.
@@ -270,9 +273,8 @@ impl Sink {
         let folder = DataFolder::temporary(ground, "copy")?;
         let file = folder.path.join("copy").display().to_string();
         let arguments = ["bench", "copy-sink", "--to", &file, "--bytes", &bytes.to_string()].map(str::to_owned);
-        let listens = |line: &str| line.strip_prefix("copy ").map(str::to_owned);
-        let (running, address) = Running::start(ground, folder, &arguments, listens)?;
-        Ok(Sink { _running: running, address: resolve(&address)? })
+        let (running, told) = Running::start(ground, folder, &arguments, "copy ")?;
+        Ok(Sink { _running: running, address: told.address("copy")? })
     }
 }
 
@@ -289,15 +291,8 @@ impl Probe {
         let folder = DataFolder::temporary(ground, "probe")?;
         let log: &Path = &folder.path.join("log");
         let arguments = ["bench", "probe-server", "--log", &log.display().to_string(), "--bytes", &bytes.to_string()];
-        let addresses = |line: &str| {
-            let mut words = line.split_whitespace();
-            match (words.next(), words.next(), words.next(), words.next()) {
-                (Some("probe"), Some(serve), Some("echo"), Some(echo)) => Some((serve.to_owned(), echo.to_owned())),
-                _ => None,
-            }
-        };
-        let (running, (serve, echo)) = Running::start(ground, folder, &arguments.map(str::to_owned), addresses)?;
-        Ok(Probe { running, serve: resolve(&serve)?, echo: resolve(&echo)? })
+        let (running, told) = Running::start(ground, folder, &arguments.map(str::to_owned), "probe ")?;
+        Ok(Probe { running, serve: told.address("probe")?, echo: told.address("echo")? })
     }
 
     /// The probe, for requests like a broker's.
@@ -316,16 +311,4 @@ impl Probe {
     pub fn echo(&self, topic: &str) -> Target {
         Target { address: self.echo.to_string(), ..self.target(topic) }
     }
-}
-
-/// An address of this machine that is free at this moment, as is the port above it, where a broker serves slaves.
-fn free_address() -> Result<SocketAddr> {
-    let listen = |port: u16| Acceptor::listen(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-    for _ in 0..1_000 {
-        let address = listen(0)?.local_addr()?;
-        if address.port().checked_add(1).is_some_and(|above| listen(above).is_ok()) {
-            return Ok(address);
-        }
-    }
-    bail!("cannot find two adjacent free ports")
 }
