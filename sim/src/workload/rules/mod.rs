@@ -76,7 +76,7 @@ struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    /// Returns once its endpoint has found the master.
+    /// Returns once its endpoint has found the master, and reaches a NameServer. A cut may have healed just now.
     async fn start(stage: &'a Stage, topic: &'static str) -> Result<Client<'a>, Violation> {
         let (world, mut members) = (&stage.world, stage.members.concat());
         members.retain(|member| stage.is_well(*member));
@@ -84,7 +84,9 @@ impl<'a> Client<'a> {
         let sdk = Sdk::new(world, stage.clients.admin, topic, &[*world.random(topic).pick(&members)]);
         let (mut client, deadline) = (Client { stage, topic, sdk }, world.now() + 2 * RECOVERY);
         // Another group asks, so that this topic's own is new when the story begins.
-        while client.sdk.receive(&calls::receive("scouts", topic, BROKER, Some(1_000), 0)).await.is_none() {
+        while client.sdk.receive(&calls::receive("scouts", topic, BROKER, Some(1_000), 0)).await.is_none()
+            || client.sdk.code(&calls::route("missing")).await == Some(code::INTERNAL_SERVER_ERROR)
+        {
             client.expect("a healthy member serves in time", world.now() < deadline, true)?;
             client.sleep(500).await;
         }
