@@ -217,7 +217,8 @@ impl Bucket for S3 {
 
 fn parse_credentials(bytes: &[u8]) -> Result<Credentials, String> {
     let text = String::from_utf8_lossy(bytes);
-    let lines: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let lines: Vec<_> =
+        text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     match lines[..] {
         [key, secret, ref token @ ..]
             if token.len() < 2 && lines.concat().bytes().all(|byte| byte.is_ascii_graphic()) =>

@@ -9,6 +9,7 @@ use crate::broker::offsets::{check_commit, Commit, OffsetTable, QueueFacts, Who}
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::env::{ConnectionId, Millis};
+use crate::proto::message::names::is_retry_topic;
 use crate::proto::QueueOffset;
 use crate::store::{Boundary, ConsumeQueue, Store};
 
@@ -40,9 +41,11 @@ pub(crate) async fn query(
         None => true,
     };
     let view = tables.topic_directory.get(topic);
+    // A group owes all its retries. In other topics, a queue whose first message is in the bucket is not young.
+    let min = |queue: &ConsumeQueue| if is_retry_topic(topic) { log.store.oldest(queue) } else { queue.min() };
     let facts = QueueFacts {
         topic_exists: view.is_some_and(|topic| topic.has_queue(queue_id) || queue.is_some()),
-        min: queue.as_ref().map_or(0, |queue| queue.min().0 as i64),
+        min: queue.as_ref().map_or(0, |queue| min(queue).0 as i64),
         max: queue.as_ref().map_or(0, |queue| queue.max().0 as i64),
         first_is_recent,
     };

@@ -93,7 +93,7 @@ pub(super) async fn open(
     if env.canary(Canary::SlaveDeletesFirst) && is_slave(config) {
         store.pin(None);
     }
-    // A slave takes no sends, and its queues lag behind its master's offsets all the time.
+    // A slave takes no sends.
     if !is_slave(config) {
         let of_topic = |topic: &TopicConfig| deduplication_ms(topic, config.deduplication_window_ms as i64);
         let table = &tables.topics.1.topic_config_table;
@@ -103,10 +103,6 @@ pub(super) async fn open(
         };
         writer.set_deduplication(sent_lately(env, store, config, &windows)?);
         writer.forget_sends_to_deleted_topics().await;
-        // After a clean stop too: it may have been that of a slave.
-        if !env.canary(Canary::OffsetsAboveEnd) {
-            tables.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
-        }
     }
     Ok((tables, opened))
 }
@@ -129,7 +125,7 @@ impl ConfigFiles {
 
     /// No group's offset stays above the end of its queue. Saved before anybody sends or pulls, so that a crash does not
     /// bring the old ones back.
-    async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
+    pub(super) async fn lower_offsets(&mut self, end_of: impl Fn(&str, i32) -> i64) -> Result<()> {
         let (file, offsets) = &mut self.offsets;
         let lowered = lower_to_ends(offsets, end_of);
         for Lowered { key, queue_id, was, is } in &lowered {

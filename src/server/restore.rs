@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::tier::open_objects;
 use crate::actors::state::options::store_options;
-use crate::broker::tier::HOUR_MS;
+use crate::broker::tier::RESTORE_PAUSE_MS;
 use crate::config::broker::BrokerSettings;
 use crate::env::{Env, Millis};
 use crate::proto::tier::{Change, Name, Object};
@@ -15,9 +15,6 @@ use crate::proto::PhysicalOffset;
 use crate::store::epoch::{Epochs, Parting};
 use crate::store::tier::restore::Restore;
 use crate::store::tier::{Backup, Objects, TierError};
-
-/// How long nothing expires after a restore, so that an operator can still correct a retention.
-const PAUSE_MS: i64 = 24 * HOUR_MS;
 
 /// A backup in the bucket.
 #[derive(Clone, Debug)]
@@ -37,6 +34,15 @@ impl FoundBackup {
     /// `ID/EPOCH-SERIAL-RUN`
     pub fn name(&self) -> String {
         format!("{:016x}/{}", self.id, self.object.name.to_string().trim_start_matches("backup/"))
+    }
+
+    /// A backup whose PUT seemed to fail shares its serial with the next one.
+    fn order(&self) -> (i32, u64, u64, Millis, Name) {
+        let (epoch, serial) = match self.object.name {
+            Name::Backup { epoch, serial, .. } => (epoch, serial),
+            _ => (0, 0),
+        };
+        (epoch, serial, self.end, self.time, self.object.name)
     }
 
     /// Whether `newer` continues this one's log.
@@ -81,6 +87,7 @@ impl Backups {
                 Err(error) => return Err(error.into()),
             }
         }
+        all.sort_by_key(|it| (it.id, it.order()));
         Ok(Backups { env: env.clone(), settings: settings.clone(), objects, all, unusable })
     }
 
@@ -92,7 +99,7 @@ impl Backups {
         let is_named = |name: &str| name.starts_with(id.unwrap_or_default());
         let meant: Vec<_> =
             self.all.iter().filter(|it| is_named(&it.name()) && at.is_none_or(|at| it.time <= at)).collect();
-        let newest = meant.iter().max_by_key(|it| (it.object.name, it.end));
+        let newest = meant.iter().max_by_key(|it| it.order());
         let is_newer = |name: &str| is_named(name) && at.is_none() && newest.is_none_or(|it| *it.name() < *name);
         if let Some((name, why)) = self.unusable.iter().find(|(name, _)| is_newer(name)) {
             bail!("backup {name} cannot be used: {why}; --id names another, which --list shows");
@@ -106,9 +113,8 @@ impl Backups {
             bail!("the bucket has no backup under {}{which}", self.objects.prefix());
         };
         let rivals: Vec<_> = meant.iter().filter(|it| !it.leads_to(newest)).collect();
-        let tips = rivals
-            .iter()
-            .filter(|it| !rivals.iter().any(|other| other.object.name > it.object.name && it.leads_to(other)));
+        let tips =
+            rivals.iter().filter(|it| !rivals.iter().any(|other| other.order() > it.order() && it.leads_to(other)));
         let tips: BTreeSet<_> = tips.map(|it| it.name()).chain([newest.name()]).collect();
         ensure!(
             tips.len() == 1,
@@ -133,7 +139,8 @@ impl Backups {
             backup.segment_size,
             options.segment_size
         );
-        let restored = Change::Restored { is_read_only: !takes_over, paused_until: env.clock.now().plus(PAUSE_MS) };
+        let restored =
+            Change::Restored { is_read_only: !takes_over, paused_until: env.clock.now().plus(RESTORE_PAUSE_MS) };
         Ok(Restore { env, options: &options, objects: &objects, id: found.id, backup: &backup }
             .run(&restored, progress)
             .await?)

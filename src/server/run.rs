@@ -34,7 +34,7 @@ use crate::broker::offsets::OffsetTable;
 use crate::broker::topics::TopicTable;
 use crate::broker::Effect;
 use crate::config::broker::BrokerSettings;
-use crate::env::{offload, Env};
+use crate::env::{offload, Canary, Env};
 use crate::frontend::Backend;
 use crate::ha::member::record::CleanStop;
 use crate::proto::PhysicalOffset;
@@ -103,8 +103,13 @@ impl Run {
             }
             _ => opening::open(env, config, advertised, start).await?,
         };
-        let (files, Opened { store, mut writer, dispatcher, .. }) = opened;
+        let (mut files, Opened { store, mut writer, dispatcher, .. }) = opened;
         let follower = tier::open_catalog(env, &settings, &mut writer, !role.is_slave()).await?;
+        // The catalog has given their lengths to queues that are only in the bucket. A slave's queues lag behind its master's
+        // offsets all the time. After a clean stop too: it may have been that of a slave.
+        if !role.is_slave() && !env.canary(Canary::OffsetsAboveEnd) {
+            files.lower_offsets(|topic, id| store.stored_end(topic, id)).await?;
+        }
         let bucket = objects.map(|objects| Tier::new(env, &store, objects, extra.tiered_store_url.trim()));
         protection.access.add_configured_users(&settings.access).await?;
         if role.is_slave() {

@@ -18,7 +18,7 @@ use super::config_file::ConfigFile;
 use super::error::OpenError;
 use super::paths;
 use super::snapshot::{self, Kind, SnapshotError};
-use crate::env::Env;
+use crate::env::{Disk, Env};
 
 const KIND: Kind = Kind { magic: *b"metaqDEL", version: 1 };
 
@@ -30,6 +30,12 @@ const LEN_MAX: u64 = 64 << 20;
 pub(crate) struct Ends(BTreeMap<Arc<str>, u64>);
 
 impl Ends {
+    /// For a store that is not open. A file that cannot be read counts as empty.
+    pub(crate) fn read(disk: &dyn Disk, root: &Path) -> Ends {
+        let bytes = disk.read_to_end(&paths::deleted_topics(root), LEN_MAX as usize).unwrap_or_default();
+        Ends::decode(&bytes).unwrap_or_default()
+    }
+
     /// Records of this topic belong to a queue only from here on.
     pub(crate) fn of(&self, topic: &str) -> u64 {
         self.0.get(topic).copied().unwrap_or(0)

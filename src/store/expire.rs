@@ -36,7 +36,15 @@ impl Store {
         };
         if let Some(reason) = reason.filter(|_| count > 0) {
             let min = segments[count].base;
-            tracing::info!(count, min = min.0, ?reason, kept_from = self.pinned().map(|at| at.0), "deleting segments");
+            if !self.waits_for_bucket() {
+                tracing::info!(
+                    count,
+                    min = min.0,
+                    ?reason,
+                    kept_from = self.pinned().map(|at| at.0),
+                    "deleting segments"
+                );
+            }
             deleted = self.delete_oldest_segments(count).await.map(drop);
             let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
@@ -46,9 +54,7 @@ impl Store {
             Some(RetentionEffect::StopWrites(refusal)) => {
                 let or_enough = |bytes| format!(", or with {bytes} bytes free (diskSpaceEnoughBytes)");
                 let or_enough = guard.policy().enough_bytes.map(or_enough).unwrap_or_default();
-                let waits =
-                    self.tier.has_bucket() && segments.get(1).is_some_and(|next| self.tier.hold() < next.base.0);
-                let waits = if waits {
+                let waits = if self.waits_for_bucket() {
                     "; no segment is deleted before the bucket has it, see `metaq tier status`"
                 } else {
                     ""
@@ -61,6 +67,11 @@ impl Store {
         deleted?;
         let Some(space) = queues else { return Ok(()) };
         self.keep_ballast(space).await.map_err(StoreError::io("create the ballast file"))
+    }
+
+    /// Whether the oldest segment has to stay until the catalog changes.
+    pub(super) fn waits_for_bucket(&self) -> bool {
+        self.tier.has_bucket() && self.tier.hold() < self.log.min() + self.options.segment_size
     }
 
     /// The segments, oldest first, up to the one that is being written.

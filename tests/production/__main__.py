@@ -13,7 +13,8 @@ from pathlib import Path
 from harness import process, toolchain
 from harness.report import Report
 
-from . import figures, keep, soak, trial
+from . import bucket, figures, keep, soak, trial
+from .bucket import servers
 from .cases import CASES, MANUAL, SHORT
 from .deployment import Plan, hosts_for
 from .load import Shape
@@ -22,6 +23,7 @@ from .load import Shape
 FOR_HOSTS = {"ip": "iproute2", "nft": "nftables", "haproxy": "haproxy", "nsenter": "util-linux"}
 FOR_CLIENTS = {"java": "default-jdk-headless", "mvn": "maven"}
 FOR_SOAK = FOR_HOSTS | FOR_CLIENTS | {"curl": "curl"}
+FOR_BUCKET = FOR_SOAK | {"openssl": "openssl"}
 ROUTE_POLL_SECONDS = 30
 
 
@@ -35,6 +37,8 @@ def main() -> int:
             options, action, programs = up_parser().parse_args(words), up, FOR_HOSTS
         case ["soak", *words]:
             options, action, programs = soak_parser().parse_args(words), play_soak, FOR_SOAK
+        case ["bucket", *words]:
+            options, action, programs = bucket_parser().parse_args(words), play_bucket, FOR_BUCKET
         case words:
             options, action, programs = parse_for_cases(words), play_cases, FOR_HOSTS | FOR_CLIENTS
     if problem := lacking(options, programs):
@@ -83,6 +87,15 @@ def play_soak(options: argparse.Namespace, folder: Path) -> int:
     toolchain.python_sdk()
     extent, report = soak.Extent(options.minutes, options.elect_every, options.audit_rate, options.rate), Report()
     soak.play(plan(options, options.service_address, None), extent, report, folder)
+    code: int = report.close()
+    return code
+
+
+def play_bucket(options: argparse.Namespace, folder: Path) -> int:
+    toolchain.java_sdk()
+    servers.install(options.server)
+    report = Report()
+    bucket.play(plan(options, options.service_address, None), options.server, options.times, report, folder)
     code: int = report.close()
     return code
 
@@ -141,6 +154,15 @@ def soak_parser() -> argparse.ArgumentParser:
     add("--elect-every", type=rate, default=5, metavar="MINUTES", help="the time between elections (default: 5)")
     add("--audit-rate", type=rate, default=2000, metavar="N", help="the audits' sends a second (default: 2000)")
     add("--rate", type=rate, default=10, metavar="N", help="sends a second of each foreign producer (default: 10)")
+    add("--service-address", action="store_true", help="put the nodes behind HAProxy")
+    return parser
+
+
+def bucket_parser() -> argparse.ArgumentParser:
+    parser = common_parser("tests/production/run bucket", "A backlog in a real S3 server, and a restore from it.")
+    add = parser.add_argument
+    add("server", choices=servers.PACKAGES, help="micromamba installs it; rclone speaks TLS")
+    add("--times", type=rate, default=8, metavar="N", help="how many times a node's disk is sent (default: 8)")
     add("--service-address", action="store_true", help="put the nodes behind HAProxy")
     return parser
 

@@ -17,8 +17,9 @@ from .node import Node
 
 NODES = ("a", "b", "c")
 SERVICE = "mq"
+BUCKET_HOST = "s3"
 # The nodes are equally far from the client by RFC 6724, so resolvers keep the order of their addresses.
-NUMBERS = {"a": 1, "b": 2, "c": 3, "dns": 53, SERVICE: 100, "client": 200}
+NUMBERS = {"a": 1, "b": 2, "c": 3, "dns": 53, BUCKET_HOST: 90, SERVICE: 100, "client": 200}
 # An SDK takes only one host name. Each of these has all nodes' addresses, and begins with another.
 GRPC_NAMES = {f"{NODES[first]}-first": NODES[first:] + NODES[:first] for first in range(len(NODES))}
 BALANCER_CONFIGURATION = toolchain.REPOSITORY / "deploy/haproxy.cfg"
@@ -62,30 +63,38 @@ class Deployment:
 
     def start(self) -> None:
         """Does what an operator does, and waits until the cluster is whole."""
-        (self.directory / "bin").mkdir()
-        (self.directory / "bin/metaq").symlink_to(self.plan.binary)
+        self.start_names()
+        self.start_cluster({})
+
+    def start_names(self) -> None:
         self.publish_names()
         dns = self.network.hosts["dns"]
         server = dns.start("dns", [sys.executable, names.__file__, dns.address, str(self._zone_file)])
         server.wait_for("ready", START_SECONDS)
-        self._make_nodes()
+
+    def start_cluster(self, more_settings: Mapping[str, str]) -> None:
+        (self.directory / "bin").mkdir()
+        (self.directory / "bin/metaq").symlink_to(self.plan.binary)
+        self._make_nodes({**SMALL_FILES, **more_settings, **self.plan.settings})
         for node in self.nodes.values():
             node.start(self.plan.first_binary)
         if self.plan.service_address:
             argv = ["haproxy", "-db", "-f", str(BALANCER_CONFIGURATION)]
             self.network.hosts[SERVICE].start("haproxy", argv, {"METAQ_CA": str(self.ca)})
         self.await_whole()
+        self.create_user()
+
+    def create_user(self) -> None:
         self.secret = self.metaq("user", "create", USER).strip()
         (self.directory / f"{USER}.secret").write_text(self.secret + "\n")
         self.metaq("acl", "grant", USER, "Pub,Sub", "Topic:*", "Group:*")
 
-    def _make_nodes(self) -> None:
+    def _make_nodes(self, settings: Mapping[str, str]) -> None:
         more_names = ",".join([SERVICE, *GRPC_NAMES])
         init = ["secure", "init", "--hosts", ",".join(NODES), "--also-name", more_names, "--json", str(self.ca.parent)]
         made = json.loads(self.metaq(*init))
         connection = ["-n", made["nameservers"], "--user", made["user"], "--secret-file", made["secretFile"]]
         self.metaq("context", "create", "cluster", "--use", *connection, "--tls-ca", made["tlsCa"])
-        settings = {**SMALL_FILES, **self.plan.settings}
         for node in made["nodes"]:
             line = node["command"]
             if self.plan.service_address:

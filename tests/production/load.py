@@ -11,6 +11,7 @@ import secrets
 import threading
 import time
 from collections import Counter
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -68,7 +69,9 @@ def label(its_body: str) -> str:
     return its_body.partition(" ")[0]
 
 
-def start_agents(stack: contextlib.ExitStack, deployment: Deployment) -> dict[str, Agent]:
+def start_agents(
+    stack: contextlib.ExitStack, deployment: Deployment, libraries: Iterable[str] = AGENTS
+) -> dict[str, Agent]:
     """One for each library, on the client host."""
     verifying = f"-Dtls.test.mode.enable=false -Dtls.client.authServer=true -Dtls.client.trustCertPath={deployment.ca}"
     tls = {
@@ -77,8 +80,8 @@ def start_agents(stack: contextlib.ExitStack, deployment: Deployment) -> dict[st
     }
     host = deployment.client
     return {
-        library: stack.enter_context(Agent(name, host.home, defaults=True, prefix=host.prefix, environment=tls))
-        for library, name in AGENTS.items()
+        library: stack.enter_context(Agent(AGENTS[library], host.home, True, host.prefix, tls))
+        for library in libraries
     }
 
 

@@ -21,6 +21,7 @@ class Node:
         self.line = line
         self.environment = {"NO_COLOR": "1", **{f"METAQ_SET_{key}": value for key, value in settings.items()}}
         self.disk = host.home / "disk"
+        self.data = self.disk / "metaq-data"
         self.child: Child | None = None
         self.disk.mkdir()
         host.run("mount", "-t", "tmpfs", "-o", f"size={disk_mib}m", "disk", str(self.disk))
@@ -46,6 +47,13 @@ class Node:
         child, self.child = self.child, None
         if child:
             child.kill()
+
+    def run(self, *words: str) -> str:
+        """Runs a `metaq` command on its host, with its settings."""
+        return self.host.run("env", *(f"{key}={value}" for key, value in self.environment.items()), "metaq", *words)
+
+    def wipe(self) -> None:
+        shutil.rmtree(self.host.outside(self.data))
 
     def expect_no_exit(self) -> None:
         if self.child and not self.child.alive():

@@ -63,6 +63,7 @@ pub struct FindMessages {
 async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Received> {
     // An offset message id needs no topic, whichever is named.
     let topic = if topic.is_some() && names_a_broker(cluster, id).await { None } else { topic };
+    let mut reach = None;
     if let Some(topic) = topic {
         cluster.route(topic).await?;
         let (mut newest, mut found) = (None, 0);
@@ -71,7 +72,7 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
             found += 1;
             anyhow::Ok(())
         };
-        cluster.admin.search(topic, Search::UniqueKey(id), take).await?;
+        reach = cluster.admin.search(topic, Search::UniqueKey(id), take).await?;
         if found > 1 {
             note!(cluster, "note: {found} messages of {topic} have this id; this is the newest");
         }
@@ -81,8 +82,9 @@ async fn look_up(cluster: &Cluster, id: &str, topic: Option<&str>) -> Result<Rec
     }
     if parse_offset_message_id(id).is_err() {
         return Err(match topic {
-            Some(topic) => not_found(cluster, id)
-                .hint(format!("`{topic}` has no such message; it may have expired, or may not be indexed yet")),
+            Some(topic) => not_found(cluster, id).hint(reach.unwrap_or_else(|| {
+                format!("`{topic}` has no such message; it may have expired, or may not be indexed yet")
+            })),
             None => Failure::usage(format!("`{id}` is not an offset message id (offsetMsgId)"))
                 .hint("to look up a unique message id (msgId), add `--topic TOPIC`"),
         }
@@ -127,7 +129,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     let to = args.to.map_or(Ok(Millis(i64::MAX)), |when| cluster.time(when))?;
     let mut found = MessageList::new(&cluster, args.body);
     let search = Search::Key { key: &args.key, from, to, limit: args.max };
-    cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
+    let reach = cluster.admin.search(&args.topic, search, |message| found.push(message)).await?;
     found.sort();
     cluster.name_lost_brokers().await;
     if found.len() >= args.max.min(FOUND_MAX) {
@@ -138,6 +140,7 @@ pub async fn find(cluster: Cluster, args: FindMessages) -> Result<Partial<Vec<Me
     }
     let failure = Failure::not_found(format!("topic `{}` has no message with key `{}`", args.topic, args.key))
         .hint("keys must match exactly; a new message takes a moment to be indexed");
+    let failure = reach.into_iter().fold(failure, Failure::hint);
     Ok(Partial { outcome: if found.len() > 0 { Ok(()) } else { Err(failure.into()) }, data: found.into_messages() })
 }
 

@@ -10,9 +10,11 @@ pub(crate) use expiry::{deleted_queues, Expiry, RangeContent};
 pub(crate) use turns::{pause_ms, Turns, Work};
 
 use crate::env::Millis;
-use crate::proto::tier::{Catalog, Name};
+use crate::proto::tier::{Catalog, Name, Object};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
+/// How long nothing expires after a restore, so that an operator can still correct a retention.
+pub(crate) const RESTORE_PAUSE_MS: i64 = 24 * HOUR_MS;
 const RANGE_BYTES_MAX: u64 = 64 << 20;
 /// More ranges are not packed, so the disk fills as in an outage.
 pub(crate) const RANGES_MAX: usize = 1_000_000;
@@ -45,8 +47,10 @@ pub(crate) fn range_to_cut(catalog: &Catalog, log: &LogFacts, now: Millis) -> Op
 }
 
 /// Whether nothing but the State at `state_at` keeps its segment from retention, which wants the log below `unwanted`.
+///
+/// The oldest segment is always wanted. A full slave tells by that segment whether it waits for the bucket.
 pub(crate) fn must_rewrite_state(catalog: &Catalog, log: &LogFacts, state_at: u64, unwanted: u64) -> bool {
-    log.segment_end(state_at) <= unwanted.min(catalog.to)
+    log.segment_end(state_at) <= unwanted.max(log.segment_end(log.min)).min(catalog.to)
 }
 
 /// Where a backup's log begins. Another master may have dropped packs of ranges that this log still has.
@@ -76,6 +80,16 @@ pub(crate) fn deletable(catalog: &Catalog, safe: u64, now: Millis) -> Vec<Name> 
     let backups = catalog.backup_trash.iter().map(|it| (it, safe));
     let all = backups.chain(catalog.trash.iter().map(|it| (it, safe.min(oldest_end))));
     all.take_while(|(it, limit)| it.dropped_at <= *limit).take(DELETED_MAX).map(|(it, _)| it.object.name).collect()
+}
+
+/// The objects that a reader or a kept backup may need. The broker that a restore has replaced may have deleted its earlier backups.
+pub(crate) fn needed(catalog: &Catalog) -> impl Iterator<Item = Object> + '_ {
+    let restored_at = catalog.paused_until.plus(-RESTORE_PAUSE_MS);
+    let backups = catalog.backups.iter().filter(move |backup| backup.time >= restored_at);
+    let oldest_end = backups.clone().map(|backup| backup.end).min().unwrap_or(u64::MAX);
+    let trash = catalog.trash.iter().filter(move |it| it.dropped_at > oldest_end).map(|it| it.object);
+    let log = catalog.objects().filter(|object| !matches!(object.name, Name::Backup { .. }));
+    log.chain(backups.map(|backup| backup.object)).chain(trash)
 }
 
 #[cfg(test)]

@@ -101,3 +101,12 @@ fn the_newest_backup_stays_and_the_first_of_each_recent_hour() {
     assert_eq!(outdated_backups(&catalog, 3, hours(10)), [names[0], names[2]]);
     assert_eq!(outdated_backups(&catalog, 0, hours(1_000)), names[..4]);
 }
+
+#[test]
+fn the_state_leaves_the_oldest_segment_once_that_is_packed() {
+    let log = log(5 * SEGMENT, 5 * SEGMENT);
+    assert!(!must_rewrite_state(&catalog(0), &log, 10, 0));
+    assert!(must_rewrite_state(&catalog(1), &log, 10, 0));
+    assert!(!must_rewrite_state(&catalog(3), &log, SEGMENT + 10, 0));
+    assert!(must_rewrite_state(&catalog(3), &log, SEGMENT + 10, 2 * SEGMENT));
+}

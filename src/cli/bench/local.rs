@@ -126,7 +126,9 @@ struct Told(Vec<String>);
 
 impl Told {
     fn word_after(&self, name: &str) -> Option<&str> {
-        self.0.iter().find_map(|line| line.split_whitespace().skip_while(|word| *word != name).nth(1))
+        self.0.iter().find_map(|line| {
+            line.split([' ', ',']).filter(|word| !word.is_empty()).skip_while(|word| *word != name).nth(1)
+        })
     }
 
     fn address(&self, name: &str) -> Result<SocketAddr> {

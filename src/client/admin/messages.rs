@@ -144,12 +144,15 @@ impl Admin {
     }
 
     /// Gives each message that is found to `take`, still packed, and holds only one broker's response at a time.
+    ///
+    /// Returns how far back a broker has looked, if it found nothing and has older messages in a bucket.
     pub(crate) async fn search<E: From<Error>>(
         &self,
         topic: &str,
         search: Search<'_>,
         mut take: impl FnMut(Received) -> Result<(), E>,
-    ) -> Result<(), E> {
+    ) -> Result<Option<String>, E> {
+        let mut reach = None;
         let (key, from, to, limit) = match search {
             Search::Key { key, from, to, limit } => (key, from, to, limit),
             Search::UniqueKey(id) => (id, Millis(0), Millis(i64::MAX), 32),
@@ -165,13 +168,16 @@ impl Admin {
         let command = Command::request(request::QUERY_MESSAGE).with_ext(&header);
         for broker in self.brokers_of(topic).await? {
             let mut found = match self.read(&broker, &command).await {
-                Err(error) if error.code() == Some(response::QUERY_NOT_FOUND) => continue,
+                Err(Error::Refused { code: response::QUERY_NOT_FOUND, remark, .. }) => {
+                    reach = remark.split_once("; ").map(|(_, reach)| reach.to_owned()).or(reach);
+                    continue;
+                }
                 answer => Received::all_in(&broker.broker_name, &answer?.body)?,
             };
             found.sort_by_key(Received::order);
             found.into_iter().filter(|message| search.fits(message)).try_for_each(&mut take)?;
         }
-        Ok(())
+        Ok(reach)
     }
 
     /// Makes one member of a group consume a message now, out of order and without changing offsets.

@@ -11,6 +11,7 @@ use crate::actors::state::{Log, Node, Peers, Tables};
 use crate::broker::groups::GroupView;
 use crate::broker::offsets::PACE_WINDOW_MS;
 use crate::broker::pop::Holder;
+use crate::broker::tier::HOUR_MS;
 use crate::broker::topics::TopicView;
 use crate::broker::{BrokerError, QueueKey};
 use crate::proto::body::reports::{Barrier, GroupReport, GroupSummary, QueueProgress, TopicProgress};
@@ -115,12 +116,15 @@ impl GroupReporter<'_> {
             queue.in_per_second = Some(stored.map_or(Ok(0.0), |stored| self.arrival_rate(&stored))?);
             queues.push(queue);
         }
-        let usual_ms = (node.settings().config.file_reserved_time as i64).saturating_mul(3_600_000);
+        let settings = node.settings();
+        let usual_ms = (settings.config.file_reserved_time as i64).saturating_mul(HOUR_MS);
+        let in_bucket_ms =
+            log.tier.get().map_or(0, |_| i64::from(settings.extra.tiered_store_file_reserved_time) * HOUR_MS);
         Ok(TopicProgress {
             topic: topic.name().to_string(),
             is_new: false,
             per_second: node.statistics.get_rate(topic.name(), group),
-            retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(0))),
+            retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
             queues,
         })

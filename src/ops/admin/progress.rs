@@ -298,7 +298,7 @@ pub(crate) fn consume_time_span(
 }
 
 /// When the message `offset` of a queue was stored; nothing if it is not there. Reports never wait for the bucket, so a
-/// message there counts as being as old as the local log.
+/// message there may be older.
 pub(super) fn stored_at(
     store: &Store,
     queue: Option<&ConsumeQueue>,
@@ -306,7 +306,7 @@ pub(super) fn stored_at(
 ) -> Result<Option<Millis>, BrokerError> {
     match (queue, u64::try_from(offset)) {
         (Some(queue), Ok(offset)) if offset < queue.min().0 && offset >= store.oldest(queue).0 => {
-            Ok(earliest_store_time(store))
+            Ok(store.time_in_bucket(queue, offset).or_else(|| earliest_store_time(store)))
         }
         (Some(queue), Ok(offset)) => store.store_time(queue, QueueOffset(offset)).map_err(unreadable),
         _ => Ok(None),

@@ -134,20 +134,30 @@ impl Reading {
     fn read_queue(
         &self,
         (node, log, wait): (&Node, &Log, Wait),
-        Candidate { source, offer, new_from, .. }: &Candidate,
-        Found { pick, records, lost, .. }: &mut Found,
+        candidate: &Candidate,
+        found: &mut Found,
         room: &mut Room,
     ) -> Result<(), StoreError> {
+        let Candidate { source, offer, new_from, .. } = candidate;
         // Old retries and new messages can be too far apart for one response. Then they take turns at random.
         let is_apart =
             new_from.zip(offer.due.first()).is_some_and(|(new, due)| new.saturating_sub(*due) > SPAN_MAX / 2);
         let skips_due = is_apart && room.new > 0 && node.env.rng.next_u64() & 1 == 0;
+        let (Found { pick, records, lost, .. }, mut missed) = (&mut *found, Ok(()));
         for &offset in offer.due.iter().filter(|_| !skips_due) {
             if room.is_full() || room.due == 0 {
                 break;
             }
             let before = records.len();
-            match log.store.read_one(wait, &source.queue, QueueOffset(offset), records)? {
+            let presence = match log.store.read_one(wait, &source.queue, QueueOffset(offset), records) {
+                // INV-TIER-6: new messages do not wait for it. An ordered queue offers none beside due ones.
+                Err(error @ (StoreError::InBucket { .. } | StoreError::Bucket { .. })) => {
+                    missed = Err(error);
+                    break;
+                }
+                presence => presence?,
+            };
+            match presence {
                 Presence::Found if room.refuses(records.len() - before) => {
                     records.truncate(before);
                     return Ok(());
@@ -160,10 +170,19 @@ impl Reading {
                 Presence::Gone => lost.push(offset),
             }
         }
-        let Some(from) = new_from.filter(|_| !room.is_full() && room.new > 0 && (pick.due.is_empty() || !is_apart))
-        else {
-            return Ok(());
-        };
+        match new_from.filter(|_| !room.is_full() && room.new > 0 && (pick.due.is_empty() || !is_apart)) {
+            Some(from) => self.read_new((node, log, wait), from, found, room).and(missed),
+            None => missed,
+        }
+    }
+
+    fn read_new(
+        &self,
+        (node, log, wait): (&Node, &Log, Wait),
+        from: u64,
+        Found { source, pick, records, .. }: &mut Found,
+        room: &mut Room,
+    ) -> Result<(), StoreError> {
         let Ok(chosen) = Chosen::new(&self.subscription.filter, &node.modules) else { return Ok(()) };
         let portion = Portion { records: room.messages.min(room.new) as u32, bytes: room.bytes as u32 };
         let limits = ReadLimits { records: portion.records, bytes: portion.bytes, recent: portion, cold: portion };

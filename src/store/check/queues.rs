@@ -17,6 +17,7 @@ use super::report::{CheckReport, Severity};
 use crate::env::Disk;
 use crate::proto::message::{names, properties, sys_flag, system, DelayLevels, RecordView};
 use crate::proto::PhysicalOffset;
+use crate::store::deleted_topics::Ends;
 use crate::store::trash::is_trash;
 
 /// A queue and how far the log has come in it.
@@ -25,6 +26,8 @@ struct Queue {
     unit: u64,
     /// Whether it is a delay level's: its tags codes are times of delivery.
     is_delayed: bool,
+    /// Records below this position are those of a deleted topic of the same name.
+    deleted_at: u64,
     /// Files of `consumequeue_ext` that hold its tags codes.
     ext: Option<Family>,
     /// The first entry that a record met.
@@ -140,7 +143,7 @@ impl QueueChecker {
     }
 
     fn list_queues(&mut self, root: &Path, kind: &str, unit: u64, report: &mut CheckReport) -> io::Result<()> {
-        let directory = root.join(kind);
+        let (directory, deletions) = (root.join(kind), Ends::read(&*self.disk, root));
         for topic in
             super::list(&*self.disk, &directory)?.into_iter().filter(|entry| entry.is_dir && !is_trash(&entry.name))
         {
@@ -162,6 +165,7 @@ impl QueueChecker {
                     files,
                     unit,
                     is_delayed: topic.name == system::SCHEDULE_TOPIC,
+                    deleted_at: deletions.of(&topic.name),
                     ext,
                     first: None,
                     next: 0,
@@ -246,6 +250,11 @@ impl QueueChecker {
             state.missing.add(number);
             return Ok(());
         };
+        if found.phy_offset != wanted.phy_offset && at.0 < state.deleted_at {
+            // The numbers need not go back: a later master may have missed the deletion.
+            state.superseded += 1;
+            return Ok(());
+        }
         if found.phy_offset != wanted.phy_offset {
             state.elsewhere.add(number);
             state.first_elsewhere.get_or_insert(at);

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 
 use super::journal::{self, Part};
 use super::Flaw;
+use crate::env::Millis;
 use crate::proto::message::{parse, system, BodyCrc, Parsed};
 use crate::proto::tier::{Catalog, Change};
 use crate::proto::{PhysicalOffset, QueueOffset};
@@ -26,6 +27,8 @@ pub(crate) struct Follower {
     standing: Standing,
     /// By the last record that could be read.
     id: Option<u64>,
+    /// `is_read_only` and `paused_until` by the last change that could be read and has them.
+    restored: (bool, Millis),
     /// The last row of the catalog's records with nothing between them.
     own_row: Range<u64>,
     /// What retention may delete, and what it may once the log is safe up to each position.
@@ -112,6 +115,11 @@ impl Follower {
         self.id
     }
 
+    /// What a rebuilt catalog takes over from a corrupt one: whether it is read-only, and until when nothing expires.
+    pub(crate) fn restored(&self) -> (bool, Millis) {
+        self.restored
+    }
+
     /// The id in the last record that can be read. It changes no catalog.
     pub(crate) fn last_id(store: &Store) -> Result<Option<u64>, StoreError> {
         let (Some(queue), mut bytes) = (store.queue(system::TIER_TOPIC, 0), Vec::new()) else { return Ok(None) };
@@ -174,6 +182,11 @@ impl Follower {
     }
 
     fn on_change(&mut self, store: &Store, change: Change, end: u64) {
+        match &change {
+            Change::State(state) => self.restored = (state.is_read_only, state.paused_until),
+            Change::Restored { is_read_only, paused_until } => self.restored = (*is_read_only, *paused_until),
+            _ => {}
+        }
         self.standing = match (&change, std::mem::take(&mut self.standing)) {
             (Change::State(_), _) => Standing::Current { state_at: self.parts_at },
             (Change::Forget, _) => Standing::Empty,

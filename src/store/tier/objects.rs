@@ -53,7 +53,7 @@ impl TierError {
         )
     }
 
-    fn may_pass(&self) -> bool {
+    pub(crate) fn may_pass(&self) -> bool {
         matches!(
             self,
             TierError::Bucket { error: BucketError::Unavailable(_), .. }
@@ -150,9 +150,12 @@ impl Objects {
                 next => token = next,
             }
         }
-        all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
-        all.dedup_by(|one, other| one.name == other.name);
-        Ok(all)
+        let sorted = async move {
+            all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+            all.dedup_by(|one, other| one.name == other.name);
+            all
+        };
+        Ok(offload(&*self.env.disk, sorted).await)
     }
 
     fn key(&self, name: Name) -> String {

@@ -91,8 +91,8 @@ impl Packer {
 
     /// `None` once all packs are made.
     pub(crate) fn next_pack(&mut self) -> Result<Option<(Name, Bytes)>, TierError> {
-        let (mut pack, number) = (Vec::new(), self.range.packs.len() as u16);
         let (mapping, limit) = (self.cached_mapping(), self.size(PACK_BYTES, 4));
+        let (mut pack, number) = (Vec::with_capacity(limit + limit / 4), self.range.packs.len() as u16);
         let mut class = None;
         while let Some(planned) = self.queues.front().filter(|it| class.is_none_or(|class| class == it.class)) {
             let its_class = planned.class;

@@ -67,6 +67,11 @@ impl Block {
         records.find(|it| it.store_timestamp() >= time).map(|it| (it.queue_offset().0, it.store_timestamp()))
     }
 
+    fn stored_from(&self, offset: u64) -> Option<Millis> {
+        let found = self.entries.get(self.entries.partition_point(|(entry, _)| entry.offset.0 < offset))?;
+        record::iterate(self.record(found), BodyCrc::Trust).flatten().next().map(|it| it.store_timestamp())
+    }
+
     pub(super) fn answers(&self, offset: u64) -> bool {
         self.from.load(Ordering::Relaxed) <= offset
     }
@@ -101,6 +106,16 @@ impl Store {
         }
         let name = (Arc::clone(queue.topic()), queue.id());
         self.whole_catalog(|catalog| catalog.queues.get(&name).copied().filter(|kept| !kept.is_empty()))
+    }
+
+    /// When a message in the bucket was stored, if that needs no request: exactly for one in the cache, and to its range's
+    /// end for a queue's first.
+    pub(crate) fn time_in_bucket(&self, queue: &ConsumeQueue, offset: u64) -> Option<Millis> {
+        let block = self.tier.cache().block(queue.serial(), offset);
+        block.and_then(|block| block.stored_from(offset)).or_else(|| {
+            let kept = self.in_bucket(queue).ok()?.filter(|kept| kept.lowest == offset)?;
+            self.tier.catalog(|catalog| catalog.ranges_from(kept.since).next().map(|range| range.newest))?
+        })
     }
 
     /// Looks at the catalog, unless it may lack messages that have left the local log.

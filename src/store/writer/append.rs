@@ -127,12 +127,14 @@ impl LogWriter {
         Ok(Progress::Done)
     }
 
-    /// Until there is a next segment, the last sixteenth of this one is for copies of what waits in older ones. If it filled up
-    /// and the disk had no room for another, those could never be deleted, and so there would never be room.
+    /// Until there is a next segment, the last sixteenth of this one is for copies of what waits in older ones, and for the
+    /// bucket's catalog. If it filled up and the disk had no room for another, those could never be deleted, and so there would
+    /// never be room.
     fn reaches_reserve(&self, batch: &AppendBatch) -> bool {
         let Some(active) = self.active.as_ref().filter(|_| self.upkeep.next().is_none()) else { return false };
         let reserve = active.end() - self.store.options.segment_size / 16;
-        self.position + batch.bytes.len() as u64 > reserve && self.store.kept_from() < active.base()
+        self.position + batch.bytes.len() as u64 > reserve
+            && (self.store.kept_from() < active.base() || self.store.tier.has_bucket())
     }
 
     /// Whether `size` more bytes, and the filler behind them, fit the active segment.

@@ -54,7 +54,8 @@ pub enum ReplicateError {
     },
     /// The master keeps messages in a bucket that this broker does not know. Once promoted, it would let groups skip them.
     #[error(
-        "the master's log has a catalog of tiered storage: give this broker the master's tieredStoreUrl, or `forget`"
+        "the master's log has a catalog of tiered storage: give this broker the master's tieredStoreUrl; if the master \
+         has given its bucket up, that is `forget`"
     )]
     NeedsBucket,
     /// The store takes nothing.
@@ -84,8 +85,8 @@ impl LogWriter {
         }
         let mut done = 0;
         while done < bytes.len() {
-            // With a bucket, only the catalog's records that are still to come can make room.
-            let goes_on = |refusal: &StoreError| self.store.tier.has_bucket() && super::append::is_disk_full(refusal);
+            // Only the catalog's records that are still to come can make room then, here and at the master.
+            let goes_on = |refusal: &StoreError| super::append::is_disk_full(refusal) && self.store.waits_for_bucket();
             if let Some(refusal) = self.store.state.refusal().filter(|refusal| !goes_on(refusal)) {
                 return Err(refusal.into());
             }

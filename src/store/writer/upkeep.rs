@@ -415,7 +415,11 @@ impl LogWriter {
             return;
         }
         let new = self.position > self.store.queue_table_end.load(Ordering::Acquire);
-        let due = new && now.since(state.queues_synced_at) >= QUEUE_SYNC_MS;
+        // With a bucket the disk may hold only seconds of the log, and a segment goes only once its entries are synced.
+        let store = &self.store;
+        let is_awaited = store.tier.has_bucket() && store.unwanted().0 > store.queues_synced.load(Ordering::Acquire);
+        let due =
+            new && now.since(state.queues_synced_at) >= if is_awaited { QUEUE_SYNC_MS / 10 } else { QUEUE_SYNC_MS };
         if due || self.store.queues_changed.swap(false, Ordering::AcqRel) {
             state.queues_synced_at = now;
             let table = self.queue_table();

@@ -181,7 +181,7 @@ fn bodies(messages: &[Message]) -> Vec<&str> {
     messages.iter().map(|message| std::str::from_utf8(&message.body).unwrap()).collect()
 }
 
-fn receiving(topic: &str, broker: &str) -> ReceiveMessageRequest {
+pub fn receiving(topic: &str, broker: &str) -> ReceiveMessageRequest {
     let broker = Some(RouteBroker { name: broker.to_owned(), ..RouteBroker::default() });
     ReceiveMessageRequest {
         group: Resource::named(GROUP),

@@ -1,13 +1,22 @@
 //! Buckets that fail, and settings that are wrong.
 
 use std::fs;
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use metaq::proto::remoting::response;
+use futures::future::join_all;
+use metaq::env::Space;
+use metaq::proto::remoting::{request, response, Command};
+use metaq::Embedded;
 
 use super::s3::{header, S3};
 use super::{assert_filled, fill, read_all, Site, EXPIRED, FILES};
-use crate::support::{eventually, eventually_blocking, next_offset, put, set_flags, update_settings, Process, Server};
+use crate::store::support::failing_world;
+use crate::support::{
+    bodies, create_topic, eventually, eventually_blocking, messages, next_offset, put, send_command, set_flags,
+    update_settings, Client, Process, Server, Tools,
+};
 
 const SECRETS: [&str; 3] = ["KEYOFTHETEST", "secret-of-the-test", "token-of-the-test"];
 
@@ -96,6 +105,86 @@ async fn no_segment_goes_before_the_bucket_has_it() {
 }
 
 #[tokio::test]
+async fn an_outage_on_a_full_disk_ends_in_refused_sends_and_not_in_loss() {
+    let ((site, s3), (env, faults)) = (with_server(), failing_world());
+    s3.state().failure = Some((503, "SlowDown"));
+    let settings = [&FILES.join("\n"), &site.bucket.join("\n"), "diskSpaceEnoughBytes=0", "cleanResourceInterval=100"];
+    let leave_percent =
+        |free: u64| *faults.space.lock().unwrap() = Some(Space { total: 100 << 20, available: free << 20 });
+    leave_percent(90);
+    let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
+    let client = client_of(&cluster).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    fill(&client, "Orders").await;
+    client.get(create_topic("Logs", 1, "")).await;
+
+    leave_percent(5);
+    eventually(async || client.ask(send_command("Logs", "more", &[])).await.code == response::SERVICE_NOT_AVAILABLE)
+        .await;
+    let tried = s3.state().heads.len();
+    eventually(async || s3.state().heads.len() > tried + 3).await;
+    assert!(site.has_segment(0));
+
+    s3.state().failure = None;
+    eventually(async || !site.has_segment(2)).await;
+    assert_filled(&read_all(&client, "Orders").await);
+    cluster.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_disk_without_room_for_another_segment_recovers_after_an_outage() {
+    let ((site, s3), (env, faults)) = (with_server(), failing_world());
+    s3.state().failure = Some((403, "AccessDenied"));
+    let settings = [&site.bucket.join("\n"), "mappedFileSizeCommitLog=65536", &EXPIRED.join("\n")];
+    let cluster = Embedded::start(&env, &site.path("data"), &settings.join("\n")).await.unwrap();
+    let client = client_of(&cluster).await;
+    client.get(create_topic("Orders", 1, "")).await;
+    let send = async || client.ask(send_command("Orders", "small", &[])).await.code == response::SUCCESS;
+    let mut sent = 0;
+    while send().await {
+        sent += 1;
+        faults.allocations_fail.store(site.path("data/commitlog/00000000000000131072").exists(), Ordering::Relaxed);
+    }
+
+    s3.state().failure = None;
+    eventually(async || !site.has_segment(0)).await;
+    faults.allocations_fail.store(false, Ordering::Relaxed);
+    eventually(async || send().await).await;
+    assert_eq!(read_all(&client, "Orders").await.len(), sent + 1);
+    cluster.stop().await.unwrap();
+}
+
+async fn client_of(cluster: &Embedded) -> Client {
+    let listed = Tools::new(cluster.nameserver()).run_async(&["cluster", "list", "--format", "{address}"]).await;
+    Client::connect(listed.out.trim()).await
+}
+
+#[tokio::test]
+async fn a_silent_server_gets_4_reads_for_a_connection_and_16_in_all() {
+    let (site, s3) = with_server();
+    let server = site.filled(&[]).await;
+    for _ in 0..5 {
+        fill(&server.client().await, "Orders").await;
+    }
+    let server = site.aged(server, &[]);
+    eventually_blocking(|| !site.has_segment(24));
+    server.done("tier flush");
+    s3.state().heads.clear();
+    s3.state().failure = Some((0, ""));
+    let reads = || s3.state().heads.iter().filter(|head| head.starts_with("GET")).count();
+    // Each needs the index of another range.
+    let view = async |client: &Client, segment: usize| {
+        let view = Command::request(request::VIEW_MESSAGE_BY_ID).with("topic", "Orders");
+        client.ask(view.with("offset", &(segment * 16_384).to_string())).await.code
+    };
+    let (first, others) = (server.client().await, join_all((6..24).map(|_| server.client())).await);
+    assert_eq!(join_all((0..6).map(|segment| view(&first, segment))).await, [response::SYSTEM_BUSY; 6]);
+    assert_eq!(reads(), 4);
+    let codes = join_all(others.iter().zip(6..).map(|(client, segment)| view(client, segment))).await;
+    assert_eq!((codes, reads()), (vec![response::SYSTEM_BUSY; 18], 16));
+}
+
+#[tokio::test]
 async fn a_missing_or_corrupt_object_fails_only_its_own_reads() {
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);
@@ -169,6 +258,94 @@ async fn a_slave_without_the_url_stops_following_and_says_why() {
     nameserver.until("cluster health", |ran| ran.says("tieredStoreUrl"));
 }
 
+/// Flips a bit in the catalog's change that has so many others behind it. Returns the segments.
+fn corrupt_change(site: &Site, behind: usize) -> Vec<PathBuf> {
+    let mut segments = Vec::from_iter(fs::read_dir(site.path("data/commitlog")).unwrap().map(|it| it.unwrap().path()));
+    segments.sort();
+    let changes = segments.iter().flat_map(|segment| {
+        let bytes = fs::read(segment).unwrap();
+        (0..bytes.len()).filter(move |at| bytes[*at..].starts_with(b"metaqTCC")).map(move |at| (segment, at))
+    });
+    let (segment, at) = changes.rev().nth(behind).unwrap();
+    let mut bytes = fs::read(segment).unwrap();
+    bytes[at + 17] ^= 1;
+    fs::write(segment, bytes).unwrap();
+    segments
+}
+
+#[tokio::test]
+async fn a_rehearsal_stays_read_only_when_its_catalog_is_rebuilt() {
+    let site = Site::with_folder();
+    let server = site.aged(site.filled(&[]).await, &[]);
+    server.done("tier flush");
+    server.done("tier flush");
+    server.stop();
+    fs::remove_dir_all(site.path("data")).unwrap();
+    assert_eq!(site.restore(&site.path("data"), &[]).code, Some(0));
+    site.start(&[]).stop();
+    corrupt_change(&site, 1);
+    let server = site.start(&[]);
+    server.until("tier status", |ran| ran.says("of the catalog cannot be used"));
+    server.exits("tier check", 0, "has been rebuilt");
+    server.until("tier status", |ran| ran.says("read-only"));
+}
+
+#[tokio::test]
+async fn a_master_writes_nothing_to_another_place_than_its_catalog_describes() {
+    let mut site = Site::with_folder();
+    site.aged(site.filled(&[]).await, &[]).stop();
+    fs::create_dir(site.path("other")).unwrap();
+    let right = std::mem::replace(
+        &mut site.bucket,
+        vec![format!("tieredStoreUrl=file://{}", site.directory.path().join("other").display())],
+    );
+    let server = site.start(&EXPIRED);
+    fill(&server.client().await, "Logs").await;
+    server.until("tier flush --timeout 1s", |ran| ran.says("this is not the bucket"));
+    assert!(server.run("cluster health").says("this is not the bucket"));
+    server.stop();
+    assert_eq!(fs::read_dir(site.path("other")).unwrap().count(), 0);
+
+    site.bucket = right;
+    let server = site.aged(site.start(&[]), &[]);
+    assert_filled(&read_all(&server.client().await, "Logs").await);
+}
+
+#[tokio::test]
+async fn a_full_bucket_still_gets_its_deletions() {
+    let (site, s3) = with_server();
+    let server = site.filled(&[]).await;
+    let client = server.client().await;
+    server.until("tier flush", |ran| ran.code == Some(0));
+    s3.state().is_full = true;
+    fill(&client, "Logs").await;
+    server.until("tier status", |ran| ran.says("QuotaExceeded"));
+    s3.state().heads.clear();
+    client.get(update_settings("tieredBackupHours=0")).await;
+    eventually_blocking(|| s3.state().heads.iter().any(|head| head.starts_with("DELETE") && head.contains("/backup/")));
+}
+
+#[tokio::test]
+async fn a_due_message_in_a_failing_bucket_holds_up_no_local_one() {
+    let (site, s3) = with_server();
+    let server = site.start(&[]);
+    let pop = || {
+        let pop = Command::request(request::POP_MESSAGE).with("topic", "Orders").with("queueId", "0");
+        let pop = pop.with("consumerGroup", "cg").with("maxMsgNums", "8").with("initMode", "0");
+        pop.with("invisibleTime", "1").with("pollTime", "0")
+    };
+    let client = server.client().await;
+    client.send("Orders", "old", &[]).await;
+    assert_eq!(bodies(&messages(&client.get(pop()).await.body)), ["old"]);
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &[]);
+    let client = server.client().await;
+    s3.state().failure = Some((403, "AccessDenied"));
+    eventually(async || client.ask(pop()).await.code == response::SYSTEM_BUSY).await;
+    client.send("Orders", "new", &[]).await;
+    assert_eq!(bodies(&messages(&client.get(pop()).await.body)), ["new"]);
+}
+
 #[tokio::test]
 async fn a_corrupt_catalog_moves_no_offset_and_is_rebuilt_from_the_objects() {
     let site = Site::with_folder();
@@ -177,18 +354,7 @@ async fn a_corrupt_catalog_moves_no_offset_and_is_rebuilt_from_the_objects() {
     server.done("tier flush");
     fill(&server.client().await, "Logs").await;
     server.stop();
-    let mut segments: Vec<_> =
-        fs::read_dir(site.path("data/commitlog")).unwrap().map(|it| it.unwrap().path()).collect();
-    segments.sort();
-    // No later State follows this change.
-    let mut bytes = fs::read(&segments[1]).unwrap();
-    let change = bytes.windows(8).rposition(|magic| magic == b"metaqTCC");
-    let (segment, change) = change.map(|at| (&segments[1], at)).unwrap_or_else(|| {
-        bytes = fs::read(&segments[0]).unwrap();
-        (&segments[0], bytes.windows(8).rposition(|magic| magic == b"metaqTCC").unwrap())
-    });
-    bytes[change + 17] ^= 1;
-    fs::write(segment, bytes).unwrap();
+    let segments = corrupt_change(&site, 0);
 
     let server = site.start(&EXPIRED);
     let client = server.client().await;

@@ -67,7 +67,7 @@ impl Site {
         server
     }
 
-    /// Starts again, and waits until the first segments are only in the bucket. A running broker would need 10 s more.
+    /// Starts again, and waits until the first segments are only in the bucket.
     fn aged(&self, server: Server, settings: &[&str]) -> Server {
         server.until("tier flush", |ran| ran.code == Some(0));
         server.stop();

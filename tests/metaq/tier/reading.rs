@@ -1,11 +1,14 @@
 //! Messages that have left the local log.
 
+use metaq::client::grpc::Channel;
+use metaq::proto::grpc::ReceiveMessageRequest;
 use metaq::proto::remoting::{request, response, Command};
 
 use super::{assert_filled, fill, read_all, Site, COUNT};
+use crate::grpc::receiving;
 use crate::support::{
-    bodies, create_topic, delete_topic, eventually, eventually_blocking, messages, query_by_key, update_settings,
-    Client,
+    bodies, commit_offset, create_group, create_topic, delete_topic, eventually, eventually_blocking, free_port,
+    messages, query_by_key, update_settings, Client, LIMIT,
 };
 
 fn of_queue(code: i32, topic: &str) -> Command {
@@ -41,7 +44,54 @@ async fn every_kind_of_read_sees_the_whole_queue() {
     assert_eq!(bodies(&client.wait_messages("readers", "%RETRY%readers", 0).await), [&local[1].body]);
     let by_key = client.ask(query_by_key("Orders", "key0", false)).await;
     assert!(by_key.remark.as_ref().unwrap().contains("keys are indexed only in the local log"), "{by_key:?}");
+    server.exits("message find Orders --key key0", 1, "keys are indexed only in the local log");
     assert_eq!(server.done("tail Orders --from begin --format {body}").lines().count(), COUNT);
+}
+
+#[tokio::test]
+async fn a_grpc_consumer_gets_each_message_as_a_first_delivery() {
+    let (site, port) = (Site::with_folder(), free_port());
+    let server = site.aged(site.filled(&[]).await, &[&format!("grpcServerPort={port}")]);
+    server.done("group create cg");
+    server.done("group reset cg Orders --to begin --yes");
+    let grpc = Channel::connect(&metaq::env::real::env(), &format!("127.0.0.1:{port}"), "c1").await.unwrap();
+    let request = ReceiveMessageRequest { long_polling_timeout: None, ..receiving("Orders", "broker-a") };
+    let mut numbers = Vec::new();
+    while numbers.len() < COUNT {
+        let (status, messages) = grpc.receive(&request, LIMIT).await.unwrap();
+        assert!(!messages.is_empty(), "after {}: {status:?}", numbers.len());
+        for message in messages {
+            assert_eq!(message.system_properties.unwrap().delivery_attempt, Some(1));
+            numbers.push(std::str::from_utf8(&message.body).unwrap().parse::<usize>().unwrap());
+        }
+    }
+    assert_eq!(numbers, Vec::from_iter(0..COUNT));
+}
+
+#[tokio::test]
+async fn a_group_keeps_its_offsets_and_its_retries_in_queues_that_are_only_in_the_bucket() {
+    let site = Site::with_folder();
+    let server = site.filled(&["messageDelayLevel=1s"]).await;
+    let client = server.client().await;
+    let local = read_all(&client, "Orders").await;
+    client.get(create_group(r#"{"groupName":"billing"}"#)).await;
+    client.get(commit_offset("billing", 7)).await;
+    assert_eq!(client.send_back("billing", &local[1], 1, 16).await.code, response::SUCCESS);
+    client.wait_messages("readers", "%RETRY%billing", 0).await;
+    fill(&client, "Logs").await;
+    let server = site.aged(server, &[]);
+    eventually_blocking(|| !site.has_segment(7));
+    server.stop();
+    ["data/queueTable", "data/queueTable.bak"].iter().for_each(|file| std::fs::remove_file(site.path(file)).unwrap());
+    std::fs::remove_dir_all(site.path("data/consumequeue/Orders")).unwrap();
+
+    let server = site.start(&[]);
+    let client = server.client().await;
+    assert_eq!(client.committed("billing").await, 7);
+    let retries = of_queue(request::QUERY_CONSUMER_OFFSET, "%RETRY%billing").with("consumerGroup", "billing");
+    assert_eq!(offset(&client, retries).await, 0);
+    assert_eq!(read_all(&client, "Orders").await, local);
+    assert_eq!(server.json("group lag billing --topic Orders")[0]["lastConsumed"], local[6].stored.0);
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use metaq::proto::remoting::request;
 use super::{assert_filled, read_all, Site, FILES};
 use crate::released::unpack;
 use crate::support::trio::Trio;
-use crate::support::{bodies, commit_offset, create_group, text, Process, Server};
+use crate::support::{bodies, commit_offset, create_group, eventually_blocking, text, Process, Server};
 
 /// What `tests/released/write_tier_store.py` and the first test store besides the messages of `Orders`.
 async fn has_everything(server: &Server) {
@@ -28,13 +28,16 @@ async fn a_lost_disk_comes_back_with_messages_offsets_timers_and_transactions() 
     let site = Site::with_folder();
     let server = site.aged(site.filled(&[]).await, &[]);
     server.stop();
-    let server = site.start(&[]);
+    let server = site.start(&["tieredBackupHours=0"]);
     let client = server.client().await;
     client.get(create_group(r#"{"groupName":"billing"}"#)).await;
     client.get(commit_offset("billing", 7)).await;
     client.send("Payments", "undecided", &[("TRAN_MSG", "true"), ("PGROUP", "pg"), ("UNIQ_KEY", "A1")]).await;
     client.send("Reminders", "timed", &[("TIMER_DELAY_SEC", "3")]).await;
     server.until("tier flush", |ran| ran.code == Some(0));
+    // The last backup's catalog names the one before it.
+    server.done("tier flush");
+    eventually_blocking(|| site.objects("backup").len() == 1);
     server.end(libc::SIGKILL);
     let data = site.path("data");
     assert!(site.restore(&data, &[]).says("is not empty"));
@@ -133,4 +136,13 @@ fn a_backup_of_a_newer_format_is_refused() {
     fs::write(site.objects("backup").pop().unwrap(), block).unwrap();
     let refused = site.restore(&site.path("copy"), &[]);
     assert!(refused.code == Some(1) && refused.says("a newer release of metaq has written it"), "{refused:?}");
+}
+
+#[test]
+fn a_restore_takes_settings_from_the_environment_too() {
+    let site = Site::around(unpack("6/tier.tar.gz"));
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_metaq"));
+    let url = site.bucket[0].split_once('=').unwrap().1;
+    let listed = command.args(["store", "restore", "--list"]).env("METAQ_SET_TIERED_STORE_URL", url).output().unwrap();
+    assert!(listed.status.success() && listed.stdout.starts_with(b"NAME"), "{listed:?}");
 }

@@ -20,6 +20,7 @@ pub struct State {
     pub heads: Vec<String>,
     /// The status and the error code of all responses. With status 0 there is none.
     pub failure: Option<(u16, &'static str)>,
+    pub is_full: bool,
 }
 
 impl S3 {
@@ -83,6 +84,7 @@ impl State {
                 return (200, object[first.parse().unwrap()..=last.parse().unwrap()].to_vec());
             }
             ("GET", None) => return error((404, "NoSuchKey")),
+            ("PUT", _) if self.is_full => return error((403, "QuotaExceeded")),
             ("PUT", _) if header(head, "content-md5").is_some() => self.objects.insert(key, body),
             ("DELETE", _) => self.objects.remove(&key),
             _ => panic!("{head}"),

@@ -1,6 +1,6 @@
 //! `tier check`: compares the catalog with the bucket, beside the broker's other work.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -10,8 +10,8 @@ use super::rebuild::rebuild;
 use super::TierParts;
 use crate::actors::broker::role::serving::check_master;
 use crate::actors::state::tier::{Concern, Tier, TierHandle};
-use crate::broker::tier::HOUR_MS;
-use crate::env::Listed;
+use crate::broker::tier::{needed, HOUR_MS};
+use crate::env::{offload, Listed};
 use crate::proto::tier::{Catalog, CheckReport, Name, Object};
 use crate::store::tier::{verify, Follower, Objects, TierError};
 
@@ -48,46 +48,52 @@ impl Check {
         self.tier.report().check.as_mut().map(change);
     }
 
-    fn catalog<T>(&self, look: impl FnOnce(&Catalog) -> T) -> Result<T, TierError> {
-        self.parts
-            .log
-            .store
-            .tier
-            .catalog(look)
-            .ok_or_else(|| TierError::Other("the store has no catalog yet".to_owned()))
+    /// Looks at a copy of the catalog on a thread that may block. The work grows with the bucket.
+    async fn catalog<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Catalog) -> T + Send + 'static,
+    ) -> Result<T, TierError> {
+        let store = Arc::clone(&self.parts.log.store);
+        let seen =
+            offload(&*self.parts.node.env.disk, async move { store.tier.catalog(Catalog::clone).as_ref().map(look) });
+        seen.await.ok_or_else(|| TierError::Other("the store has no catalog yet".to_owned()))
     }
 
     async fn run(&self) -> Result<(), TierError> {
         if self.tier.fails(Concern::Catalog) {
             self.rebuild().await?;
         }
-        let (id, needed) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>()))?;
+        let (id, wanted) = self.catalog(|catalog| (catalog.id, needed(catalog).collect::<Vec<_>>())).await?;
         let objects = self.tier.objects.of(id);
-        self.report(|report| report.objects = needed.len() as u64);
+        self.report(|report| report.objects = wanted.len() as u64);
         let listed = objects.list("").await?;
-        let listed = BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it))));
+        let by_name =
+            async move { BTreeMap::from_iter(listed.into_iter().filter_map(|it| Some((Name::parse(&it.name)?, it)))) };
+        let listed = offload(&*self.parts.node.env.disk, by_name).await;
         let examine = |object: Object| {
             let (objects, len) = (&objects, listed.get(&object.name).map(|it| it.len));
             async move { (object.name, self.examine(objects, object, len).await) }
         };
         let (mut results, mut damaged) =
-            (stream::iter(needed).map(examine).buffer_unordered(READS_MAX), BTreeMap::new());
+            (stream::iter(wanted).map(examine).buffer_unordered(READS_MAX), BTreeMap::new());
         while let Some((name, result)) = results.next().await {
             match result {
                 Err(error) if error.is_damage() => drop(damaged.insert(name, error)),
                 result => result?,
             }
             self.report(|report| report.checked += 1);
+            self.parts.node.env.clock.yield_now().await;
         }
+        drop(results);
         // Some may have been deleted by right meanwhile.
-        let findings =
-            self.catalog(|it| self::needed(it).filter_map(|it| damaged.remove(&it.name)).collect::<Vec<_>>())?;
+        let findings = move |it: &Catalog| Vec::from_iter(needed(it).filter_map(|it| damaged.remove(&it.name)));
+        let findings = self.catalog(findings).await?;
         self.tier.note(Concern::Damage, findings.first());
         self.report(|report| {
             report.damaged = findings.len() as u64;
             report.findings = findings.iter().take(FINDINGS_MAX).map(ToString::to_string).collect();
         });
-        self.sweep(&objects, &listed).await
+        self.sweep(&objects, listed).await
     }
 
     async fn examine(
@@ -105,15 +111,16 @@ impl Check {
     }
 
     /// Counts the orphans, and deletes the old ones if asked to. Backups go first, so none is left without its objects.
-    async fn sweep(&self, objects: &Objects, listed: &BTreeMap<Name, Listed>) -> Result<(), TierError> {
+    async fn sweep(&self, objects: &Objects, mut listed: BTreeMap<Name, Listed>) -> Result<(), TierError> {
         let TierParts { node, tables, replication, .. } = &self.parts;
-        let (known, packed_to) = self.catalog(|catalog| {
+        let unknown = move |catalog: &Catalog| {
             let trash = catalog.trash.iter().chain(&catalog.backup_trash).map(|it| it.object);
-            (catalog.objects().chain(trash).map(|object| object.name).collect::<BTreeSet<_>>(), catalog.to)
-        })?;
-        let orphans: Vec<_> = listed.iter().filter(|(name, _)| !known.contains(name)).collect();
+            catalog.objects().chain(trash).for_each(|object| drop(listed.remove(&object.name)));
+            (listed, catalog.to)
+        };
+        let (orphans, packed_to) = self.catalog(unknown).await?;
         self.report(|report| {
-            (report.orphans, report.orphan_bytes) = (orphans.len() as u64, orphans.iter().map(|(_, it)| it.len).sum());
+            (report.orphans, report.orphan_bytes) = (orphans.len() as u64, orphans.values().map(|it| it.len).sum());
         });
         if !self.deletes_orphans {
             return Ok(());
@@ -122,9 +129,9 @@ impl Check {
         check_master(node, tables, replication).await.map_err(|error| TierError::Other(error.to_string()))?;
         for (name, listed) in orphans {
             // An outage can hold up a range for longer than a day.
-            let is_open = matches!(name, Name::Pack { from, .. } | Name::Index { from, .. } if *from >= packed_to);
+            let is_open = matches!(name, Name::Pack { from, .. } | Name::Index { from, .. } if from >= packed_to);
             if !is_open && node.wall().since(listed.modified) >= ORPHAN_AGE_MS {
-                objects.delete(*name).await?;
+                objects.delete(name).await?;
                 self.report(|report| report.orphans_deleted += 1);
             }
         }
@@ -133,7 +140,7 @@ impl Check {
 
     async fn rebuild(&self) -> Result<(), TierError> {
         let (node, store) = (&self.parts.node, Arc::clone(&self.parts.log.store));
-        let id = crate::env::offload(&*node.env.disk, async move { Follower::last_id(&store) }).await?;
+        let id = offload(&*node.env.disk, async move { Follower::last_id(&store) }).await?;
         let id = id
             .ok_or_else(|| TierError::Other("no record of the catalog can be read, so its id is unknown".to_owned()))?;
         let progress = |checked, objects| self.report(|report| (report.checked, report.objects) = (checked, objects));
@@ -142,10 +149,4 @@ impl Check {
         self.report(|report| (report.is_rebuilt, report.checked) = (true, 0));
         Ok(())
     }
-}
-
-/// The objects that a reader or a kept backup may need.
-fn needed(catalog: &Catalog) -> impl Iterator<Item = Object> + '_ {
-    let oldest_end = catalog.backups.iter().map(|backup| backup.end).min().unwrap_or(u64::MAX);
-    catalog.objects().chain(catalog.trash.iter().filter(move |it| it.dropped_at > oldest_end).map(|it| it.object))
 }

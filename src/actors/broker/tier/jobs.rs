@@ -11,13 +11,15 @@ use futures::{stream, StreamExt, TryStreamExt};
 use super::TierParts;
 use crate::actors::state::tier::{Concern, Tier};
 use crate::broker::tier::{pause_ms, Expiry, RangeContent, Work, HOUR_MS, RANGES_MAX};
-use crate::env::offload;
-use crate::proto::tier::{Change, KeptBackup, LogRange, Name};
+use crate::env::{offload, Millis};
+use crate::proto::tier::{Added, Catalog, Change, KeptBackup, LogRange, Name};
 use crate::store::tier::{tail, Backup, Head, Objects, Packer, QueueIndex, TierError};
 
 /// Requests that a job has in flight.
 const PUTS_MAX: usize = 2;
 const DELETES_MAX: usize = 8;
+/// After so many failures of one PUT, packing gives way. A full bucket needs the jobs that delete.
+const PUT_FAILURES_MAX: u32 = 5;
 
 #[derive(Clone)]
 pub(super) struct Job {
@@ -43,19 +45,27 @@ impl Job {
         let (run, now) = (env.rng.next_u64(), env.clock.now());
         let class_of = move |topic: &str| (job.retention_ms(topic) / HOUR_MS).max(1).ilog2();
         let packer = offload(&*env.disk, async move { Packer::plan(&store, cut, run, class_of) }).await?;
+        let mut names = Vec::new();
+        let added = self.upload(packer, now, &mut names).await;
+        if added.is_err() {
+            // What stays is an orphan.
+            let _ = self.delete_all(names).await;
+        }
+        added.map(Change::Add)
+    }
+
+    /// `names` gets each object before it is written.
+    async fn upload(&self, packer: Packer, now: Millis, names: &mut Vec<Name>) -> Result<Added, TierError> {
         // The next pack is made while the last ones are on their way.
-        let (sender, packs) = futures::channel::mpsc::channel(0);
-        let upload =
-            packs.map(|(name, bytes)| self.put_at_last(name, bytes)).buffer_unordered(PUTS_MAX).collect::<()>();
-        let (packer, ()) = try_join(self.make_packs(packer, sender), async {
-            upload.await;
-            Ok(())
-        })
-        .await?;
-        let (index, added) = offload(&*env.disk, async move { packer.finish(now) }).await?;
-        self.put_at_last(added.range.index().name, index).await;
+        let (sender, packs) = futures::channel::mpsc::channel::<(Name, Bytes)>(0);
+        let puts = packs.inspect(|(name, _)| names.push(*name)).map(|(name, bytes)| self.put_patiently(name, bytes));
+        let puts = puts.buffer_unordered(PUTS_MAX).try_collect::<()>();
+        let (packer, ()) = try_join(self.make_packs(packer, sender), puts).await?;
+        let (index, added) = offload(&*self.parts.node.env.disk, async move { packer.finish(now) }).await?;
+        names.push(added.range.index().name);
+        self.put_patiently(added.range.index().name, index).await?;
         self.read_back(&added.range).await?;
-        Ok(Change::Add(added))
+        Ok(added)
     }
 
     async fn make_packs(
@@ -71,14 +81,41 @@ impl Job {
         }
     }
 
-    /// Giving up would leave the range's other packs behind as orphans.
-    async fn put_at_last(&self, name: Name, bytes: Bytes) {
-        let mut failures = 0;
-        while let Err(error) = self.objects.put(name, bytes.clone()).await {
-            self.tier.note(Concern::Job(Work::Pack), Some(error));
-            failures += 1;
+    async fn put_patiently(&self, name: Name, bytes: Bytes) -> Result<(), TierError> {
+        for failures in 1..PUT_FAILURES_MAX {
+            match self.objects.put(name, bytes.clone()).await {
+                Err(error) if error.may_pass() => self.tier.note(Concern::Job(Work::Pack), Some(error)),
+                result => return result.map(drop),
+            }
             self.parts.node.env.clock.sleep(Duration::from_millis(pause_ms(failures))).await;
         }
+        self.objects.put(name, bytes).await.map(drop)
+    }
+
+    /// Fails if the bucket has none of the catalog's newest objects. Going on in another place would spread the log over two.
+    pub(super) async fn recognize_bucket(&self) -> Result<(), TierError> {
+        let newest = |catalog: &Catalog| {
+            let log = catalog.ranges.back().map(LogRange::index).into_iter().chain(catalog.tails.last().copied());
+            let log = Vec::from_iter(log);
+            // A backup alone proves nothing if it is missing: a restored catalog may name one that is deleted.
+            let backup = catalog.backups.last().filter(|_| !log.is_empty()).map(|backup| backup.object);
+            Vec::from_iter(log.into_iter().chain(backup))
+        };
+        let mut missing = None;
+        for object in self.parts.log.store.tier.catalog(newest).unwrap_or_default() {
+            match self.objects.read(object.name, 0..object.len.min(64), |_| Ok(())).await {
+                Err(error) if error.is_damage() => missing = missing.or(Some(error)),
+                found => {
+                    return found.map(|()| missing.iter().for_each(|it| self.tier.note(Concern::Damage, Some(it))))
+                }
+            }
+        }
+        missing.map_or(Ok(()), |error| {
+            Err(TierError::Other(format!(
+                "this is not the bucket that the store has written to ({error}); check tieredStoreUrl, which has to be the same \
+                 place for all brokers of a name. If the objects are lost for good, start once with tieredStoreUrl=forget"
+            )))
+        })
     }
 
     /// Any web server may respond to a PUT with success.
@@ -88,24 +125,15 @@ impl Job {
         self.objects.read(range.index().name, 0..head_len.into(), decode).await
     }
 
-    /// A master's first backup also shows whether this is the bucket that has the catalog's ranges.
-    pub(super) async fn back_up(
-        &self,
-        mut backup: Backup,
-        is_first: bool,
-        changes: &mut Vec<Change>,
-    ) -> Result<(), TierError> {
+    pub(super) async fn back_up(&self, mut backup: Backup, changes: &mut Vec<Change>) -> Result<(), TierError> {
         let (env, store) = (&self.parts.node.env, &self.parts.log.store);
         let known = store.tier.catalog(|catalog| {
             backup.ranges =
                 catalog.ranges_from(backup.start).filter(|range| range.from < backup.end).cloned().collect();
             backup.tails.clone_from(&catalog.tails);
-            (catalog.uploaded_to(), catalog.next_serial, catalog.ranges.back().filter(|_| is_first).cloned())
+            (catalog.uploaded_to(), catalog.next_serial)
         });
-        let (mut uploaded_to, serial, newest) = known.unwrap_or_default();
-        if let Some(range) = newest {
-            self.tier.note_read(&self.read_back(&range).await);
-        }
+        let (mut uploaded_to, serial) = known.unwrap_or_default();
         let run = env.rng.next_u64();
         while uploaded_to < backup.end {
             let (store, wanted) = (Arc::clone(store), uploaded_to..backup.end);
@@ -143,11 +171,13 @@ impl Job {
     pub(super) async fn delete(&self, names: Vec<Name>) -> Result<Change, TierError> {
         let (backups, others): (Vec<Name>, Vec<Name>) =
             names.iter().partition(|name| matches!(name, Name::Backup { .. }));
-        for names in [backups, others] {
-            let deletes = stream::iter(names).map(|name| self.objects.delete(name));
-            deletes.buffer_unordered(DELETES_MAX).try_collect::<()>().await?;
-        }
+        self.delete_all(backups).await?;
+        self.delete_all(others).await?;
         crate::sometimes!("objects were deleted");
         Ok(Change::Deleted(names))
+    }
+
+    async fn delete_all(&self, names: Vec<Name>) -> Result<(), TierError> {
+        stream::iter(names).map(|name| self.objects.delete(name)).buffer_unordered(DELETES_MAX).try_collect().await
     }
 }

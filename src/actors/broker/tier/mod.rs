@@ -212,6 +212,7 @@ impl State {
         if self.follower.flaw().is_none() || !self.parts.node.role.takes_writes() {
             return Ok(());
         }
+        (catalog.is_read_only, catalog.paused_until) = self.follower.restored();
         // No backup so far contains these Drops.
         let end = self.parts.log.store.end().0;
         catalog.trash.iter_mut().for_each(|trash| trash.dropped_at = end + 1);

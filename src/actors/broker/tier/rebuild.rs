@@ -35,12 +35,14 @@ pub(super) async fn rebuild(
         progress(done, total);
     }
     let (to, start) = chains.last_key_value().map_or((0, 0), |(to, (start, _))| (*to, *start));
-    let hole = chains.range(..=start).next_back().map(|(to, _)| *to).or((to < log_min).then_some(to));
-    if let Some(hole) = hole {
+    let stray = chains.range(..=start).next_back().map(|(_, (_, range))| range);
+    if let Some(hole) = stray.map(|range| range.to).or((to < log_min).then_some(to)) {
+        let or_remove = |it: &LogRange| format!("; if {} and all before it have expired, remove them", it.index().name);
         return Err(TierError::Other(format!(
-            "cannot rebuild the catalog: {} has no index for the log from {hole} on; check tieredStoreUrl, or give the bucket up \
-             with tieredStoreUrl=forget",
-            objects.prefix()
+            "cannot rebuild the catalog: {} has no index for the log from {hole} on; check tieredStoreUrl{}; or give the \
+             bucket up with tieredStoreUrl=forget",
+            objects.prefix(),
+            stray.map(or_remove).unwrap_or_default()
         )));
     }
     let chain: Vec<_> = std::iter::successors(chains.get(&to), |(_, range)| chains.get(&range.from)).collect();

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use futures::future::{AbortHandle, Abortable};
+use futures::future::{AbortHandle, Abortable, OptionFuture};
 use ractor::ActorRef;
 
 use super::jobs::Job;
@@ -16,12 +16,17 @@ use crate::proto::body::config_files::ConfigFile;
 use crate::proto::tier::{Change, Dropped};
 use crate::store::tier::{Backup, TierError};
 
+/// What a job has changed in the bucket, and how it has ended.
+type Outcome = (Vec<Change>, Result<(), TierError>);
+
 pub(super) struct Worker {
     parts: TierParts,
     pub tier: Arc<Tier>,
     actor: ActorRef<TierMessage>,
     turns: Turns,
     running: Option<AbortHandle>,
+    /// A job has succeeded since this broker became the master, so the bucket is the catalog's.
+    knows_bucket: bool,
     /// A backup that waits until the log is safe and packed up to its end.
     staged: Option<Backup>,
     /// What the backup that is staged or being written holds, and what the last one of this run does.
@@ -56,6 +61,7 @@ impl Worker {
             actor,
             turns: Turns::default(),
             running,
+            knows_bucket: false,
             staged,
             making,
             made,
@@ -65,7 +71,7 @@ impl Worker {
 
     pub(super) fn give_up(&mut self) {
         self.running.take().inspect(|job| job.abort());
-        (self.staged, self.making) = (None, None);
+        (self.staged, self.making, self.knows_bucket) = (None, None, false);
     }
 
     /// Whether a backup waits for the log.
@@ -75,6 +81,7 @@ impl Worker {
 
     pub(super) fn on_ended(&mut self, work: Work, result: &Result<(), TierError>) {
         self.running = None;
+        self.knows_bucket |= result.is_ok();
         self.turns.on_ended(work, result.is_err(), self.parts.node.now());
         self.tier.note(Concern::Job(work), result.as_ref().err());
         if let Some(made) = self.making.take_if(|_| work == Work::Backup).filter(|_| result.is_ok()) {
@@ -106,11 +113,10 @@ impl Worker {
                     return Some(Change::Drop(Dropped { deleted, ..Dropped::default() }));
                 }
             }
-            let job = job.clone();
             match work {
                 Work::Pack => {
                     let Some(cut) = cut.clone() else { continue };
-                    self.start(work, async move { outcome(job.pack(cut).await) });
+                    self.start(work, &job, |job| async move { outcome(job.pack(cut).await) });
                 }
                 Work::Backup => {
                     self.stage(log).await;
@@ -120,10 +126,9 @@ impl Worker {
                     if node.env.canary(Canary::BackupOffsetsLate) {
                         self.take_progress(&mut backup);
                     }
-                    let is_first = self.made.is_none();
-                    self.start(work, async move {
+                    self.start(work, &job, |job| async move {
                         let mut changes = Vec::new();
-                        let result = job.back_up(backup, is_first, &mut changes).await;
+                        let result = job.back_up(backup, &mut changes).await;
                         (changes, result)
                     });
                 }
@@ -132,7 +137,7 @@ impl Worker {
                     match tier
                         .catalog(|catalog| Expiry::plan(catalog, left_to, wall, |topic| job.retention_ms(topic)))?
                     {
-                        Some(expiry) => self.start(work, async move { outcome(job.expire(expiry).await) }),
+                        Some(expiry) => self.start(work, &job, |job| async move { outcome(job.expire(expiry).await) }),
                         None => {
                             self.turns.rest(work, node.now().plus(settings.config.clean_resource_interval as i64));
                             self.tier.note(Concern::Job(work), None::<&str>);
@@ -148,7 +153,7 @@ impl Worker {
                     if names.is_empty() {
                         continue;
                     }
-                    self.start(work, async move { outcome(job.delete(names).await) });
+                    self.start(work, &job, |job| async move { outcome(job.delete(names).await) });
                 }
             }
             break;
@@ -156,7 +161,19 @@ impl Worker {
         None
     }
 
-    fn start(&mut self, work: Work, job: impl Future<Output = (Vec<Change>, Result<(), TierError>)> + Send + 'static) {
+    fn start<F: Future<Output = Outcome> + Send + 'static>(
+        &mut self,
+        work: Work,
+        job: &Job,
+        run: impl FnOnce(Job) -> F,
+    ) {
+        let (first, run) = ((!self.knows_bucket).then(|| job.clone()), Box::pin(run(job.clone())));
+        let job = async move {
+            match OptionFuture::from(first.as_ref().map(Job::recognize_bucket)).await {
+                Some(Err(error)) => (Vec::new(), Err(error)),
+                _ => run.await,
+            }
+        };
         let ((abort, registration), actor) = (AbortHandle::new_pair(), self.actor.clone());
         self.running = Some(abort);
         ractor::concurrency::spawn(async move {
@@ -228,7 +245,7 @@ fn file<T: ConfigFile>(table: &T) -> (String, Vec<u8>) {
     (T::NAME.to_owned(), table.print())
 }
 
-fn outcome(result: Result<Change, TierError>) -> (Vec<Change>, Result<(), TierError>) {
+fn outcome(result: Result<Change, TierError>) -> Outcome {
     match result {
         Ok(change) => (vec![change], Ok(())),
         Err(error) => (Vec::new(), Err(error)),

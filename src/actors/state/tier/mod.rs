@@ -101,7 +101,9 @@ impl Tier {
     pub(crate) fn errors(&self) -> Vec<String> {
         let (mut failures, now) = (lock(&self.failures), self.env.clock.monotonic_ms());
         failures.retain(|concern, (_, at)| *concern < Concern::Reads || now.since(*at) < READ_FAILURE_MS);
-        failures.values().map(|(what, _)| what.clone()).collect()
+        let mut errors = Vec::from_iter(failures.values().map(|(what, _)| what.clone()));
+        errors.dedup();
+        errors
     }
 
     pub(crate) fn fails(&self, concern: Concern) -> bool {

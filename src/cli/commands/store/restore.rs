@@ -6,14 +6,13 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 
-use crate::actors::settings_file::SettingsFile;
-use crate::admin::failure::UsageError;
 use crate::admin::record;
 use crate::admin::text::{size, zoned_text, When, Zone};
+use crate::cli::serve::settings::without_store;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
-use crate::env::{real, Env, Millis};
+use crate::env::{real, Millis};
 use crate::server::restore::{Backups, FoundBackup};
 
 /// Make a store from a backup in the bucket
@@ -62,7 +61,7 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let env = real::env();
-        let backups = Backups::find(&env, &settings(&env, &args)?).await?;
+        let backups = Backups::find(&env, &settings(&args)?).await?;
         if args.list {
             backups.unusable.iter().for_each(|(name, why)| tell!("warning: backup {name} cannot be used: {why}"));
             return args.output.print(Vec::from_iter(backups.all.iter().map(row)));
@@ -82,18 +81,8 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn settings(env: &Env, args: &RestoreArgs) -> Result<BrokerSettings> {
-    let mut settings = BrokerSettings::default();
-    // As with `metaq up`.
-    "broker-a".clone_into(&mut settings.config.broker_name);
-    if let Some(path) = &args.config {
-        let failed = || format!("settings file {} cannot be used", path.display());
-        settings.apply(&SettingsFile::read(&*env.disk, path).with_context(failed)?).with_context(failed)?;
-    }
-    for pair in &args.set {
-        let (key, value) = pair.split_once('=').ok_or_else(|| UsageError("--set takes KEY=VALUE".to_owned()))?;
-        settings.set(key.trim(), value).map_err(|error| UsageError(error.to_string()))?;
-    }
+fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
+    let mut settings = without_store(args.config.as_deref(), &args.set)?;
     if let Some(directory) = &args.directory {
         settings.config.store_path_root_dir =
             directory.to_str().context("the directory's name is not UTF-8")?.to_owned();

@@ -115,6 +115,17 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     Ok(settings)
 }
 
+/// The settings of a broker whose store is lost: its file, the environment, and `--set`. Its name is by default that of `metaq up`.
+pub fn without_store(file: Option<&Path>, sets: &[String]) -> Result<BrokerSettings> {
+    let (mut settings, mut layers) = (BrokerSettings::default(), Layers::default());
+    "broker-a".clone_into(&mut settings.config.broker_name);
+    file.map_or(Ok(()), |path| layers.file(path))?;
+    layers.extend(environment::of_broker()?);
+    layers.extend(Layers::sets(sets)?);
+    layers.apply(|key, value| settings.set(key, value))?;
+    Ok(settings)
+}
+
 /// The settings of a broker of `metaq up`: `defaults`, what requests saved in its store, the environment, and `--set`.
 pub fn member(defaults: BrokerConfig, data: &Path, sets: &[String], has_peers: bool) -> Result<BrokerSettings> {
     let (sets, mut variables) = (Layers::sets(sets)?, environment::of_broker()?);

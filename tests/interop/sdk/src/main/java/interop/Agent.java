@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.zip.CRC32;
 
 /** Makes the calls that the harness asks for. harness/sdk/agent.py describes the protocol. */
 abstract class Agent {
@@ -31,6 +32,7 @@ abstract class Agent {
         boolean assigned;
         boolean defaults;
         boolean held;
+        boolean brief;
         Letter message;
         String transaction;
         String handle;
@@ -63,8 +65,15 @@ abstract class Agent {
 
     abstract Object perform(Request request) throws Exception;
 
-    static void tell(String client, Letter message) {
-        OUT.println(JSON.toJson(Map.of("client", client, "message", message)));
+    /** Reports a message to the client that {@code start} has made. */
+    static void tell(Request start, Letter message) {
+        Object told = message;
+        if (start.brief) {
+            CRC32 checksum = new CRC32();
+            checksum.update(message.bytes());
+            told = Map.of("body", message.body.split(" ", 2)[0] + " " + checksum.getValue());
+        }
+        OUT.println(JSON.toJson(Map.of("client", start.client, "message", told)));
     }
 
     void serve() throws IOException {

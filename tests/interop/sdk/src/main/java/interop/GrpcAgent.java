@@ -87,7 +87,7 @@ public final class GrpcAgent extends Agent {
             .setTopics(request.topic)
             .setTransactionChecker(view -> {
                 Letter letter = letter(view);
-                tell(request.client, letter);
+                tell(request, letter);
                 return letter.refused() ? TransactionResolution.ROLLBACK : TransactionResolution.COMMIT;
             })
             .build();
@@ -114,7 +114,7 @@ public final class GrpcAgent extends Agent {
             .setSubscriptionExpressions(subscription(request))
             .setMessageListener(view -> {
                 Letter letter = letter(view);
-                tell(request.client, letter);
+                tell(request, letter);
                 if (request.held) {
                     releases.get(request.client).join();
                 }

@@ -80,7 +80,7 @@ public final class RemotingAgent extends Agent {
         consumer.subscribe(request.topic, request.filter);
         consumer.registerMessageListener((MessageListenerConcurrently) (one, context) -> {
             Letter letter = letter(one.get(0));
-            tell(request.client, letter);
+            tell(request, letter);
             return letter.refused()
                 ? ConsumeConcurrentlyStatus.RECONSUME_LATER
                 : ConsumeConcurrentlyStatus.CONSUME_SUCCESS;

@@ -1,0 +1,1 @@
+"""The parts of bucket_figures.py."""
