@@ -246,15 +246,15 @@ impl QueueChecker {
             state.went_back = true;
             state.superseded += state.missing.cut(number);
         }
+        // The numbers need not go back: a later master may have missed the deletion.
+        if at.0 < state.deleted_at && found.is_none_or(|found| found.phy_offset != wanted.phy_offset) {
+            state.superseded += 1;
+            return Ok(());
+        }
         let Some(found) = found.filter(|found| !found.is_empty()) else {
             state.missing.add(number);
             return Ok(());
         };
-        if found.phy_offset != wanted.phy_offset && at.0 < state.deleted_at {
-            // The numbers need not go back: a later master may have missed the deletion.
-            state.superseded += 1;
-            return Ok(());
-        }
         if found.phy_offset != wanted.phy_offset {
             state.elsewhere.add(number);
             state.first_elsewhere.get_or_insert(at);

@@ -3,6 +3,7 @@
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
+use metaq::proto::body::ExpiredQueues;
 use metaq::proto::message::DelayLevels;
 use metaq::store::check::{check_store, CheckOptions, Severity};
 use metaq::store::index::IndexGeometry;
@@ -135,6 +136,24 @@ async fn a_deletion_that_could_not_be_saved_can_be_repeated() {
     running.store.delete_topic("T").await.unwrap();
     drop(running);
     assert_eq!(world.open().await.range("T", 0), (0, 0));
+}
+
+/// A former master has deleted the topic, and its successor has missed that.
+#[tokio::test]
+async fn a_topic_that_goes_on_with_its_old_numbers_is_no_damage() {
+    let world = World::new(FlushMode::Async);
+    let mut running = after_deletion(&world).await;
+    let mut numbers = ExpiredQueues::default();
+    numbers.next.insert("T".to_owned(), [(0, 10)].into());
+    running.writer.number_on(&numbers).unwrap();
+    send(&mut running, "T", 0, 30..33).await;
+    running.close().await;
+    let options = CheckOptions {
+        index_geometry: Some(IndexGeometry::new(world.options.index_slots, world.options.index_entries)),
+        ..CheckOptions::new(DelayLevels::default())
+    };
+    let report = check_store(&metaq::env::real::env().disk, world.directory.path(), &options).unwrap();
+    assert!(report.is_sound() && report.findings[0].what.starts_with("10 older records"), "{:?}", report.findings);
 }
 
 /// Whatever queue the deleted topic had, the records of its older lives are no damage.

@@ -1,5 +1,6 @@
 """An S3 server in this process, which makes each GET wait as a distant one would. It checks no signature."""
 
+import contextlib
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -32,6 +33,11 @@ class _Handler(BaseHTTPRequestHandler):
         time.sleep(GET_SECONDS)
         first, last = map(int, self.headers["range"].removeprefix("bytes=").split("-"))
         self._respond(206, self.server.objects[self.path][first : last + 1])
+
+    def handle(self) -> None:
+        """A broker that stops does not wait for what it has read ahead."""
+        with contextlib.suppress(ConnectionError):
+            super().handle()
 
     def _respond(self, status: int, body: bytes) -> None:
         self.send_response_only(status)

@@ -32,6 +32,8 @@ def measure(binary: Path, directory: Path, messages: int, minutes: float, rounds
     broker.start()
     broker.run("topic", "create", TOPIC, "--queues", QUEUES)
     for wanted in (min(FEW, messages), messages):
+        # The random reads have filled the cache.
+        broker.restart()
         _fill(broker, wanted - rounds * ROUND, time.monotonic() + minutes * 60)
         yield _figures(broker, rounds)
     broker.child.stop()
