@@ -166,6 +166,7 @@ fn client_hint(error: &Error) -> Option<&'static str> {
             response::SYSTEM_ERROR if remark.contains("SQL92") => {
                 Some("SQL92 filters need `enablePropertyFilter=true` in broker.conf")
             }
+            response::SYSTEM_BUSY if remark.contains("from the bucket") => Some("see `metaq tier status`"),
             response::SYSTEM_BUSY => Some("the broker is busy; try again"),
             _ => None,
         },

@@ -31,8 +31,8 @@ pub(crate) fn reach_of_keys(log: &Log) -> Option<String> {
     log.store
         .tier
         .catalog(|catalog| catalog.ranges.front().filter(|oldest| oldest.from < log.store.min().0).map(drop))??;
-    let minutes = log.store.env.clock.now().since(earliest_store_time(&log.store)?) / 60_000;
-    Some(format!("; keys are indexed only in the local log, which goes back {minutes} minutes"))
+    let minutes = log.store.env.clock.now().since(earliest_store_time(&log.store)?).div_ceil(60_000);
+    Some(format!("; keys are indexed only in the local log, which goes back about {minutes} min"))
 }
 
 fn found(answer: Result<QueryAnswer, StoreError>) -> Result<QueryAnswer, BrokerError> {

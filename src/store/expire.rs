@@ -35,17 +35,15 @@ impl Store {
             _ => (0, None),
         };
         if let Some(reason) = reason.filter(|_| count > 0) {
-            let min = segments[count].base;
-            if !self.waits_for_bucket() {
+            deleted = self.delete_oldest_segments(count).await.map(drop);
+            if self.min() > segments[0].base {
                 tracing::info!(
-                    count,
-                    min = min.0,
+                    min = self.min().0,
                     ?reason,
                     kept_from = self.pinned().map(|at| at.0),
-                    "deleting segments"
+                    "deleted segments"
                 );
             }
-            deleted = self.delete_oldest_segments(count).await.map(drop);
             let (log, queues) = self.spaces();
             guard.decide_writes(&Observation { log, queues, ..seen }, &mut effects);
         }

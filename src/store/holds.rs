@@ -39,7 +39,8 @@ pub(crate) struct Holds {
     moving_fails: AtomicBool,
 }
 
-/// A delivered message holds its segment until its copy is synced: otherwise a power cut could lose both.
+/// A delivered message holds its segment until its copy is synced and confirmed: otherwise a power cut or an election could
+/// lose both.
 struct Delays {
     synced: DelayProgress,
     /// Progress that counts once the log is synced up to that position.
@@ -88,9 +89,10 @@ impl Store {
             synced: progress.keys().map(|id| (*id, QueueOffset(0))).collect(),
             unsynced: None,
         });
-        delays.on_flushed(self.flushed());
+        let safe = self.flushed().min(self.confirmed());
+        delays.on_flushed(safe);
         delays.unsynced.get_or_insert((progress, self.end()));
-        delays.on_flushed(self.flushed());
+        delays.on_flushed(safe);
     }
 
     /// How many of the segments that `guard` wants to delete for `reason` can go.

@@ -6,12 +6,15 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use metaq::env::Disk;
+use metaq::proto::message::properties::TIMER_DELAY_MS;
 
 use super::drafts::{cluster, load};
 use crate::checkers::Violation;
+use crate::client::body_of;
 use crate::draft::Draft;
 use crate::faults::{fill, role, Operator};
 use crate::history::Event;
+use crate::kit::requests::{self, SendMessage};
 use crate::plan::Plan;
 use crate::replicas::{disk_of, LOG};
 use crate::scenarios::{Scenario, Verdict};
@@ -45,6 +48,15 @@ pub const ALL_FULL: Scenario = Scenario {
     ..Scenario::new("failover_all_full", "the disks of all members fill, and the master stays", draft)
 }
 .reaches("a master made room because all members were full");
+
+pub const ALL_REFUSE: Scenario = Scenario {
+    play: |world, plan| all_refuse(world, plan).boxed_local(),
+    ..Scenario::new("failover_all_refuse", "all members refuse writes while a timed message holds the log", |it| {
+        draft(it);
+        it.set("fileReservedTime", 0);
+    })
+}
+.reaches("members that all refused writes made room");
 
 fn draft(draft: &mut Draft) {
     load(cluster(draft), 23).set("mappedFileSizeCommitLog", 16_384).sizes(700..=1_500);
@@ -103,6 +115,31 @@ async fn all_full(world: World, plan: Arc<Plan>) -> Verdict {
     }
     sometimes!("a master made room because all members were full");
     sends_went_on(&world, filled, Duration::ZERO)
+}
+
+/// The master has to roll the message, and may delete only once its full slaves have the copy.
+async fn all_refuse(world: World, plan: Arc<Plan>) -> Verdict {
+    const TOPIC: &str = "reminders";
+    let stage = Stage::start(&world, &plan).await?;
+    let (timed, due) = (SendMessage::new(TOPIC, 0), FILLS_AFTER + 4 * LASTS);
+    let timed = timed.with(TIMER_DELAY_MS, &due.as_millis().to_string());
+    stage.insist(0, timed.command(body_of(world.next_message(), 8))).await?;
+    let (due, _workload) = (world.now() + due, stage.begin());
+    world.sleep(FILLS_AFTER).await;
+    for node in &stage.members[0] {
+        fill(&world, *node, 94).await;
+    }
+    world.sleep(3 * LASTS).await;
+    if let Some(node) = stage.members[0].iter().find(|node| !has_deleted(&world, **node)) {
+        return Err(Violation::new(SERVED, format!("{} has made no room", world.name(*node))));
+    }
+    sometimes!("members that all refused writes made room");
+    stage.members[0].iter().for_each(|node| world.disk(*node).set_capacity(1 << 40));
+    world.sleep(due.saturating_sub(world.now()) + LASTS).await;
+    match stage.insist(0, requests::max_offset(TOPIC, 0)).await?.ext("offset") {
+        Some("1") => Ok(()),
+        count => Err(Violation::new("timed messages are kept", format!("the timed message has come {count:?} times"))),
+    }
 }
 
 fn has_deleted(world: &World, node: NodeId) -> bool {

@@ -106,7 +106,7 @@ pub async fn flush(cluster: Cluster, args: FlushTier) -> Result<Vec<BucketStatus
             } else if cluster.env.clock.monotonic() > since + args.timeout {
                 let why =
                     status.errors.first().map_or("the log is not confirmed, or the bucket is slow", |error| error);
-                return Err(Failure::unreachable(format!("{} has made no backup yet: {why}", master.name)).into());
+                return Err(Failure::unreachable(format!("{} has made no new backup: {why}", master.name)).into());
             }
         };
         rows.push(row(&master, done));
@@ -149,7 +149,8 @@ pub async fn check(cluster: Cluster, args: CheckTier) -> Result<Partial<Vec<Buck
         });
     }
     let failure = Failure::refused("objects are missing or corrupt")
-        .hint("put them back from a copy of the bucket, or move the groups past them with `metaq group reset`");
+        .hint("put them back from a copy of the bucket, or move the groups past them with `metaq group reset`")
+        .hint("a read that fails names the topic, the queue and the offsets");
     Ok(Partial {
         outcome: if rows.iter().any(|row| row.damaged > 0) { Err(failure.into()) } else { Ok(()) },
         data: rows,

@@ -38,6 +38,11 @@ impl Turns {
         self.first = work as usize + 1;
     }
 
+    /// Whether it has failed for about a minute. An object that is missing for so long is lost.
+    pub(crate) fn has_failed_long(&self, work: Work) -> bool {
+        self.failures[work as usize] >= 7
+    }
+
     /// It has nothing to do, and finding that out is not free.
     pub(crate) fn rest(&mut self, work: Work, until: Millis) {
         self.not_before[work as usize] = until;

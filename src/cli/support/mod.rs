@@ -3,6 +3,8 @@
 pub mod command;
 pub mod connect;
 pub mod contexts;
+pub mod environment;
+pub mod layers;
 pub mod login;
 pub mod output;
 pub mod show;

@@ -49,6 +49,8 @@ export const SENTENCES = [
   ["Topic {} is not readable at {}.", "主题 {0} 在 {1} 上不可读。"],
   ["The group is forbidden to read topic {} at {}.", "该消费组被禁止读取 {1} 上的主题 {0}。"],
   ["The permission of {} allows no reads.", "{0} 的权限不允许读取。"],
+  ["The next messages are in the bucket of {}, and reads from there fail.", "接下来的消息在 {0} 的存储桶中，而从那里读取失败。"],
+  ["See the cause with {}.", "请用 {0} 查看原因。"],
   ["If that is not intended, change it with {}.", "如非有意设置，请用 {0} 修改。"],
   ["No consumer is connected, and the lag is {+}.", "没有在线的消费者，已堆积 {0}。"],
   ["Start its consumers, or read their logs if they run. If the group is obsolete, use {}.", "请启动消费者；若已在运行，请查看其日志。若该消费组已废弃，请用 {0} 删除。"],

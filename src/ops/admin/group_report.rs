@@ -103,8 +103,9 @@ impl GroupReporter<'_> {
 
     fn topic(&self, group: &str, progress: &Progress, members: &Members) -> Result<TopicProgress, BrokerError> {
         let (GroupReporter { node, log, tables, .. }, topic) = (*self, progress.view());
-        let mut queues = Vec::new();
+        let (mut queues, mut needs_bucket) = (Vec::new(), false);
         for (mut queue, stored) in progress.queues(&log.store) {
+            needs_bucket |= queue.lag() > 0 && stored.as_ref().is_some_and(|it| queue.committed < it.min().0 as i64);
             queue.note_ages(&log.store, stored.as_deref(), node.wall());
             let last_consumed = stored_at(&log.store, stored.as_deref(), queue.committed - 1)?;
             queue.last_consumed = last_consumed.map_or(0, |time| time.0);
@@ -126,6 +127,7 @@ impl GroupReporter<'_> {
             per_second: node.statistics.get_rate(topic.name(), group),
             retention_ms: Some(usual_ms.max(topic.reserve_ms().unwrap_or(in_bucket_ms))),
             barrier: self.barrier(tables.group_directory.get(group).as_deref(), topic),
+            bucket_failure: log.tier.get().filter(|_| needs_bucket).and_then(|tier| tier.read_failure()),
             queues,
         })
     }

@@ -55,7 +55,11 @@ pub(crate) fn topic_figures(
 fn queue_offsets(store: &Store, topic: &str, id: i32) -> Result<TopicOffset, BrokerError> {
     let queue = store.queue(topic, id as u32);
     let (min, max) = queue.as_ref().map_or((0, 0), |queue| (store.oldest(queue).0 as i64, queue.max().0 as i64));
-    let newest = stored_at(store, queue.as_deref(), max - 1)?;
+    let newest = match queue.as_deref() {
+        // Unknown is better than the local log's age, by which an idle queue would look busy.
+        Some(queue) if min < max && queue.min().0 as i64 >= max => store.time_in_bucket(queue, max as u64 - 1),
+        queue => stored_at(store, queue, max - 1)?,
+    };
     Ok(TopicOffset { last_update_timestamp: newest.map_or(0, |time| time.0), max_offset: max, min_offset: min })
 }
 

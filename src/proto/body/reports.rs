@@ -83,6 +83,8 @@ pub(crate) struct TopicProgress {
     pub per_second: f64,
     pub retention_ms: Option<i64>,
     pub barrier: Option<Barrier>,
+    /// Why reads from the bucket fail, if the group's next messages are there.
+    pub bucket_failure: Option<String>,
     pub queues: Vec<QueueProgress>,
 }
 

@@ -53,6 +53,16 @@ impl TierError {
         )
     }
 
+    /// Says which messages a damaged object has, so that an operator can move a group past them.
+    pub(crate) fn holding(mut self, messages: &str) -> TierError {
+        if let (true, TierError::Bucket { object, .. } | TierError::Flawed { object, .. }) =
+            (self.is_damage(), &mut self)
+        {
+            *object += &format!(", which has {messages}");
+        }
+        self
+    }
+
     pub(crate) fn may_pass(&self) -> bool {
         matches!(
             self,

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use super::LogWriter;
 use crate::proto::body::ExpiredQueues;
-use crate::proto::message::parse;
 use crate::proto::message::record::{BodyCrc, Parsed, RecordError, RecordView, OVERHEAD_V1};
-use crate::proto::message::system::TIER_TOPIC;
+use crate::proto::message::system::{is_internal_topic, TIER_TOPIC};
+use crate::proto::message::{parse, properties};
 use crate::proto::PhysicalOffset;
 use crate::store::consume_queue::{ConsumeQueue, QueueEntry};
 use crate::store::error::StoreError;
@@ -85,13 +85,12 @@ impl LogWriter {
         }
         let mut done = 0;
         while done < bytes.len() {
-            // Only the catalog's records that are still to come can make room then, here and at the master.
-            let goes_on = |refusal: &StoreError| super::append::is_disk_full(refusal) && self.store.waits_for_bucket();
-            if let Some(refusal) = self.store.state.refusal().filter(|refusal| !goes_on(refusal)) {
-                return Err(refusal.into());
-            }
+            let len = match self.store.state.refusal() {
+                None => bytes.len() - done,
+                Some(refusal) => self.len_despite(refusal, &bytes[done..])?,
+            };
             self.make_segment().await?;
-            let appended = self.append_in_segment(&bytes[done..]).await;
+            let appended = self.append_in_segment(&bytes[done..][..len]).await;
             self.publish();
             match appended? {
                 0 => break,
@@ -99,6 +98,26 @@ impl LogWriter {
             }
         }
         Ok(done)
+    }
+
+    /// How much of `bytes` a store takes that refuses writes. A master whose disk is full deletes only once its slaves have the
+    /// copies and the catalog's records that let it, and their disks are often as full.
+    fn len_despite(&self, refusal: StoreError, bytes: &[u8]) -> Result<usize, StoreError> {
+        if !super::append::is_disk_full(&refusal) {
+            return Err(refusal);
+        }
+        let makes_room = |record: &RecordView<'_>| {
+            is_internal_topic(&record.topic())
+                || properties::find(&record.properties(), properties::REAL_TOPIC).is_some()
+        };
+        match parse(bytes, BodyCrc::Trust) {
+            // The catalog's next record may lie behind any others.
+            _ if self.store.waits_for_bucket() => Ok(bytes.len()),
+            Ok(Parsed::Record(record)) if makes_room(&record) => Ok(record.bytes().len()),
+            Ok(Parsed::Record(_)) => Err(refusal),
+            Ok(Parsed::Blank { size }) => Ok(bytes.len().min(size as usize)),
+            Err(_) => Ok(bytes.len()),
+        }
     }
 
     /// Appends bytes that the master has where this log ends and that are no record, so that the log goes on behind them.

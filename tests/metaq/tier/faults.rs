@@ -190,12 +190,17 @@ async fn a_missing_or_corrupt_object_fails_only_its_own_reads() {
     let server = site.aged(site.filled(&[]).await, &[]);
     let (client, pack) = (server.client().await, site.objects("pack").remove(0));
     let (name, bytes) = (pack.file_name().unwrap().to_str().unwrap(), fs::read(&pack).unwrap());
+    server.done("group create late");
     for (content, says) in [(None, "it is missing"), (Some(vec![7; bytes.len()]), "it is corrupt")] {
         content.map_or_else(|| fs::remove_file(&pack), |content| fs::write(&pack, content)).unwrap();
         let answer = client.pull("readers", "Orders", 0, Duration::ZERO).await;
         assert_eq!(answer.code, response::SYSTEM_BUSY, "{answer:?}");
         server.until("cluster health", |ran| ran.says(name) && ran.says(says));
         server.exits("tier check --deep", 1, name);
+        let remark = answer.remark.unwrap();
+        assert!(remark.contains("which has offsets 0 to") && remark.contains("of queue 0 of Orders"), "{remark}");
+        server.done("group reset late Orders --to 0 --yes");
+        assert!(server.run("group explain late --json").says("bucketFails"));
         assert_eq!(client.pull("readers", "Orders", 40, Duration::ZERO).await.code, response::SUCCESS);
     }
     fs::write(&pack, bytes).unwrap();

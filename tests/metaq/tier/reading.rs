@@ -88,6 +88,7 @@ async fn a_group_keeps_its_offsets_and_its_retries_in_queues_that_are_only_in_th
     let server = site.start(&[]);
     let client = server.client().await;
     assert_eq!(client.committed("billing").await, 7);
+    assert!(server.json("topic show Orders")["queues"][0]["newest"].is_null());
     let retries = of_queue(request::QUERY_CONSUMER_OFFSET, "%RETRY%billing").with("consumerGroup", "billing");
     assert_eq!(offset(&client, retries).await, 0);
     assert_eq!(read_all(&client, "Orders").await, local);

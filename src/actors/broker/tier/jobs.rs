@@ -152,7 +152,8 @@ impl Job {
         Ok(())
     }
 
-    pub(super) async fn expire(&self, mut expiry: Expiry) -> Result<Change, TierError> {
+    /// Without its index a range expires too, but its queues' minimum stays too low. So that needs `is_overdue`.
+    pub(super) async fn expire(&self, mut expiry: Expiry, is_overdue: bool) -> Result<Change, TierError> {
         for range in std::mem::take(&mut expiry.ranges) {
             let (LogRange { from, run, .. }, index) = (&range, range.index());
             let (from, run) = (*from, *run);
@@ -161,7 +162,7 @@ impl Job {
                 Ok(Head::decode_all(&bytes, from, run)?.1.into_iter().map(entry).collect::<RangeContent>())
             };
             match self.objects.read(index.name, 0..index.len, decode).await {
-                Err(error) if error.is_damage() => expiry.on_index(&range, None),
+                Err(error) if error.is_damage() && is_overdue => expiry.on_index(&range, None),
                 content => expiry.on_index(&range, Some(&content?)),
             }
         }

@@ -133,11 +133,14 @@ impl Worker {
                     });
                 }
                 Work::Expire => {
+                    let is_overdue = self.turns.has_failed_long(work);
                     let left_to = self.making.map_or(log.min, |backup| backup.start.min(log.min));
                     match tier
                         .catalog(|catalog| Expiry::plan(catalog, left_to, wall, |topic| job.retention_ms(topic)))?
                     {
-                        Some(expiry) => self.start(work, &job, |job| async move { outcome(job.expire(expiry).await) }),
+                        Some(expiry) => {
+                            self.start(work, &job, |job| async move { outcome(job.expire(expiry, is_overdue).await) })
+                        }
                         None => {
                             self.turns.rest(work, node.now().plus(settings.config.clean_resource_interval as i64));
                             self.tier.note(Concern::Job(work), None::<&str>);

@@ -16,6 +16,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 
 use super::deliveries::Deliveries;
+use super::flushed_progress::safe_end;
 use crate::actors::address::Address;
 use crate::actors::offloaded::Offloaded;
 use crate::actors::state::{Log, Node, NotApplied, Tables};
@@ -36,8 +37,9 @@ pub use status::{TimerStatus, RECALLS_PER_SECOND_MAX};
 const SETTLE_EVERY_MS: i64 = 200;
 /// Pause after an error of the timer log.
 const RETRY_MS: i64 = 1_000;
-/// How often the same record is put again for retention, at most.
+/// The same record is put again for retention after so long, or once the log has grown by so many times what the last turn wrote.
 const TRIM_EVERY_MS: i64 = 600_000;
+const TRIM_GROWTH: u64 = 16;
 /// How long a stop waits for the last deliveries to be on disk, and how often it looks.
 const STOP_LIMIT_MS: i64 = 2_000;
 const STOP_LOOK: Duration = Duration::from_millis(10);
@@ -125,6 +127,8 @@ struct Trims {
     limit: PhysicalOffset,
     /// When the next turn may begin, in monotonic time.
     next: Millis,
+    /// What this turn has put again.
+    bytes: u64,
 }
 
 struct OpenTimer {
@@ -266,7 +270,7 @@ impl State {
     }
 
     async fn try_settle(&mut self) -> std::io::Result<Settled> {
-        let (mut flushed, end) = (self.log.store.flushed(), self.log.store.confirmed());
+        let (mut flushed, end) = (safe_end(&self.node, &self.log), self.log.store.confirmed());
         if self.node.env.canary(Canary::TimerDoneUnsynced) {
             flushed = end;
         }

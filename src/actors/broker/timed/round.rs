@@ -7,7 +7,9 @@ use std::sync::Arc;
 use ractor::ActorRef;
 
 use super::apache::Apache;
-use super::{open, OpenTimer, State, TimerMessage, Trims, NOTHING, RETRY_MS, SETTLE_EVERY_MS, TRIM_EVERY_MS};
+use super::{
+    open, OpenTimer, State, TimerMessage, Trims, NOTHING, RETRY_MS, SETTLE_EVERY_MS, TRIM_EVERY_MS, TRIM_GROWTH,
+};
 use crate::actors::broker::deliveries::{Due, Outcome};
 use crate::actors::state::Log;
 use crate::broker::delay::{DueError, DueMessage, Now};
@@ -217,12 +219,14 @@ impl State {
         let end = self.log.store.confirmed();
         let unwanted = self.log.store.unwanted().min(end);
         if let Some(oldest) = timer.oldest_record()?.filter(|oldest| *oldest < unwanted) {
-            if oldest >= self.trims.limit && now.monotonic >= self.trims.next {
-                self.trims = Trims { limit: end, next: now.monotonic.plus(TRIM_EVERY_MS) };
+            let Trims { limit, next, bytes } = self.trims;
+            if oldest >= limit && (now.monotonic >= next || end.0.saturating_sub(limit.0) >= TRIM_GROWTH * bytes) {
+                self.trims = Trims { limit: end, next: now.monotonic.plus(TRIM_EVERY_MS), bytes: 0 };
             }
             timer.start_trim(unwanted.min(self.trims.limit), unwanted, end)?;
         }
         timer.due_for_trim(now.monotonic, DELIVER_MAX, again);
+        self.trims.bytes += again.iter().map(|due| u64::from(due.pending.size)).sum::<u64>();
         Ok(())
     }
 

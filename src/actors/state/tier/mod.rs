@@ -106,6 +106,12 @@ impl Tier {
         errors
     }
 
+    pub(crate) fn read_failure(&self) -> Option<String> {
+        let (failures, now) = (lock(&self.failures), self.env.clock.monotonic_ms());
+        let mut recent = failures.range(Concern::Reads..).filter(|(_, (_, at))| now.since(*at) < READ_FAILURE_MS);
+        recent.next().map(|(_, (what, _))| what.clone())
+    }
+
     pub(crate) fn fails(&self, concern: Concern) -> bool {
         lock(&self.failures).contains_key(&concern)
     }

@@ -131,13 +131,18 @@ impl<'a> Case<'a> {
             return found;
         }
         let (queues, has_members) = (self.queues(), !self.members().is_empty());
-        let open: Vec<_> = queues.iter().filter(|queue| queue.topic.barrier.is_none()).copied().collect();
+        let open: Vec<_> = queues
+            .iter()
+            .filter(|it| it.topic.barrier.is_none() && it.topic.bucket_failure.is_none())
+            .copied()
+            .collect();
         let behind: Vec<_> = open.iter().filter(|queue| self.is_behind(queue)).copied().collect();
         let waits = if has_members { !behind.is_empty() } else { queues.is_empty() || lag_of(&queues) > 0 };
         found.extend(self.missing_right(&queues).filter(|_| waits));
         let switched_off = self.switched_off(&queues);
         let is_open = switched_off.is_none();
         found.extend(switched_off);
+        found.extend(self.bucket_fails(&queues));
         if has_members {
             found.extend(self.subscriptions());
             found.extend(self.of_members(&open, behind));
@@ -165,6 +170,18 @@ impl<'a> Case<'a> {
             what: format!("A consumer's user {user} lacks the right Sub on {resource}."),
             evidence: [refused].into_iter().chain(waiting_in(queues)).collect(),
             next: format!("If this user should consume here, an administrator grants it with {command}."),
+            ..Finding::default()
+        })
+    }
+
+    fn bucket_fails(&self, queues: &[Queue<'_>]) -> Option<Finding> {
+        let waiting = Vec::from_iter(queues.iter().filter(|queue| queue.topic.bucket_failure.is_some()).copied());
+        let Queue { broker, topic, .. } = waiting.first()?;
+        Some(Finding {
+            cause: "bucketFails",
+            what: format!("The next messages are in the bucket of {broker}, and reads from there fail."),
+            evidence: topic.bucket_failure.iter().cloned().chain(waiting_in(&waiting)).collect(),
+            next: format!("See the cause with {}.", (self.command)("tier status")),
             ..Finding::default()
         })
     }

@@ -41,7 +41,7 @@ record! {
     /// One cause. It names a member and a message where one of them is at fault.
     #[derive(Default)]
     Finding, "none";
-    /// `missingRight`, `switchedOff`, `noMember`, `subscriptions`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`,
+    /// `missingRight`, `switchedOff`, `bucketFails`, `noMember`, `subscriptions`, `orderedQueue`, `stuckMember`, `unownedQueues`, `hotQueue`,
     /// `idleMembers`, `slowConsumers`, `retries` or `unknown`.
     cause: &'static str, "CAUSE";
     what: String, "WHAT";

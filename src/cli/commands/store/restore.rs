@@ -8,7 +8,8 @@ use clap::Args;
 
 use crate::admin::record;
 use crate::admin::text::{size, zoned_text, When, Zone};
-use crate::cli::serve::settings::without_store;
+use crate::cli::support::environment;
+use crate::cli::support::layers::Layers;
 use crate::cli::support::output::{start_logging, tell};
 use crate::cli::support::show::{ListArgs, Progress};
 use crate::config::broker::BrokerSettings;
@@ -48,7 +49,7 @@ pub(super) struct RestoreArgs {
 }
 
 record! {
-    BackupRow, "the bucket has no backup of this broker";
+    BackupRow, "the bucket has no backup of this broker; check brokerClusterName and brokerName";
     name: String, "NAME";
     time: Millis, "TIME";
     log_start: u64, "";
@@ -82,7 +83,13 @@ pub(super) fn run(args: RestoreArgs) -> Result<ExitCode> {
 }
 
 fn settings(args: &RestoreArgs) -> Result<BrokerSettings> {
-    let mut settings = without_store(args.config.as_deref(), &args.set)?;
+    let (mut settings, mut layers) = (BrokerSettings::default(), Layers::default());
+    // As with `metaq up`.
+    "broker-a".clone_into(&mut settings.config.broker_name);
+    args.config.as_deref().map_or(Ok(()), |path| layers.file(path))?;
+    layers.extend(environment::of_broker()?);
+    layers.extend(Layers::sets(&args.set)?);
+    layers.apply(|key, value| settings.set(key, value))?;
     if let Some(directory) = &args.directory {
         settings.config.store_path_root_dir =
             directory.to_str().context("the directory's name is not UTF-8")?.to_owned();

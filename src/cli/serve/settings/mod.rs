@@ -1,8 +1,6 @@
 //! Builds a server's settings from its files, its flags and the environment.
 
-mod environment;
 mod given;
-mod layers;
 mod places;
 
 use std::net::SocketAddr;
@@ -10,11 +8,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use self::layers::Layers;
 use self::places::absolute;
 use super::args::{BrokerArgs, NameserverArgs};
 use crate::actors::overrides::Overrides;
 use crate::admin::failure::UsageError;
+use crate::cli::support::environment::{self, nameserver_keys};
+use crate::cli::support::layers::{Layers, STORE};
 use crate::cli::support::output::tell;
 use crate::config::broker::{BrokerConfig, BrokerSettings};
 use crate::config::controller::ControllerConfig;
@@ -27,7 +26,6 @@ use crate::env::real;
 pub use self::given::Given;
 pub use self::places::{announce_store, holds_store};
 
-const STORE: &str = "storePathRootDir";
 const FAILOVER: &str = "enableFailover";
 
 /// All that a NameServer is started with.
@@ -48,11 +46,6 @@ impl OfNameServer {
             self.settings.set(key, value)
         }
     }
-}
-
-/// A NameServer's keys and defaults, without those of security.
-fn nameserver_keys() -> Vec<(String, String)> {
-    [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
 }
 
 /// Whether only the NameServer of `up` has this key. Of the keys that both servers have, it gets those of failover.
@@ -112,17 +105,6 @@ pub fn broker(args: &BrokerArgs, failover: bool) -> Result<BrokerSettings> {
     default_acl_file(&mut layers, args.config.as_deref());
     layers.apply(|key, value| settings.set(key, value))?;
     settings.check_role().map_err(UsageError)?;
-    Ok(settings)
-}
-
-/// The settings of a broker whose store is lost: its file, the environment, and `--set`. Its name is by default that of `metaq up`.
-pub fn without_store(file: Option<&Path>, sets: &[String]) -> Result<BrokerSettings> {
-    let (mut settings, mut layers) = (BrokerSettings::default(), Layers::default());
-    "broker-a".clone_into(&mut settings.config.broker_name);
-    file.map_or(Ok(()), |path| layers.file(path))?;
-    layers.extend(environment::of_broker()?);
-    layers.extend(Layers::sets(sets)?);
-    layers.apply(|key, value| settings.set(key, value))?;
     Ok(settings)
 }
 

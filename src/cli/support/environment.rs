@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use super::layers::Layers;
 use crate::admin::failure::UsageError;
 use crate::config::broker::BrokerSettings;
+use crate::config::controller::ControllerConfig;
 use crate::config::keys::{self, SetError};
 use crate::config::nameserver::NameServerSettings;
 use crate::config::security::{SecurityConfig, ALIASES};
@@ -12,16 +13,21 @@ use crate::config::security::{SecurityConfig, ALIASES};
 const PREFIX: &str = "METAQ_SET_";
 
 /// A broker's settings in this process's environment.
-pub(super) fn of_broker() -> Result<Layers, UsageError> {
+pub(crate) fn of_broker() -> Result<Layers, UsageError> {
     layers(std::env::vars_os(), broker_key)
 }
 
 /// A NameServer's settings in this process's environment.
-pub(super) fn of_nameserver() -> Result<Layers, UsageError> {
+pub(crate) fn of_nameserver() -> Result<Layers, UsageError> {
     layers(std::env::vars_os(), |name| {
-        let served = [super::nameserver_keys(), keys::list(&SecurityConfig::default())].concat();
+        let served = [nameserver_keys(), keys::list(&SecurityConfig::default())].concat();
         key_of(name, &served, |key| NameServerSettings::default().set(key, ""))
     })
+}
+
+/// A NameServer's keys and defaults, without those of security.
+pub(crate) fn nameserver_keys() -> Vec<(String, String)> {
+    [keys::list(&NameServerSettings::default()), keys::list(&ControllerConfig::default())].concat()
 }
 
 fn broker_key(name: &str) -> String {

@@ -12,9 +12,11 @@ use crate::config::keys::{self, SetError};
 use crate::config::{near_miss, properties, values};
 use crate::env::real;
 
+pub(crate) const STORE: &str = "storePathRootDir";
+
 /// Only the last value of a key counts, so a flag can override a value that a file may not have.
 #[derive(Default)]
-pub(super) struct Layers {
+pub(crate) struct Layers {
     entries: Vec<Entry>,
 }
 
@@ -50,7 +52,7 @@ impl Entry {
 
 impl Layers {
     /// The pairs of all `--set` flags.
-    pub(super) fn sets(pairs: &[String]) -> Result<Layers, UsageError> {
+    pub(crate) fn sets(pairs: &[String]) -> Result<Layers, UsageError> {
         let mut layers = Layers::default();
         for pair in pairs {
             if pair.split_once('=').is_none_or(|(key, _)| key.trim().is_empty()) {
@@ -63,14 +65,14 @@ impl Layers {
     }
 
     /// Adds a settings file.
-    pub(super) fn file(&mut self, path: &Path) -> Result<()> {
+    pub(crate) fn file(&mut self, path: &Path) -> Result<()> {
         self.entries.extend(entries(path, SettingsFile::read(&*real::env().disk, path))?);
         Ok(())
     }
 
     /// Adds the file in which requests saved their changes, if it exists. Earlier releases checked fewer values before they
     /// saved them, and their folders must open: such a value is skipped with a warning.
-    pub(super) fn saved(&mut self, path: &Path) -> Result<()> {
+    pub(crate) fn saved(&mut self, path: &Path) -> Result<()> {
         for entry in entries(path, SettingsFile::read_if_there(&*real::env().disk, path))? {
             match values::check(&entry.key, &entry.value) {
                 Err(reason) => {
@@ -85,10 +87,10 @@ impl Layers {
 
     /// Adds the changes that the settings file could not take, and names them. They do not say where the store is, which may
     /// have been moved with them.
-    pub(super) fn overrides(&mut self, overrides: &Overrides) -> Result<()> {
+    pub(crate) fn overrides(&mut self, overrides: &Overrides) -> Result<()> {
         let mut added = Layers::default();
         added.saved(overrides.path())?;
-        added.remove(super::STORE);
+        added.remove(STORE);
         if !added.entries.is_empty() {
             let keys: Vec<&str> = added.entries.iter().map(|entry| entry.key.as_str()).collect();
             let (path, keys) = (overrides.path().display(), keys.join(", "));
@@ -99,7 +101,7 @@ impl Layers {
     }
 
     /// Adds the value that a flag or an environment variable gives a key.
-    pub(super) fn flag(&mut self, flag: &str, key: &str, value: &str) {
+    pub(crate) fn flag(&mut self, flag: &str, key: &str, value: &str) {
         self.entries.push(Entry {
             key: key.to_owned(),
             value: value.to_owned(),
@@ -108,22 +110,22 @@ impl Layers {
     }
 
     /// Adds layers that win over these.
-    pub(super) fn extend(&mut self, later: Layers) {
+    pub(crate) fn extend(&mut self, later: Layers) {
         self.entries.extend(later.entries);
     }
 
     /// Forgets the values that a key has so far.
-    pub(super) fn remove(&mut self, key: &str) {
+    pub(crate) fn remove(&mut self, key: &str) {
         self.entries.retain(|entry| entry.key != key);
     }
 
     /// Forgets the keys that are not `wanted`.
-    pub(super) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
+    pub(crate) fn retain(&mut self, wanted: impl Fn(&str) -> bool) {
         self.entries.retain(|entry| wanted(&entry.key));
     }
 
     /// The value of a key that counts so far.
-    pub(super) fn last(&self, key: &str) -> Option<&str> {
+    pub(crate) fn last(&self, key: &str) -> Option<&str> {
         self.entries.iter().rfind(|entry| entry.key == key).map(|entry| entry.value.trim())
     }
 
@@ -131,7 +133,7 @@ impl Layers {
     ///
     /// # Errors
     /// Lists every value that was refused. Missing features come first: they explain why other values do not fit.
-    pub(super) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
+    pub(crate) fn apply(self, mut set: impl FnMut(&str, &str) -> Result<(), SetError>) -> Result<()> {
         let mut failed = Vec::new();
         for entry in keys::that_count(self.entries, |entry| (&entry.key, &entry.value)) {
             match set(&entry.key, &entry.value).map_err(|error| near_miss::at_start(&entry.key, error)) {
