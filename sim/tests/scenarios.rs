@@ -20,7 +20,7 @@ use sim::sweep::{child, child_of_plan};
 const SEEDS_FOR_THE_MARK: u64 = 40;
 
 /// Without `METAQ_SIM_FULL`, a scenario begins with one in so many of its listed seeds, and one at least.
-const QUICK_SHARE: u64 = 10;
+const QUICK_SHARE: u64 = 16;
 
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
