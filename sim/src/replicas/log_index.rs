@@ -67,6 +67,12 @@ impl LogIndex {
         self.records.get(&message).map_or(&[], Vec::as_slice)
     }
 
+    /// The record at this queue id and queue offset of a topic.
+    pub(crate) fn at(&self, topic: &str, place: (u32, u64)) -> Option<&Stored> {
+        let is_of_topic = |stored: &Stored| matches!(parse(&stored.bytes, BodyCrc::Trust), Ok(Parsed::Record(record)) if record.topic() == topic);
+        self.records.values().flatten().find(|stored| stored.place == place && is_of_topic(stored))
+    }
+
     /// The newest record of a message.
     pub(crate) fn last(&self) -> Option<&Stored> {
         self.records.values().flatten().max_by_key(|stored| stored.at)

@@ -10,12 +10,13 @@ use metaq::proto::remoting::Command;
 use crate::checkers::Violation;
 use crate::client::body_of;
 use crate::kit::requests::{self, SendMessage};
-use crate::replicas::log_index::segments;
+use crate::replicas::log_index::{segments, LogIndex};
 use crate::replicas::LOG;
 use crate::scenarios::Verdict;
 use crate::sometimes;
 use crate::stage::lasting::Phase;
 use crate::stage::Stage;
+use crate::world::{NodeId, World};
 
 const IN_TIME: &str = "retention deletes in time";
 const TOPIC: &str = "archive";
@@ -53,10 +54,7 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
     };
     let deadline = world.now() + WITHIN;
     loop {
-        // Recovery writes the end of a log again, and a member may have copied it anew.
-        let master = world.env(stage.present_master(0));
-        let oldest = master.disk.metadata(&Path::new(LOG).join(format!("{:020}", 0)));
-        let is_young = oldest.is_ok_and(|file| master.clock.now().since(file.modified) < AGE_MS as u64 / 2);
+        let is_young = is_young_at(world, stage.present_master(0));
         let is_deleted = offset(requests::min_offset(TOPIC, 0)).await? > 0;
         sometimes!(is_deleted, "segments expired under other workloads");
         let (checker, finding) = match offset(requests::max_offset(TOPIC, 1)).await? {
@@ -69,5 +67,34 @@ pub(super) async fn run(stage: &Stage) -> Verdict {
             return Err(Violation::new(checker, finding));
         }
         world.sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Recovery writes the end of a log again, and a member may have copied it anew.
+fn is_young_at(world: &World, node: NodeId) -> bool {
+    let (env, disk) = (world.env(node), world.disk(node));
+    let age_of = |base: u64| {
+        let file = env.disk.metadata(&Path::new(LOG).join(format!("{base:020}"))).ok()?;
+        Some((base, env.clock.now().since(file.modified)))
+    };
+    let ages = Vec::from_iter(segments(&disk).into_iter().filter_map(age_of));
+    is_kept_by_age(&ages, LogIndex::default().update(&disk).at(TOPIC, (0, 0)).map(|first| first.at))
+}
+
+/// A young segment keeps what lies in it or behind it. It does not excuse a message that only the bucket still has.
+fn is_kept_by_age(ages: &[(u64, u64)], in_log_at: Option<u64>) -> bool {
+    in_log_at.is_some_and(|at| ages.iter().any(|(base, age)| *base <= at && *age < AGE_MS as u64 / 2))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_young_segment_at_or_before_a_message_excuses_it() {
+        let ages = [(100, AGE_MS as u64), (200, 5), (300, AGE_MS as u64)];
+        assert!(is_kept_by_age(&ages, Some(200)) && is_kept_by_age(&ages, Some(350)));
+        assert!(!is_kept_by_age(&ages, Some(199)));
+        assert!(!is_kept_by_age(&ages, None));
     }
 }
