@@ -107,7 +107,7 @@ pub const ALL: &[Planted] = &[
     row(Canary::BatchItemsUnindexed, "calm", &[LOOKED_UP]),
     row(Canary::SearchFindsLastOfEqual, "calm", &[LOOKED_UP]),
     row(Canary::NoBallast, "disk_too_small", &["a broker makes room for itself", "a broker starts", COPIED]),
-    row(Canary::DueKeepsDiskFull, "disk_too_small", &["a broker makes room for itself"]),
+    row(Canary::DueKeepsDiskFull, "disk_too_small_due", &["a broker makes room for itself"]),
     row(Canary::QueueFileExpiresEarly, "disk_too_small", &[OLDEST_GO]),
     // Damage, promotion, and what slaves keep.
     row(Canary::TornPropertiesKept, "store_torn", &[WHOLE]),

@@ -48,6 +48,8 @@ pub const SUBJECT: Subject = Subject {
         (retention::RULES, 4),
         (small_disk::TOO_SMALL, 1),
         (small_disk::LONG_LEVEL, 1),
+        (small_disk::DUE_AT_START, 1),
+        (small_disk::FAST_LOG, 1),
         (deduplication::WINDOW, 3),
         (load::BUSY, 1),
         (load::IDLE, 1),

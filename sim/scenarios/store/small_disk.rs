@@ -8,7 +8,7 @@ use futures::FutureExt;
 use metaq::config::broker::FlushDiskType::{AsyncFlush, SyncFlush};
 use metaq::env::Disk;
 
-use crate::checkers::{all_delivered, delayed_kept, messages_intact, offsets_dense, Violation};
+use crate::checkers::{all_delivered, delayed_kept, messages_intact, offsets_dense, timed_kept, Violation};
 use crate::client::Producer;
 use crate::cluster::{Cluster, GROUP, STOP_LIMIT, TOPIC};
 use crate::disk::DriveSettings;
@@ -60,6 +60,32 @@ pub const LONG_LEVEL: Scenario = Scenario {
         d.producers(1..=1, 700..=900, &[400]).sizes(200..=2_000);
     },
     play: |world, plan| long_level(world, plan).boxed_local(),
+};
+
+/// A message that is due is not rolled, so only its delivery frees its segment.
+pub const DUE_AT_START: Scenario = Scenario {
+    name: "disk_too_small_due",
+    mark: "a master deleted its oldest segment",
+    story: "a broker starts on a nearly full disk, and its oldest file has timed messages that are due; they come, and it makes room",
+    draft: |d| {
+        d.set("cleanFileForciblyEnable", true).flush(&[SyncFlush]);
+        d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
+        d.producers(1..=1, 400..=500, &[20]).sizes(200..=2_000);
+    },
+    play: |world, plan| due_at_start(world, plan).boxed_local(),
+};
+
+/// The same messages have to be rolled several times in a few minutes.
+pub const FAST_LOG: Scenario = Scenario {
+    name: "disk_too_small_timed",
+    mark: "a master deleted its oldest segment",
+    story: "the log passes through the disk several times while a few timed messages wait for an hour; sends go on, and they come",
+    draft: |d| {
+        d.set("cleanFileForciblyEnable", true);
+        d.set("mappedFileSizeCommitLog", 16 << 10).set("cleanResourceInterval", 1_000);
+        d.producers(1..=1, 600..=700, &[300]).sizes(2_000..=3_000);
+    },
+    play: |world, plan| fast_log(world, plan).boxed_local(),
 };
 
 const GOES_ON: &str = "a broker makes room for itself";
@@ -145,4 +171,52 @@ async fn long_level(world: World, plan: Arc<Plan>) -> Verdict {
     world.sleep(Bounds::of(&plan).delivered).await;
     cluster.find_all().await;
     world.history().shown_to(delayed_kept)
+}
+
+async fn due_at_start(world: World, plan: Arc<Plan>) -> Verdict {
+    const WAIT: Duration = Duration::from_secs(60);
+    let cluster = Cluster::start(&world, &plan).await;
+    let broker = cluster.brokers[0];
+    send_timed(&cluster, WAIT).await?;
+    Workload::start(&cluster, &plan).finished().await;
+    world.kill(broker);
+    world.disk(broker).leave_free(world.random("free").between(32, 48) << 10);
+    world.sleep(WAIT).await;
+    world.boot(broker);
+    // The first sends may come before the first look at the disk.
+    world.sleep(Duration::from_secs(10)).await;
+    all_take_messages(&cluster, &[0], ROOM_WITHIN, GOES_ON).await?;
+    timed_come(&cluster, &plan, Duration::ZERO).await
+}
+
+async fn fast_log(world: World, plan: Arc<Plan>) -> Verdict {
+    const WAIT: Duration = Duration::from_secs(3_600);
+    let cluster = Cluster::start(&world, &plan).await;
+    world.disk(cluster.brokers[0]).set_capacity(600 << 10);
+    send_timed(&cluster, WAIT).await?;
+    Workload::start(&cluster, &plan).finished().await;
+    all_take_messages(&cluster, &[0], Duration::from_secs(10), GOES_ON).await?;
+    timed_come(&cluster, &plan, WAIT).await
+}
+
+/// Puts a few timed messages into the first segment.
+async fn send_timed(cluster: &Cluster, wait: Duration) -> Verdict {
+    let world = &cluster.world;
+    all_take_messages(cluster, &[0], ROOM_WITHIN, GOES_ON).await?;
+    let mut producer = Producer::new(world.clone(), cluster.admin, &cluster.nameserver_addresses(), TOPIC);
+    for _ in 0..world.random("waiting").between(1, 10) {
+        let timer_ms = wait.as_millis() as u32;
+        producer.send(&Send { message: world.next_message(), timer_ms, ..Send::default() }).await;
+    }
+    Ok(())
+}
+
+/// Ends the cleaning, and moves the broker's clock by what is `left` of the messages' wait.
+async fn timed_come(cluster: &Cluster, plan: &Plan, left: Duration) -> Verdict {
+    let (world, broker) = (&cluster.world, cluster.brokers[0]);
+    world.disk(broker).set_capacity(DriveSettings::SSD.capacity);
+    world.shift_clock(broker, left.as_millis() as i64);
+    world.sleep(Bounds::of(plan).delivered).await;
+    cluster.find_all().await;
+    world.history().shown_to(|history| timed_kept(history, Duration::ZERO))
 }
