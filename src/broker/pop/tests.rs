@@ -103,6 +103,20 @@ fn inv_pop_4_a_handle_acts_only_on_its_own_delivery() {
 }
 
 #[test]
+fn inv_pop_4_a_deposed_master_refuses_the_ack_of_a_later_delivery() {
+    let mut world = World::new();
+    let first = world.receive(FIFO, 2);
+    assert_eq!([world.ack(&first[1]), world.ack(&first[1])], [Validity::Valid, Validity::Done]);
+    world.store(false);
+    let successor = world.replayed(world.journal.len(), None);
+    let mut deposed = std::mem::replace(&mut world.book, successor);
+    world.now = Millis(100);
+    let second = world.receive(FIFO, 0);
+    assert_eq!(offsets(&second), [0, 1]);
+    assert_eq!(deposed.ack(GROUP, &second[1], world.now), Validity::Stale);
+}
+
+#[test]
 fn inv_pop_6_a_new_master_learns_a_fifo_batch_as_a_whole() {
     for (terms, repeated) in [(FIFO, vec![0, 1, 2]), (PLAIN, vec![1, 2])] {
         let mut world = World::new();

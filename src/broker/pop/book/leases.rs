@@ -219,7 +219,8 @@ impl Book {
             || self.canaries.has(Canary::PopHandleUnchecked)
             || self.canaries.has(Canary::PopTokenWithoutEpoch) && open.token.pop_time == handle.token.pop_time;
         match open.stand {
-            Stand::Acked => Err(Validity::Done),
+            // A deposed master does not know that its successor has given the message out again.
+            Stand::Acked if handle.token.pop_time <= open.token.pop_time => Err(Validity::Done),
             _ if open.is_leased() && is_latest && now < open.deadline => Ok((ledger.number, *open)),
             _ => Err(Validity::Stale),
         }
