@@ -76,7 +76,8 @@ class Traffic(contextlib.ExitStack):
 
     def start(self) -> None:
         metaq = self.deployment.metaq
-        metaq("topic", "create", MIXED, "--queues", "4")
+        # An attempt that was stuck in the network can arrive after its time, and only this keeps it recalled.
+        metaq("topic", "create", MIXED, "--queues", "4", "--attribute", "deduplication.window=120000")
         metaq("topic", "create", PRIORITY, "--queues", "4", "--type", "priority")
         for group in self.groups:
             metaq("group", "create", group.name, "--retries", "3")
