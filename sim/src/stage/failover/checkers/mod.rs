@@ -74,6 +74,8 @@ pub struct Watched {
     masters: BTreeMap<i32, (NodeId, u64)>,
     /// When the last master was last seen at work.
     served_at: Duration,
+    /// The members that ran when the controllers deposed the last master. They may have shown their logs before a crash.
+    outlived_master: BTreeSet<u64>,
     copies: Copies,
 }
 
@@ -183,6 +185,11 @@ impl Stage {
             self.judge_change(broker, &before, &group)?;
             self.note_steps(&before, &group);
         }
+        if before.master != group.master {
+            let runs = |id: &u64| self.machine_of(&group, *id).is_some_and(|node| self.world.is_alive(node));
+            let outlived = group.set.iter().copied().filter(|id| group.master.is_none() && runs(id)).collect();
+            self.watch().groups[broker].outlived_master = outlived;
+        }
         if is_election {
             let former = self.machine_of(&before, before.elected);
             let mut watch = self.watch();
@@ -199,7 +206,10 @@ impl Stage {
         let elected = group.master.filter(|_| group.epoch != before.epoch);
         let is_forced = elected.is_some_and(|id| self.watch().groups[broker].forced.contains(&id));
         let since = self.watch().groups[broker].served_at;
-        let is_back = |id: u64| self.machine_of(before, id).is_some_and(|node| self.has_run_since(node, since));
+        let outlived = self.watch().groups[broker].outlived_master.clone();
+        let is_back = |id: u64| {
+            outlived.contains(&id) || self.machine_of(before, id).is_some_and(|node| self.has_run_since(node, since))
+        };
         let facts = rules::Facts { is_forced, is_sync_flush: self.plan.is_sync_flush(), is_back: &is_back };
         rules::change(before, group, &facts).map_err(|mut violation| {
             violation.finding += &format!("; {}, and {}", self.describe(before), self.describe(group));
