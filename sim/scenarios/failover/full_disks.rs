@@ -32,8 +32,9 @@ pub const CALM: &str = "full disks cause no needless election";
 /// After this the log has several segments, and the consume queues were synced. Retention deletes nothing before that.
 const FILLS_AFTER: Duration = Duration::from_secs(11);
 const LASTS: Duration = Duration::from_secs(10);
-/// The longest pause of sends up to the new master's first one. The controllers may have to elect a leader first.
-const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(7);
+/// The longest pause of sends up to the new master's first one. The controllers may have to elect a leader first, in
+/// several rounds, and the master waits longer after each hand-over that fails meanwhile.
+const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(9);
 /// The longest one afterwards. It is less than the time after which a silent slave leaves the set.
 const PAUSE_MAX: Duration = Duration::from_millis(1_500);
 
@@ -150,12 +151,29 @@ fn has_deleted(world: &World, node: NodeId) -> bool {
 fn sends_went_on(world: &World, from: Duration, elected: Duration) -> Verdict {
     let history = world.history().timed();
     let acknowledged = history.iter().filter(|(at, event)| *at > from && matches!(event, Event::Acknowledged(..)));
+    pauses_are_short(from, acknowledged.map(|(at, _)| *at).chain([world.now()]), elected)
+}
+
+fn pauses_are_short(from: Duration, times: impl IntoIterator<Item = Duration>, elected: Duration) -> Verdict {
     let mut last = from;
-    for at in acknowledged.map(|(at, _)| *at).chain([world.now()]) {
+    for at in times {
         if at - last > if last <= elected { SWITCH_PAUSE_MAX } else { PAUSE_MAX } {
             return Err(Violation::new(SERVED, format!("no send was acknowledged from {last:?} to {at:?}")));
         }
         last = at;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_pause_at_the_election_may_be_long() {
+        let holds = |seconds: [u64; 2]| {
+            pauses_are_short(Duration::ZERO, seconds.map(Duration::from_secs), Duration::from_secs(5)).is_ok()
+        };
+        assert_eq!([[9, 10], [10, 11], [6, 8]].map(holds), [true, false, false]);
+    }
 }
