@@ -14,6 +14,7 @@ use metaq::proto::grpc::{code, Message, Rpc, SendResultEntry, SystemProperties};
 
 use crate::checkers::Violation;
 use crate::client::sdk::Sdk;
+use crate::faults::{Fault, SiteFault};
 use crate::kit::{calls, requests};
 use crate::scenarios::Verdict;
 use crate::sometimes;
@@ -51,6 +52,10 @@ pub(super) async fn prepare(stage: &Stage) -> Verdict {
 
 pub(super) async fn run(stage: &Stage) -> Verdict {
     stage.reach(Phase::Settled).await;
+    if stage.plan.faults.iter().any(|it| matches!(it.fault, Fault::Site(SiteFault::StaleNames { .. }))) {
+        // A broker that the names have misled notices within 2 s. It has no routes until it has registered again.
+        stage.world.sleep(Duration::from_secs(4)).await;
+    }
     let story = async |topic: &'static str| {
         let client = &mut Client::start(stage, topic).await?;
         match topic {
