@@ -76,9 +76,16 @@ pub(crate) fn commit(
     let queue = QueueKey::new(topic, queue_id);
     let (client, holder) = tables.committer(group, &queue, connection);
     tables.end_ledger(group, &queue);
-    let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref());
+    let is_tools_beginning = client.is_none() && holder.is_some() && offset == min(log, topic, queue_id).0 as i64;
     let mut effects = Vec::new();
-    let commit = tables.offsets().commit(group, (topic, queue_id), offset, by, node.now(), &mut effects);
+    let commit = {
+        let mut offsets = tables.offsets();
+        // A first offset at the queue's beginning skips nothing and undoes nothing, so a lock does not fence it off. `broker replace`
+        // sets it, and an orderly consumer may be there sooner.
+        let is_seed = is_tools_beginning && offsets.committed_offset(group, topic, queue_id).is_none();
+        let by = (client.as_ref().map_or(Who::Other, Who::Member), holder.as_deref().filter(|_| !is_seed));
+        offsets.commit(group, (topic, queue_id), offset, by, node.now(), &mut effects)
+    };
     let room = found_room(&effects);
     tables.submit(effects);
     room?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use metaq::proto::body::{from_slice, to_vec, LockBatchRequestBody, LockBatchResponseBody, MessageQueue};
 use metaq::proto::remoting::{request, response, Command, Language};
 
-use crate::support::{commit_offset, Broker, Client};
+use crate::support::{commit_offset, query_offset, Broker, Client};
 
 /// How many of the queues of `Orders` a client is given.
 async fn lock(client: &Client, id: &str, queues: i32) -> usize {
@@ -62,6 +62,19 @@ async fn of_a_locked_queue_nobody_but_its_holder_commits() {
     assert_eq!(commit(&again, 4).await, response::SYSTEM_ERROR);
     assert_eq!((lock(&again, "a", 1).await, commit(&again, 5).await), (1, response::SUCCESS));
     assert_eq!(b.committed("cg").await, 5);
+}
+
+#[tokio::test]
+async fn a_tool_may_give_a_locked_queue_its_first_offset_once() {
+    let (broker, a) = with_messages().await;
+    let tool = broker.client().await;
+    assert_eq!(lock(&a, "a", 1).await, 1);
+    assert_eq!(commit(&tool, 1).await, response::SYSTEM_ERROR, "it would skip a message");
+    assert_eq!(commit(&tool, 0).await, response::SUCCESS);
+    assert_eq!(tool.get(query_offset("cg", false)).await.ext("offset"), Some("0"));
+    assert_eq!(commit(&a, 3).await, response::SUCCESS);
+    assert_eq!(commit(&tool, 0).await, response::SYSTEM_ERROR, "it would undo the holder's commit");
+    assert_eq!(tool.committed("cg").await, 3);
 }
 
 #[tokio::test]
