@@ -40,6 +40,8 @@ pub struct Load {
     pub failed: AtomicU64,
     /// Why the last send failed.
     pub last_failure: Mutex<Option<String>>,
+    /// When an attempt of a send last failed, on the monotonic clock.
+    pub troubled_at: Mutex<Option<Duration>>,
     /// Messages that failed and have not come again.
     pub waiting: Mutex<BTreeSet<String>>,
 }
@@ -102,7 +104,12 @@ pub async fn produce(client: Client, load: Arc<Load>) -> Result<(), Error> {
     let producer = client.producer(format!("{}_producers", load.group)).retries(load.retries).start()?;
     let mut due = env.clock.monotonic();
     while !load.stop.load(Ordering::Relaxed) {
-        match send(&env, &producer, &load).await {
+        let outcome = send(&env, &producer, &load).await;
+        let is_smooth = |sent: &Sent| sent.durability == Durability::AsAsked && sent.failed_attempts.is_empty();
+        if !outcome.as_ref().is_ok_and(|sent| sent.iter().all(is_smooth)) {
+            *load.troubled_at.lock().expect("no holder panics") = Some(env.clock.monotonic());
+        }
+        match outcome {
             Ok(sent) => load.took(&sent),
             Err(error) => {
                 tracing::debug!(%error, "a send failed");

@@ -19,6 +19,15 @@ const POLL: Duration = Duration::from_millis(500);
 /// What failed here comes again within a second, but maybe to a member in another process: after so long without lag it has.
 const QUIET: Duration = Duration::from_secs(10);
 
+/// A master that is cut off from its peers reports no lag while its successor takes sends. It sends clients on within this time.
+const DEPOSED_ANSWERS: Duration = Duration::from_secs(10);
+
+/// Whether a group that has shown no lag since `quiet_since` has consumed everything.
+fn is_settled(now: Duration, quiet_since: Duration, came_again: bool, troubled_at: Option<Duration>) -> bool {
+    let may_be_deposed = troubled_at.is_some_and(|at| now < at + DEPOSED_ANSWERS);
+    !may_be_deposed && (came_again || now >= quiet_since + QUIET)
+}
+
 /// Waits until the group has consumed everything, at most for `limit`; true if it has.
 pub async fn settle(cluster: &Cluster, load: &Load, limit: Duration) -> bool {
     let mut quiet_since = None;
@@ -31,10 +40,10 @@ pub async fn settle(cluster: &Cluster, load: &Load, limit: Duration) -> bool {
             return false;
         }
         let now = cluster.env.clock.monotonic();
-        let quiet = now.saturating_sub(*quiet_since.get_or_insert(now));
-        load.came_again() || quiet >= QUIET
+        let troubled_at = *load.troubled_at.lock().expect("no holder panics");
+        is_settled(now, *quiet_since.get_or_insert(now), load.came_again(), troubled_at)
     };
-    cluster.until(limit, done).await
+    cluster.until(limit, done).await || (quiet_since.is_some() && load.came_again())
 }
 
 /// Queues of a topic that took messages, as histories say: broker and number.
@@ -117,4 +126,19 @@ async fn read_queue(cluster: &Cluster, queue: &MessageQueue, recorder: &Recorder
     }
     reader.close().await;
     Ok(read)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_lag_right_after_a_failed_send_is_not_believed() {
+        let at = Duration::from_secs;
+        assert!(is_settled(at(45), at(45), true, None));
+        assert!(!is_settled(at(45), at(45), true, Some(at(44))), "a deposed master may have answered");
+        assert!(is_settled(at(54), at(50), true, Some(at(44))));
+        assert!(!is_settled(at(54), at(50), false, Some(at(44))), "a failed message has not come again");
+        assert!(is_settled(at(60), at(50), false, Some(at(44))));
+    }
 }

@@ -105,6 +105,7 @@ async fn audit(cluster: Cluster, args: RunArgs) -> Result<ExitCode> {
         stored: Default::default(),
         failed: Default::default(),
         last_failure: Default::default(),
+        troubled_at: Default::default(),
         waiting: Default::default(),
     });
     let client = || -> Result<Client> {
