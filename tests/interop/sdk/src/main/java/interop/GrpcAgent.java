@@ -3,6 +3,8 @@ package interop;
 import java.io.Closeable;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -30,9 +32,17 @@ import org.apache.rocketmq.client.java.impl.producer.SendReceiptImpl;
 
 /** The gRPC SDK, with its default of TLS. */
 public final class GrpcAgent extends Agent {
+    /** So many of the newest messages can be acknowledged. All of a soak would not fit into the heap. */
+    private static final int RECEIVED_MAX = 10_000;
+
     private final ClientServiceProvider provider = ClientServiceProvider.loadService();
     private final Map<String, Closeable> clients = new ConcurrentHashMap<>();
-    private final Map<String, MessageView> received = new ConcurrentHashMap<>();
+    private final Map<String, MessageView> received = Collections.synchronizedMap(new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, MessageView> eldest) {
+            return size() > RECEIVED_MAX;
+        }
+    });
     private final Map<String, CompletableFuture<Void>> releases = new ConcurrentHashMap<>();
 
     public static void main(String[] none) throws Exception {
