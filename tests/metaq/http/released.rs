@@ -5,45 +5,73 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use tempfile::TempDir;
 
 use super::openapi::Description;
 use crate::released::{unpack, SETTINGS};
 use crate::support::trio::Trio;
 use crate::support::{eventually_blocking, set_flags, Ended, HttpPort, Process, Server, Tools, ANY};
 
+/// The folders in tests/released.
+const VERSION_0_2: &str = "5";
+const VERSION_0_3: &str = "6";
+
 #[test]
-fn released_routes_and_commands_give_their_keys() {
-    let folder = unpack("2/stopped.tar.gz");
-    let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
-    let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
-    let port = server.http();
-    keeps("parameters.txt", parameters(&Description::of(&port).0));
-    Tour { description: Description::of(&port), port, tools: &server, id: String::new() }.take("keys.txt");
+fn routes_and_commands_of_0_2_give_their_keys() {
+    tour_one_node(VERSION_0_2);
+}
+
+#[test]
+fn routes_and_commands_of_0_3_give_their_keys() {
+    tour_one_node(VERSION_0_3);
 }
 
 #[test]
 fn released_routes_of_failover_give_their_keys() {
-    let trio = Trio::start(&[]);
-    let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
-    let port = console.http_port("console");
-    Tour { description: Description::of(&port), port, tools: &trio, id: String::new() }.take("failover-keys.txt");
-}
-
-fn released(file: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/5").join(file)).unwrap()
-}
-
-/// Where to write the files of a new release.
-fn new_release() -> Option<PathBuf> {
-    std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from)
-}
-
-fn keeps(file: &str, present: BTreeSet<String>) {
-    let released = released(file);
-    assert_eq!(released.lines().filter(|line| !present.contains(*line)).collect::<Vec<_>>(), [""; 0]);
-    if let Some(folder) = new_release() {
-        std::fs::write(folder.join(file), present.into_iter().map(|line| line + "\n").collect::<String>()).unwrap();
+    for release in [VERSION_0_2, VERSION_0_3] {
+        let trio = Trio::start(&[]);
+        let console = Process::start(&["console", "-n", &trio.nameservers, "--http", ANY]);
+        Tour::new(console.http_port("console"), &trio).take(release, "failover-keys.txt");
     }
+}
+
+#[test]
+fn released_routes_of_a_bucket_and_a_second_broker_give_their_keys() {
+    let bucket = TempDir::new().unwrap();
+    let url = format!("tieredStoreUrl=file://{}", bucket.path().display());
+    let server = Server::with_http(&set_flags(&[&url]));
+    server.done("topic create Orders -q 2");
+    let _second = server.start_broker("new", &set_flags(&["brokerName=new"]));
+    server.until("cluster list", |ran| ran.out.contains(" new "));
+    Tour::new(server.http(), &server).take(VERSION_0_3, "two-brokers-keys.txt");
+}
+
+fn tour_one_node(release: &str) {
+    let folder = unpack("2/stopped.tar.gz");
+    let flags = ["--slaves", "1", "--http", ANY, "--set", "traceTopicEnable=true"];
+    let server = Server::in_directory(folder.path(), &[&flags[..], &set_flags(&SETTINGS)].concat());
+    let tour = Tour::new(server.http(), &server);
+    keeps(release, "parameters.txt", parameters(&tour.description.0));
+    tour.take(release, "keys.txt");
+}
+
+fn released(release: &str, file: &str) -> String {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release);
+    std::fs::read_to_string(folder.join(file)).unwrap()
+}
+
+/// With `METAQ_WRITE_RELEASED=DIR`, writes a file anew if that is its release's folder.
+fn write_if_asked(release: &str, file: &str, text: &str) {
+    let folder = std::env::var_os("METAQ_WRITE_RELEASED").map(PathBuf::from);
+    if let Some(folder) = folder.filter(|folder| folder.ends_with(release)) {
+        std::fs::write(folder.join(file), text).unwrap();
+    }
+}
+
+fn keeps(release: &str, file: &str, present: BTreeSet<String>) {
+    let released = released(release, file);
+    assert_eq!(released.lines().filter(|line| !present.contains(*line)).collect::<Vec<_>>(), [""; 0]);
+    write_if_asked(release, file, &present.into_iter().map(|line| line + "\n").collect::<String>());
 }
 
 /// `GET /topics` for each route, and `GET /topics all` for each of its parameters.
@@ -72,9 +100,13 @@ struct Tour<'a> {
 }
 
 impl Tour<'_> {
-    fn take(mut self, file: &str) {
+    fn new(port: HttpPort, tools: &Tools) -> Tour<'_> {
+        Tour { description: Description::of(&port), port, tools, id: String::new() }
+    }
+
+    fn take(mut self, release: &str, file: &str) {
         let mut written = String::new();
-        for block in released(file).split("\n\n") {
+        for block in released(release, file).split("\n\n") {
             let mut lines = block.lines();
             let (step, promised): (_, Vec<&str>) = (lines.next().unwrap(), lines.map(str::trim).collect());
             let (expected, step) = step.split_once(' ').unwrap();
@@ -93,9 +125,7 @@ impl Tour<'_> {
             let keys: String = present.iter().map(|key| format!("  {key}\n")).collect();
             written += &format!("\n{expected} {step}\n{keys}");
         }
-        if let Some(folder) = new_release() {
-            std::fs::write(folder.join(file), written.trim_start()).unwrap();
-        }
+        write_if_asked(release, file, written.trim_start());
     }
 
     /// The status or exit code, and the JSON.
