@@ -368,6 +368,9 @@ impl<'a> Scan<'a> {
     /// The queue's files have nothing where an entry was written. After a failed sync the next start writes it again, and
     /// consumers wait for that.
     fn no_entry(&self, queue: &ConsumeQueue) -> Result<(), StoreError> {
+        if queue.is_deleted() {
+            return Ok(());
+        }
         if self.store.files.has_failed_sync() {
             let lost = io::Error::other("a failed fsync has lost entries; restart the broker");
             return self.failed(StoreError::io("read the consume queue")(lost));

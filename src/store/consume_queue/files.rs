@@ -262,8 +262,11 @@ impl QueueFiles {
         synced
     }
 
-    /// Bytes at which the files of a queue begin, in order. Files of foreign names are left out.
+    /// Bytes at which the files of a queue begin, in order. Files of foreign names are left out, and a deleted queue has none.
     pub(crate) fn bases(&self, queue: &ConsumeQueue) -> io::Result<Vec<u64>> {
+        if queue.is_deleted() {
+            return Ok(Vec::new());
+        }
         let entries = match self.disk.read_dir(&self.directory(queue)) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -298,6 +301,10 @@ impl QueueFiles {
         let key = (queue.serial(), base);
         if let Some(file) = self.open.files.get(key) {
             return Ok(file);
+        }
+        // The path may lead to a newer topic of the same name.
+        if queue.is_deleted() {
+            return Err(io::ErrorKind::NotFound.into());
         }
         let directory = self.directory(queue);
         let path = directory.join(paths::file_name(base));

@@ -104,7 +104,8 @@ impl ConsumeQueue {
         QueueOffset(self.tail().next()).max(self.max())
     }
 
-    /// True once the topic was deleted: nothing is stored under this handle any more.
+    /// True once the topic was deleted, which can happen at any await. From then on nothing is stored under this handle, and
+    /// reads through it find no entry, even if a topic of the same name is created again.
     pub fn is_deleted(&self) -> bool {
         self.deleted.load(Ordering::Acquire)
     }

@@ -192,7 +192,8 @@ impl LogWriter {
             cut.insert(unconfirmed.queue.serial(), Arc::clone(&unconfirmed.queue));
         }
         self.unconfirmed.retain(|unconfirmed| unconfirmed.end <= end);
-        for queue in cut.into_values() {
+        // A topic can be deleted at any await. Its queues are gone, and their folder may be a newer topic's.
+        for queue in cut.into_values().filter(|queue| !queue.is_deleted()) {
             let next = self.first_above(&queue, end)?;
             queue.cut(&self.store.files, next).map_err(StoreError::io("truncate a consume queue"))?;
             // What several entries waited for together may have been cut in the middle.

@@ -183,3 +183,34 @@ async fn a_topic_made_again_is_no_damage() {
     let report = check();
     assert!(!report.is_sound(), "{:?}", report.findings);
 }
+
+/// SM-1. A returning master truncates its log while it learns that a topic was deleted.
+#[tokio::test]
+async fn sm_1_a_truncation_passes_over_the_queues_of_a_deleted_topic() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    send(&mut running, "T", 0, 0..3).await;
+    send(&mut running, "other", 0, 20..22).await;
+    let tail = running.send("T", 0, b"unconfirmed").await.unwrap().physical;
+    send(&mut running, "other", 0, 22..24).await;
+    running.close().await;
+
+    let mut running = world.open().await;
+    running.writer.unconfirm(tail).unwrap();
+    running.store.delete_topic("T").await.unwrap();
+    running.writer.truncate(tail).await.unwrap();
+    assert_eq!(running.store.topics(), ["other".into()]);
+    assert_eq!(running.firsts("other", 0), [20, 21]);
+}
+
+#[tokio::test]
+async fn the_handle_of_a_deleted_queue_reads_nothing_of_a_newer_topic() {
+    let world = World::new(FlushMode::Async);
+    let mut running = world.open().await;
+    send(&mut running, "T", 0, 0..3).await;
+    let old = running.store.delete_topic("T").await.unwrap().remove(0);
+    send(&mut running, "T", 0, 10..13).await;
+    running.maintain(START + 20_000).await;
+    assert_eq!(running.store.earliest_store_time(&old).unwrap(), None);
+    assert_eq!(running.firsts("T", 0), [10, 11, 12]);
+}
