@@ -180,6 +180,7 @@ async fn a_passing_want_of_descriptors_does_not_end_retention() {
     running.maintain(START + 40_000).await;
     world.disk.faults.no_descriptors.store(false, Ordering::Relaxed);
     running.maintain(START + 60_000).await;
+    assert_eq!(running.store.delete_oldest_segments(2).await.unwrap(), PhysicalOffset(2 * SEGMENT));
     running.close().await;
 }
 
